@@ -107,7 +107,7 @@ def list_backups(operator: AdminClient, place: str | None) -> None:
         {"backups": msgspec.to_builtins(contents.records), "unreadable": unreadable},
         [
             *map(_format_record, contents.records),
-            *(f"{each}  record unreadable" for each in unreadable),
+            *(f"{backup_name}  record unreadable" for backup_name in unreadable),
         ],
     )
 
@@ -360,9 +360,9 @@ def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
     """Let the server make a backup, and print its report."""
     config = operator.config
     require_data(config)
-    place = load_stored_settings(config).backups.place or ""
+    destination = load_stored_settings(config).backups.place or ""
     # Without a running server, this process writes to the folder.
-    with preserve_ownership(Path(place)) if place.startswith("/") else nullcontext():
+    with preserve_ownership(Path(destination)) if destination.startswith("/") else nullcontext():
         value = operator.call("send_backup", {"test": test, "take_over": take_over})
     report = msgspec.convert(value, BackupReport)
     lines: list[str] = []

@@ -52,10 +52,10 @@ def require_data(config: Config) -> None:
     if config.cluster.address is not None:
         return
     try:
-        found = has_data(data)
+        exists = has_data(data)
     except PermissionError as error:
         raise click.ClickException(_permission_denied_message(Path(error.filename))) from None
-    if not found:
+    if not exists:
         raise click.ClickException(
             f"There is no data in {data.absolute()}. Name the server's data directory with"
             " --data, or its settings with --config."

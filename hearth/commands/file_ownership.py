@@ -51,9 +51,9 @@ def owner_name(path: Path) -> str:
 
 
 def _get_owner(path: Path) -> tuple[int, int]:
-    for each in (path.absolute(), *path.absolute().parents):
+    for ancestor in (path.absolute(), *path.absolute().parents):
         with suppress(OSError):
-            status = each.stat()
+            status = ancestor.stat()
             return status.st_uid, status.st_gid
     return os.geteuid(), os.getegid()
 

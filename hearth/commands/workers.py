@@ -15,8 +15,8 @@ _READY, _CLAIM = "ready ", "claim "
 
 def get_worker_count(config: Config) -> int:
     """Return the number of workers that the settings ask for."""
-    wanted = config.server.workers
-    return len(os.sched_getaffinity(0)) if wanted == "auto" else wanted
+    configured = config.server.workers
+    return len(os.sched_getaffinity(0)) if configured == "auto" else configured
 
 
 def serve_with_workers(

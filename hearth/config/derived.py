@@ -82,7 +82,7 @@ def derive_from_names(values: ConfigValues) -> None:
     tls["names"] = tuple(dict.fromkeys(map(str, tls["names"])))
     tls["certificate"] = tls["key"] = get_data_dir(values) / ISSUED_CERT_FILE
     listen: tuple[str, ...] = http.setdefault("listen", (format_host_port(wildcard_host(), 443),))
-    addresses = [each.rpartition(":") for each in listen if not each.startswith("unix:")]
+    addresses = [address.rpartition(":") for address in listen if not address.startswith("unix:")]
     tls.setdefault("redirect", tuple(f"{host}:80" for host, _, port in addresses if port == "443"))
     ports = [int(port) for _, _, port in addresses if port.isdecimal()] or [443]
     if port := 443 if 443 in ports else ports[0]:

@@ -55,20 +55,20 @@ _UNITS = {1 << 10: "KiB", 1 << 20: "MiB", 1 << 30: "GiB", 1 << 40: "TiB"}
 
 def read_docstrings() -> dict[str, dict[str, str]]:
     """Return the docstring of every key, by section and key, read from the source."""
-    found: dict[str, dict[str, str]] = {}
+    docstrings: dict[str, dict[str, str]] = {}
     for section, kind in _ALL_SECTIONS.items():
         body = cast(ast.ClassDef, ast.parse(inspect.getsource(kind)).body[0]).body
-        found[section] = {}
+        docstrings[section] = {}
         for statement, after in pairwise(body):
             match statement, after:
                 case (
                     ast.AnnAssign(target=ast.Name(id=key)),
                     ast.Expr(value=ast.Constant(value=str(text))),
                 ):
-                    found[section][key] = " ".join(text.split())
+                    docstrings[section][key] = " ".join(text.split())
                 case _:
                     pass
-    return found
+    return docstrings
 
 
 def render_example() -> str:
@@ -104,7 +104,7 @@ def render_reference() -> str:
         )
         for field in msgspec.structs.fields(_ALL_SECTIONS[section]):
             parts.append(f"\n### `{field.name}`\n\n{_wrap(texts[field.name])}\n\n")
-            parts += [f"- {each}\n" for each in _describe_field(section, field)]
+            parts += [f"- {paragraph}\n" for paragraph in _describe_field(section, field)]
     return "".join(parts)
 
 
@@ -123,7 +123,10 @@ def _describe_field(section: str, field: FieldInfo) -> list[str]:
 
 def _describe_section(section: str) -> list[str]:
     """Return the paragraphs that introduce a section."""
-    return [" ".join(each.split()) for each in (_ALL_SECTIONS[section].__doc__ or "").split("\n\n")]
+    return [
+        " ".join(paragraph.split())
+        for paragraph in (_ALL_SECTIONS[section].__doc__ or "").split("\n\n")
+    ]
 
 
 def _format_comment(text: str) -> list[str]:

@@ -114,13 +114,13 @@ def _read_sso_providers(
         raise ConfigError(
             f"{file}: each provider needs a section with an ID, such as [sso.club]."
         ) from None
-    given = [(file, id, *each) for id, table in sections.items() for each in table.items()]
+    entries = [(file, id, *item) for id, table in sections.items() for item in table.items()]
     for name, text in sorted(environ.items()):
         if name.startswith("HEARTH_SSO_"):
             id, _, key = name.removeprefix("HEARTH_SSO_").lower().partition("_")
-            given.append((name, id, key, text))
+            entries.append((name, id, key, text))
     values: dict[str, dict[str, Any]] = {id: {} for id in sections}
-    for source, id, key, value in given:
+    for source, id, key, value in entries:
         if not re.fullmatch(PROVIDER_ID_PATTERN, id):
             raise ConfigError(
                 f"{source}: the ID of a provider must be up to 32 lowercase letters and digits."
@@ -139,8 +139,8 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
     """Raise ConfigError if the cluster configuration is incomplete."""
     cluster, storage = values["cluster"], values["storage"]
     if not cluster.get("address"):
-        if given := [key for key, value in cluster.items() if value and key != "roles"]:
-            raise ConfigError(f"Section [cluster] needs address with {given[0]}.")
+        if configured := [key for key, value in cluster.items() if value and key != "roles"]:
+            raise ConfigError(f"Section [cluster] needs address with {configured[0]}.")
         return
     if not cluster.get("key"):
         raise ConfigError(
@@ -273,7 +273,7 @@ def describe_type(kind: Any) -> str:
 def get_meta(kind: Any, name: str) -> Any:
     """Return an attribute of the Meta of an annotated type, which may be part of a union."""
     for part in (kind, *get_args(kind)):
-        for found in getattr(part, "__metadata__", ()):
-            if isinstance(found, Meta):
-                return getattr(found, name)
+        for annotation in getattr(part, "__metadata__", ()):
+            if isinstance(annotation, Meta):
+                return getattr(annotation, name)
     raise TypeError(f"{kind} has no {name}")

@@ -11,11 +11,13 @@ MIN_SECRET_LENGTH = 8
 
 def collect_secrets(config: Config) -> list[str]:
     """Return the passwords, keys and tokens in the settings, the longest first."""
-    found = {each.client_secret or "" for each in config.sso.values()}
+    secrets = {item.client_secret or "" for item in config.sso.values()}
     for section, key in SECRET_SETTINGS:
         value = getattr(getattr(config, section, None), key, None)
         if isinstance(value, str):
             login = value.partition("://")[2].rpartition("@")[0]
             password = login.partition(":")[2] or (login if key == "counters" else "")
-            found |= {value, password, unquote(password)}
-    return sorted((each for each in found if len(each) >= MIN_SECRET_LENGTH), key=len, reverse=True)
+            secrets |= {value, password, unquote(password)}
+    return sorted(
+        (item for item in secrets if len(item) >= MIN_SECRET_LENGTH), key=len, reverse=True
+    )

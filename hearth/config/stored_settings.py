@@ -91,7 +91,7 @@ MAX_ITEMS, MAX_VALUE_LENGTH = 200, 1024
 def get_setting_field(name: str) -> FieldInfo:
     """Return the type and the default of a setting."""
     section, _, key = name.partition(".")
-    return next(each for each in msgspec.structs.fields(SECTIONS[section]) if each.name == key)
+    return next(field for field in msgspec.structs.fields(SECTIONS[section]) if field.name == key)
 
 
 def get_setting(config: Config, name: str) -> Any:
@@ -151,9 +151,9 @@ def _validate(name: str, value: Any) -> Any:
     if len(items) > MAX_ITEMS or any(len(str(item)) > MAX_VALUE_LENGTH for item in items):
         raise ValueError(f"Use at most {MAX_ITEMS} entries of {MAX_VALUE_LENGTH} characters.")
     try:
-        found = convert_value(kind, value, strict=True)
+        converted = convert_value(kind, value, strict=True)
     except msgspec.ValidationError:
         raise ValueError(f"Must be {describe_type(kind)}.") from None
-    if name == "limits.scale" and found < MIN_SCALE:
+    if name == "limits.scale" and converted < MIN_SCALE:
         raise ValueError(f"Must be at least {MIN_SCALE}.")
-    return found
+    return converted

@@ -284,12 +284,12 @@ class IpPort(str):
 
         Nodes compare the senders of datagrams with the addresses in the settings.
         """
-        found = re.fullmatch(rf"([0-9.]+|\[[0-9A-Fa-f:.]+\]):{PORT_PATTERN}", text)
-        if found is None:
+        match = re.fullmatch(rf"([0-9.]+|\[[0-9A-Fa-f:.]+\]):{PORT_PATTERN}", text)
+        if match is None:
             raise ValueError("no address")
-        host = ipaddress.ip_address(found[1].strip("[]"))
-        shown = f"[{host}]" if host.version == 6 else str(host)
-        return super().__new__(cls, f"{shown}:{int(found[2])}")
+        host = ipaddress.ip_address(match[1].strip("[]"))
+        formatted = f"[{host}]" if host.version == 6 else str(host)
+        return super().__new__(cls, f"{formatted}:{int(match[2])}")
 
 
 NodeAddress = Annotated[

@@ -313,13 +313,13 @@ def with_capped_bots(
         return save
     entities = (*save, *delete)
     changed = {entity.user_id for entity in entities if isinstance(entity, Member)}
-    named = {entity.bot_id for entity in entities if isinstance(entity, Integration)}
+    bot_ids = {entity.bot_id for entity in entities if isinstance(entity, Integration)}
     unchanged = (
         integration
         for integration in before.integrations.values()
-        if integration.bot_id not in named
+        if integration.bot_id not in bot_ids
     )
-    return [*save, *(each for each in unchanged if each.user_id in changed)]
+    return [*save, *(bot for bot in unchanged if bot.user_id in changed)]
 
 
 def with_left_threads(

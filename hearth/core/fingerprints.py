@@ -25,7 +25,7 @@ _encode = msgspec.msgpack.Encoder().encode
 def stored_parts(snapshot: Snapshot) -> list[object]:
     """Return everything stored in a fixed order. Counters of threads are left out."""
     threads = {
-        i: (each.channel, _sorted_by_id(each.members)) for i, each in snapshot.threads.items()
+        i: (thread.channel, _sorted_by_id(thread.members)) for i, thread in snapshot.threads.items()
     }
     return [
         snapshot.guild,
@@ -35,7 +35,7 @@ def stored_parts(snapshot: Snapshot) -> list[object]:
 
 
 def _sorted_by_id(table: Mapping[int, object]) -> list[object]:
-    return [table[each] for each in sorted(table)]
+    return [table[entity_id] for entity_id in sorted(table)]
 
 
 def fingerprint(snapshot: Snapshot) -> bytes:
@@ -46,7 +46,7 @@ def fingerprint(snapshot: Snapshot) -> bytes:
 @cache
 def fingerprint_format() -> bytes:
     """Return a value that two versions share only if their fingerprints can be compared."""
-    kinds = {each.name: each.type for each in msgspec.structs.fields(Snapshot)}
+    kinds = {field.name: field.type for field in msgspec.structs.fields(Snapshot)}
     names = [[*_field_names(kinds[part])] for part in ("guild", "threads", *STORED_TABLES)]
     return sha256(_encode((_ALGORITHM_VERSION, names))).digest()[:8]
 
@@ -56,6 +56,6 @@ def _field_names(kind: object) -> Iterator[str]:
     for inner in get_args(kind):
         yield from _field_names(inner)
     if isinstance(kind, type) and issubclass(kind, Struct):
-        for each in msgspec.structs.fields(kind):
-            yield each.encode_name
-            yield from _field_names(each.type)
+        for field in msgspec.structs.fields(kind):
+            yield field.encode_name
+            yield from _field_names(field.type)

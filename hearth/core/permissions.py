@@ -551,12 +551,12 @@ def explain_access(
 
 
 def _describe_step(snapshot: Snapshot, name: str, step: PermissionStep, touched: int) -> str:
-    what = _format_bits(touched)
+    names = _format_bits(touched)
     match step.rule:
         case PermissionRule.OWNER:
             return f"{name} owns the guild and has all permissions"
         case PermissionRule.ROLE:
-            return f"role {_role_name(snapshot, step.id)} allows {what}"
+            return f"role {_role_name(snapshot, step.id)} allows {names}"
         case PermissionRule.ADMINISTRATOR:
             return f"ADMINISTRATOR gives {name} all permissions, and no channel can deny them"
         case PermissionRule.ORPHAN:
@@ -570,15 +570,15 @@ def _describe_step(snapshot: Snapshot, name: str, step: PermissionStep, touched:
         case PermissionRule.THREAD:
             return "in a thread SEND_MESSAGES_IN_THREADS replaces SEND_MESSAGES, and is missing"
         case PermissionRule.MUTE:
-            return f"SEND_MESSAGES is missing, and required for {what}"
+            return f"SEND_MESSAGES is missing, and required for {names}"
         case PermissionRule.DISCONNECTED:
-            return f"CONNECT is missing, and required here for {what}"
+            return f"CONNECT is missing, and required here for {names}"
         case PermissionRule.TIMEOUT:
             return f"{name} is timed out and keeps only {_format_bits(_TIMED_OUT)}"
         case PermissionRule.HELD:
             return f"{name} is held back by the rules, the raid queue or automod, and can only read"
         case PermissionRule.SPONSOR:
-            return f"the person who added {name} lacks {what}, and this guild caps its bots"
+            return f"the person who added {name} lacks {names}, and this guild caps its bots"
         case PermissionRule.MEMBER_OVERWRITE:
             subject = f"the overwrite for {name}"
         case _:

@@ -168,10 +168,10 @@ def parse_path_id(name: str, text: str) -> int:
     """Return the ID in the path for the parameter `name`; raise 50035 if it is invalid."""
     if text.isascii() and text.isdecimal() and len(text) <= 20 and (value := int(text)) <= MAX_ID:
         return value
-    found = list(FormValidator().problems(Snowflake, text, (name,)))
+    problems = list(FormValidator().problems(Snowflake, text, (name,)))
     # In a body, 1e3 is a valid number. In a path, it is not.
     coerce = ((name,), "NUMBER_TYPE_COERCE", f'Value "{excerpt(text)}" is not snowflake.')
-    raise invalid_form(*(found or [coerce]))
+    raise invalid_form(*(problems or [coerce]))
 
 
 def _decode_untyped(raw: bytes) -> Any:
@@ -185,16 +185,16 @@ def _convert(form: type[F], value: Any, *, repair: bool = True) -> F:
     try:
         return msgspec.convert(value, form, strict=False)
     except msgspec.ValidationError as error:
-        found = list(islice(FormValidator(error_path(error)).problems(form, value), MAX_VISITS))
+        problems = list(islice(FormValidator(error_path(error)).problems(form, value), MAX_VISITS))
         # The search finds the same problems as msgspec. If it ever finds none, reject anyway.
-        found = found or [((), "MODEL_TYPE_CONVERT", excerpt(str(error)))]
+        problems = problems or [((), "MODEL_TYPE_CONVERT", excerpt(str(error)))]
     except RecursionError as error:
         raise ApiError(INVALID_JSON) from error
     if repair:
-        found = [problem for problem in found if not _repair(value, problem)]
-        if not found:
+        problems = [problem for problem in problems if not _repair(value, problem)]
+        if not problems:
             return _convert(form, value, repair=False)
-    raise invalid_form(*found[:MAX_PROBLEMS])
+    raise invalid_form(*problems[:MAX_PROBLEMS])
 
 
 def _repair(request: Any, problem: FormProblem) -> bool:
@@ -217,11 +217,11 @@ def _repair(request: Any, problem: FormProblem) -> bool:
 
 
 def _validate(value: F) -> F:
-    found = list(islice(_clean_names(value, ()), MAX_PROBLEMS))
+    problems = list(islice(_clean_names(value, ()), MAX_PROBLEMS))
     if isinstance(value, Form):
-        found += islice(value.problems(), MAX_PROBLEMS - len(found))
-    if found:
-        raise invalid_form(*found)
+        problems += islice(value.problems(), MAX_PROBLEMS - len(problems))
+    if problems:
+        raise invalid_form(*problems)
     return value
 
 
@@ -249,7 +249,7 @@ def _display_name_fields(form: type[Struct]) -> tuple[tuple[str, str, tuple[int,
 
     Each item is (attribute, wire name, length limits). The limits are None for Structs.
     """
-    found: list[tuple[str, str, tuple[int, int] | None]] = []
+    name_fields: list[tuple[str, str, tuple[int, int] | None]] = []
     for field in msgspec.structs.fields(form):
         for option, meta in type_options(field.type):
             limits = (meta.extra or {}).get("display_name")
@@ -257,7 +257,7 @@ def _display_name_fields(form: type[Struct]) -> tuple[tuple[str, str, tuple[int,
                 get_args(option)[0] if base_type(option) is list and get_args(option) else option
             )
             if limits is not None:
-                found.append((field.name, field.encode_name, limits))
+                name_fields.append((field.name, field.encode_name, limits))
             elif base_type(inner) is Struct and inner is not form and _display_name_fields(inner):
-                found.append((field.name, field.encode_name, None))
-    return tuple(found)
+                name_fields.append((field.name, field.encode_name, None))
+    return tuple(name_fields)

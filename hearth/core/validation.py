@@ -84,7 +84,7 @@ class FormValidator:
             fields = cast("dict[str, Any]", value)
             if kinds[index] is Struct and options[index][0].__struct_config__.tag is not None:
                 yield from self._check_tagged_union(
-                    [each for each, _ in options if each is not NoneType], fields, path
+                    [option for option, _ in options if option is not NoneType], fields, path
                 )
             else:
                 yield from self._check_dict(*options[index], fields, path)
@@ -261,7 +261,7 @@ def type_options(kind: Any) -> TypeOptions:
         meta = next((note for note in notes if isinstance(note, Meta)), _NO_LIMITS)
         return [(option, meta) for option, _ in type_options(inner)]
     if origin is Union or origin is UnionType:
-        return [each for part in get_args(kind) for each in type_options(part)]
+        return [option for part in get_args(kind) for option in type_options(part)]
     return [] if kind is UnsetType else [(kind, _NO_LIMITS)]
 
 

@@ -54,12 +54,12 @@ class VisibilityIndex(Struct, frozen=True):
     def ids(self, visible: int) -> list[int]:
         """Return the IDs of a set of channels, ascending."""
         channel_ids = self.channel_ids
-        found: list[int] = []
+        result: list[int] = []
         while visible:
             low = visible & -visible
-            found.append(channel_ids[low.bit_length() - 1])
+            result.append(channel_ids[low.bit_length() - 1])
             visible ^= low
-        return found
+        return result
 
 
 def build_visibility(snapshot: Snapshot) -> VisibilityIndex:

@@ -119,8 +119,10 @@ def _bind_tcp(address: str, *, share: bool) -> list[socket.socket]:
     host = host.removeprefix("[").removesuffix("]")
     opened: list[socket.socket] = []
     last_error: OSError | None = None
-    found = socket.getaddrinfo(host, int(port), type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
-    for family, _, _, _, name in dict.fromkeys(found):
+    address_infos = socket.getaddrinfo(
+        host, int(port), type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE
+    )
+    for family, _, _, _, name in dict.fromkeys(address_infos):
         try:
             if share:
                 # Another server could share its port too, and get half of the connections.

@@ -146,8 +146,8 @@ class Aggregate:
     def mark_cache_stale(self) -> None:
         """Make `render_cache` revalidate its entries, which a commit may have outdated."""
         if self._render_cache is not None:
-            for each in self._render_cache.values():
-                each.is_fresh = False
+            for entry in self._render_cache.values():
+                entry.is_fresh = False
 
     def release_if_idle(self) -> None:
         """Free `call_state` after the last call, unless a rate limit is active."""
@@ -171,9 +171,9 @@ class Aggregate:
         """Return the users whose presence in `saved` is already in the snapshot."""
         known = {} if self.snapshot is None else self.snapshot.presences
         return {
-            each.user_id
-            for each in saved
-            if type(each) is Presence and known.get(each.user_id) == intern_presence(each)
+            entity.user_id
+            for entity in saved
+            if type(entity) is Presence and known.get(entity.user_id) == intern_presence(entity)
         }
 
     def member_json(self, member: Member) -> Raw:

@@ -102,20 +102,20 @@ class CounterSaver:
             self.last_error = ""
 
     async def _load(self) -> None:
-        found: dict[tuple[str, CounterKey], CounterValue] = {}
+        loaded: dict[tuple[str, CounterKey], CounterValue] = {}
         offset_s = self._clock.wall() - self._clock.now()
         async for page in self._cache.scan(CACHE_GROUP):
             for name, key, amount, ends, until, *_ in map(json.loads, page):
                 if name in self._tables:  # A newer version may have more counters.
-                    found[name, _decode_key(key)] = CounterValue(
+                    loaded[name, _decode_key(key)] = CounterValue(
                         amount, ends - offset_s, until - offset_s
                     )
         # Merge in one step, so a failure cannot add a count twice.
         now = self._clock.now()
-        for (name, key), count in found.items():
+        for (name, key), count in loaded.items():
             self._tables[name].merge(key, count, now)
         self._is_loaded = True
-        logger.info("counters loaded count=%d", len(found))
+        logger.info("counters loaded count=%d", len(loaded))
 
     async def _save(self, name: str, table: CounterTable) -> None:
         assert table.changed is not None

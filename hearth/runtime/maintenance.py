@@ -55,12 +55,12 @@ async def finish_purges(runtime: Runtime) -> None:
 
 async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list[int]:
     """Return the channels that are missing from SQL."""
-    found: list[int] = []
+    unknown: list[int] = []
     for start in range(0, len(channel_ids), BATCH_SIZE):
         batch = channel_ids[start : start + BATCH_SIZE]
         existing = await runtime.metadata.existing_channels(batch)
-        found += [each for each in batch if each not in existing]
-    return found
+        unknown += [channel_id for channel_id in batch if channel_id not in existing]
+    return unknown
 
 
 async def redact(redaction: Awaitable[None]) -> None:
@@ -104,11 +104,11 @@ async def _check_files(runtime: Runtime) -> list[str]:
     after = b""
     while referenced := await runtime.metadata.referenced_blobs(after, 500):
         after = referenced[-1]
-        lost += [each for each in referenced if await runtime.blobs.size(each) is None]
-    damaged = [each for each in runtime.blobs.damaged() if each not in lost]
+        lost += [blob for blob in referenced if await runtime.blobs.size(blob) is None]
+    damaged = [blob for blob in runtime.blobs.damaged() if blob not in lost]
     return [
-        *(f"File {each.hex()} is gone, and something refers to it." for each in lost),
-        *(f"File {each.hex()} is damaged: its bytes do not match its name." for each in damaged),
+        *(f"File {blob.hex()} is gone, and something refers to it." for blob in lost),
+        *(f"File {blob.hex()} is damaged: its bytes do not match its name." for blob in damaged),
     ]
 
 

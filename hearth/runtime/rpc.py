@@ -163,7 +163,9 @@ def encode_snapshot(snapshot: Snapshot | None, version: int) -> bytes:
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
     # Workers of older versions read the user of each presence.
-    presences = {user_id: each.for_user(user_id) for user_id, each in snapshot.presences.items()}
+    presences = {
+        user_id: presence.for_user(user_id) for user_id, presence in snapshot.presences.items()
+    }
     portable = msgspec.structs.replace(
         snapshot, users=users, presences=presences, joined=None, n=version
     )

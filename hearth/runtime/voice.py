@@ -50,7 +50,7 @@ def apply_voice_changes(
     states = dict(snapshot.voice_states)
     save: list[Entity] = []
     delete: list[Entity] = []
-    told: list[Event] = []
+    pending_events: list[Event] = []
     touched: dict[int, None] = {}
     for before, after in changes:
         if before is not None:
@@ -59,23 +59,32 @@ def apply_voice_changes(
             touched[after.channel_id] = None
             states[after.user_id] = after
             save.append(after)
-            told.append(VoiceStateUpdate(after, None if before is None else before.channel_id))
+            pending_events.append(
+                VoiceStateUpdate(after, None if before is None else before.channel_id)
+            )
         elif before is not None:
             states.pop(before.user_id, None)
             aggregate.tickets.pop(before.user_id, None)
             delete.append(before)
-            told.append(VoiceStateUpdate(before, before.channel_id, gone=True))
+            pending_events.append(VoiceStateUpdate(before, before.channel_id, gone=True))
     occupied = {state.channel_id for state in states.values()}
     for channel_id in touched:
         if snapshot.guild is None:
             _update_call(
-                runtime, aggregate, channel_id, changes, channel_id in occupied, save, delete, told
+                runtime,
+                aggregate,
+                channel_id,
+                changes,
+                channel_id in occupied,
+                save,
+                delete,
+                pending_events,
             )
         else:
             _update_channel(
-                runtime, aggregate, channel_id, channel_id in occupied, save, delete, told
+                runtime, aggregate, channel_id, channel_id in occupied, save, delete, pending_events
             )
-    runtime.publish(aggregate, save, delete, [*told, *events])
+    runtime.publish(aggregate, save, delete, [*pending_events, *events])
     _announce_stage_changes(runtime, aggregate, changes, delete)
 
 

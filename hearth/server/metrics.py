@@ -85,7 +85,7 @@ def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:
 
     def each(name: str, kind: Literal["gauge", "counter"], text: str, field: str) -> None:
         metrics.register_labeled(name, kind, text, lambda: {
-            f'process="{each.process}"': getattr(each, field) for each in voice.health()
+            f'process="{health.process}"': getattr(health, field) for health in voice.health()
         })  # fmt: skip
 
     each("hearth_voice_rooms", "gauge", "Voice channels in use.", "rooms")

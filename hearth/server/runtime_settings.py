@@ -33,7 +33,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
 def _origin(config: Config) -> str:
     """Return the server's origin, as far as the configuration determines it."""
     http = config.http
-    first = next((each for each in http.listen if each.rpartition(":")[2].isdecimal()), "")
+    first = next((address for address in http.listen if address.rpartition(":")[2].isdecimal()), "")
     scheme = "http" if config.tls.certificate is None else "https"
     return http.public_url or f"{scheme}://{first or 'localhost'}"
 

@@ -105,7 +105,9 @@ def fair_shares(demands: Sequence[float], capacity: float) -> list[float]:
     """
     granted = [0.0] * len(demands)
     remaining = capacity
-    for done, number in enumerate(sorted(range(len(demands)), key=lambda each: demands[each])):
+    for done, number in enumerate(
+        sorted(range(len(demands)), key=lambda viewer_key: demands[viewer_key])
+    ):
         granted[number] = min(demands[number], remaining / (len(demands) - done))
         remaining -= granted[number]
     return granted

@@ -68,7 +68,11 @@ def assign_audio(
         return
     free = [slot for slot in slots if slot.track is None]
     assigned = {slot.track for slot in slots}
-    unassigned = [each for each in audio if each.publisher is not viewer and each not in assigned]
+    unassigned = [
+        candidate
+        for candidate in audio
+        if candidate.publisher is not viewer and candidate not in assigned
+    ]
     for track in unassigned:
         if free:
             connect(free.pop(0), track)
@@ -126,17 +130,17 @@ def assign_video(
     now: float,
 ) -> None:
     """Give the streams that a viewer wants a slot, and choose the layer of each."""
-    wanted = [
-        each
-        for each in video
-        if each.publisher is not viewer and requested_quality(viewer, each) > 0
+    subscribed = [
+        candidate
+        for candidate in video
+        if candidate.publisher is not viewer and requested_quality(viewer, candidate) > 0
     ]
-    del wanted[len(slots) :]
+    del subscribed[len(slots) :]
     for slot in slots:
-        if slot.track is not None and slot.track not in wanted:
+        if slot.track is not None and slot.track not in subscribed:
             connect(slot, None)
     free = [slot for slot in slots if slot.track is None]
-    for track in wanted:
+    for track in subscribed:
         if all(slot.track is not track for slot in slots):
             # `wanted` is no longer than `slots`, so a slot is free.
             connect(free.pop(0), track)
@@ -181,13 +185,13 @@ def changed_demands(
             continue
         best = 0 if track.active else 100
         for viewer in viewers if track.active else ():
-            wanted = requested_quality(viewer, track)
-            if viewer is not track.publisher and wanted > 0:
+            quality = requested_quality(viewer, track)
+            if viewer is not track.publisher and quality > 0:
                 layers = track.layers
                 request = LayerRequest(
                     track.ssrc,
                     track.kind == "screen",
-                    wanted,
+                    quality,
                     viewer.pixels.get(track.ssrc, 0),
                     [0.0] * len(layers),
                     [layer.height for layer in layers],

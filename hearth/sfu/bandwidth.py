@@ -201,11 +201,11 @@ class BandwidthEstimator:
 
     def _losses(self, now: float) -> tuple[float, bool]:
         """Return the recent loss rate, and whether chance explains it."""
-        self._reported = [each for each in self._reported if now - each[0] < _REPORT_TTL_S]
+        self._reported = [report for report in self._reported if now - report[0] < _REPORT_TTL_S]
         self._reported.append((now, self._lost, self._expected))
         self._lost = self._expected = 0.0
-        lost = sum(each[1] for each in self._reported)
-        expected = sum(each[2] for each in self._reported)
+        lost = sum(report[1] for report in self._reported)
+        expected = sum(report[2] for report in self._reported)
         high = _LOSS_HIGH * expected
         return lost / expected if expected else 0.0, lost <= high + _LOSS_SIGMAS * math.sqrt(high)
 

@@ -95,7 +95,7 @@ class BatchSender:
         self.bytes: Any = ffi.buffer(self._arena)
         self.lengths: Any = ffi.new("int[]", MAX_TARGETS)
         self.length_bytes: Any = ffi.buffer(self.lengths)
-        self.length_pointers = [self.lengths + each for each in range(MAX_TARGETS)]
+        self.length_pointers = [self.lengths + index for index in range(MAX_TARGETS)]
         self.parts: Any = _ffi.new("struct iovec[]", MAX_TARGETS)
         self._part_bytes: Any = _ffi.buffer(self.parts)
         self._pointers: dict[int, list[Any]] = {}
@@ -107,7 +107,7 @@ class BatchSender:
         cached = self._pointers.get(stride)
         if cached is None:
             cached = self._pointers[stride] = [
-                self._arena + each * stride for each in range(MAX_TARGETS)
+                self._arena + index * stride for index in range(MAX_TARGETS)
             ]
         return cached
 
@@ -131,7 +131,7 @@ class BatchSender:
         if cached is None:
             start = int(ffi.cast("uintptr_t", self._arena))
             cached = self._parts[stride, length] = b"".join(
-                struct.pack("=QQ", start + each * stride, length) for each in range(MAX_TARGETS)
+                struct.pack("=QQ", start + index * stride, length) for index in range(MAX_TARGETS)
             )
         self._part_bytes[:] = cached
 

@@ -148,7 +148,7 @@ def _clamp(number: int) -> int:
 
 
 def _valid_ssrcs(numbers: Mapping[int, int]) -> dict[int, int]:
-    return {ssrc: _clamp(each) for ssrc, each in numbers.items() if 0 <= ssrc < _SSRC_LIMIT}
+    return {ssrc: _clamp(value) for ssrc, value in numbers.items() if 0 <= ssrc < _SSRC_LIMIT}
 
 
 class MediaProcess:
@@ -251,9 +251,9 @@ class MediaProcess:
             handover_socket, child_handover = socket.socketpair(
                 socket.AF_UNIX, socket.SOCK_SEQPACKET
             )
-            for each in (control_socket, child_control, handover_socket, child_handover):
-                stack.callback(each.close)
-                each.setblocking(False)
+            for sock in (control_socket, child_control, handover_socket, child_handover):
+                stack.callback(sock.close)
+                sock.setblocking(False)
             child_fds = child_control.fileno(), self._udp.fileno(), child_handover.fileno()
             argv = [
                 sys.executable,

@@ -113,9 +113,9 @@ class Room:
             assign_video(viewer, video_slots, video, self.connect, now)
         peers = [peer for peer, _ in viewers]
         for peer, webrtc in viewers:
-            wanted = changed_demands(webrtc.tracks.values(), peers)
-            if wanted:
-                self.sfu.listener.on_demand(peer, wanted)
+            demands = changed_demands(webrtc.tracks.values(), peers)
+            if demands:
+                self.sfu.listener.on_demand(peer, demands)
 
     def connect(self, slot: ReceiveSlot, track: AudioTrack | VideoTrack | None) -> None:
         """Switch a slot to another track or to none, and notify the viewer."""
@@ -220,12 +220,12 @@ class Peer:
 
     def tracks(self) -> list[AudioTrack | VideoTrack]:
         """Return what it publishes, the microphone first."""
-        found: list[AudioTrack | VideoTrack] = [self.microphone]
+        published: list[AudioTrack | VideoTrack] = [self.microphone]
         if self.webrtc is not None:
-            found += [
+            published += [
                 track for track in self.webrtc.tracks.values() if track is not self.microphone
             ]
-        return found
+        return published
 
     @property
     def streams(self) -> Sequence[PublishedStream]:

@@ -105,7 +105,7 @@ def parse(data: bytes) -> list[RtcpMessage]:
                 while body + 4 <= end and nacked < MAX_NACKED:
                     base, mask = struct.unpack_from(">HH", data, body)
                     found = [base, *(base + 1 + bit for bit in range(16) if mask >> bit & 1)]
-                    sequences += [each & 0xFFFF for each in found]
+                    sequences += [number & 0xFFFF for number in found]
                     nacked += len(found)
                     body += 4
                 messages.append(Nack(media, sequences))

@@ -113,11 +113,11 @@ class ReceiveSlot:
 
     def layout(self, codec: str, tail_bytes: int, tag_bytes: int) -> PacketLayout | None:
         """Return its packet layout, or None if the viewer doesn't support the codec."""
-        found = self.codecs.get(codec)
-        if found is None:
+        payload_types = self.codecs.get(codec)
+        if payload_types is None:
             return None
         result = self.template(self.ssrc, tail_bytes)
-        return PacketLayout(found[0], self.tail_id, len(result), tag_bytes)
+        return PacketLayout(payload_types[0], self.tail_id, len(result), tag_bytes)
 
     def template(self, ssrc: int, tail_bytes: int) -> bytes:
         """Return the part of each packet that differs between viewers."""

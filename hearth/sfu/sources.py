@@ -72,9 +72,9 @@ def bind_source(
     mid = _text(rtp.read_extension(data, packet, extension_ids.get(rtp.MID)))
     section = sections.get(mid) if mid is not None else None
     if section is None:
-        for each in sections.values():
-            if each.sends and packet.ssrc in each.ssrcs:
-                section = each
+        for candidate in sections.values():
+            if candidate.sends and packet.ssrc in candidate.ssrcs:
+                section = candidate
     if section is None or not section.sends:
         return None
     track = tracks.get(section.mid)

@@ -43,7 +43,7 @@ class TwccRecorder:
             return None
         base = self._base
         last = max((sequence - base) & 0xFFFF for sequence in self._seen)
-        times = [self._seen.get((base + each) & 0xFFFF) for each in range(last + 1)]
+        times = [self._seen.get((base + offset) & 0xFFFF) for offset in range(last + 1)]
         ticks = [None if at is None else int(at / _TICK_S) for at in times]
         reference = min(tick for tick in ticks if tick is not None) // _REFERENCE_TICKS
         before = reference * _REFERENCE_TICKS

@@ -238,9 +238,9 @@ def main() -> None:
     if not exit_with_parent(parent, serves_clients=True):
         return
     logs.setup("info")
-    sockets = [socket.socket(fileno=each) for each in (control_socket, udp, handover_socket)]
-    for each in sockets:
-        each.setblocking(False)
+    sockets = [socket.socket(fileno=sock) for sock in (control_socket, udp, handover_socket)]
+    for sock in sockets:
+        sock.setblocking(False)
     run_loop(serve(*sockets))
 
 

@@ -139,14 +139,14 @@ def _iter_free_pages(file: int, page_size: int, number: int, depth: int) -> Iter
             yield from _iter_free_pages(file, page_size, low | high << 16 | kind << 32, depth - 1)
         elif flags & _LEAF:
             length, start = low | high << 16, node + _NODE.size + key
-            found = data[start : start + length]
+            page_list = data[start : start + length]
             if kind & _OVERFLOW:
                 at_page = int.from_bytes(data[start : start + 8], "little")
                 pages = -(-(length + _PAGE.size) // page_size)
-                found = _read_pages(file, page_size, at_page, pages)[
+                page_list = _read_pages(file, page_size, at_page, pages)[
                     _PAGE.size : _PAGE.size + length
                 ]
-            numbers = memoryview(found).cast("Q")
+            numbers = memoryview(page_list).cast("Q")
             yield from numbers[1 : 1 + numbers[0]]
 
 

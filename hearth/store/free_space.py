@@ -21,10 +21,10 @@ _FULL_THRESHOLD_BYTES = 1 << 20
 def free_bytes(path: Path) -> int:
     """Return the free bytes on the disk of `path`, or 0 if unknown."""
     try:
-        found = os.statvfs(path)
+        stat = os.statvfs(path)
     except OSError:
         return 0
-    return found.f_bavail * found.f_frsize
+    return stat.f_bavail * stat.f_frsize
 
 
 def disk_full_error(path: Path, needed_bytes: int = 0) -> StorageFullError:

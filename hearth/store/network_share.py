@@ -14,7 +14,7 @@ def detect_network_share(path: Path, mounts: Path = MOUNTS) -> str | None:
 
     Return None for local disks, and if the system does not tell.
     """
-    resolved, found = path.resolve(), None
+    resolved, fs_type = path.resolve(), None
     try:
         lines = mounts.read_text(encoding="utf-8", errors="surrogateescape").splitlines()
     except OSError:
@@ -26,5 +26,5 @@ def detect_network_share(path: Path, mounts: Path = MOUNTS) -> str | None:
         point = Path(re.sub(r"\\([0-7]{3})", lambda m: chr(int(m[1], 8)), mounted.split(" ")[4]))
         # Later mounts shadow earlier ones at the same path.
         if resolved.is_relative_to(point) and len(point.parts) >= longest:
-            longest, found = len(point.parts), source.split(" ")[0]
-    return found if found in NETWORK_FILESYSTEMS else None
+            longest, fs_type = len(point.parts), source.split(" ")[0]
+    return fs_type if fs_type in NETWORK_FILESYSTEMS else None

@@ -98,7 +98,8 @@ class Metrics:
         for name, kind, text, values in self._labeled_collectors:
             lines += _header(name, kind, text)
             lines += [
-                f"{name}{{{labels}}} {_format_number(each)}" for labels, each in values().items()
+                f"{name}{{{labels}}} {_format_number(sample)}"
+                for labels, sample in values().items()
             ]
         name = "hearth_commit_messages"
         lines += _header(name, "histogram", "Entries per message log commit.")

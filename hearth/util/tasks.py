@@ -35,8 +35,8 @@ class BackgroundTasks:
 
     async def wait(self, name: str) -> None:
         """Wait for the currently running tasks with this name."""
-        if named := [task for task in self._running if task.get_name() == name]:
-            await asyncio.wait(named)
+        if matching := [task for task in self._running if task.get_name() == name]:
+            await asyncio.wait(matching)
 
     async def close(self) -> None:
         """Cancel every task and wait until all have ended. Idempotent."""

@@ -45,14 +45,14 @@ def check_port(host: str, port: int) -> PortConflict | None:
 
 def _sockets_on(port: int) -> set[str]:
     """Return the sockets that listen on a port, as the links in /proc name them."""
-    found: set[str] = set()
+    sockets: set[str] = set()
     for table in ("tcp", "tcp6"):
         with suppress(OSError):
             for line in Path("/proc/net", table).read_text().splitlines()[1:]:
                 row = line.split()
                 if row[3] == _TCP_LISTEN and row[1].endswith(f":{port:04X}"):
-                    found.add(f"socket:[{row[9]}]")
-    return found
+                    sockets.add(f"socket:[{row[9]}]")
+    return sockets
 
 
 def _find_program(sockets: set[str]) -> str:

@@ -102,8 +102,8 @@ class ZipWriter:
 
     def _discard(self) -> None:
         self._temp_path.unlink(missing_ok=True)
-        for each in (self._entry, self._zip, self._file):
-            if each is not None:
+        for handle in (self._entry, self._zip, self._file):
+            if handle is not None:
                 # The file is being discarded, so don't flush it.
                 with suppress(OSError, ValueError):
-                    each.close()
+                    handle.close()

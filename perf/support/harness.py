@@ -41,7 +41,7 @@ class BenchmarkError(Exception):
 def compile_program(name: str) -> Path:
     """Compile perf/c/NAME.c and NAME/ if needed, and return the binary."""
     source, program = PERF / "c" / f"{name}.c", BUILD / name
-    newest = max(each.stat().st_mtime for each in (source, *source.with_suffix("").glob("*.h")))
+    newest = max(item.stat().st_mtime for item in (source, *source.with_suffix("").glob("*.h")))
     if not program.exists() or program.stat().st_mtime < newest:
         compiler = shutil.which("gcc") or shutil.which("cc")
         if compiler is None:
@@ -78,9 +78,9 @@ def descendants(pid: int) -> list[int]:
 def cpu_ns(pid: int) -> int:
     """Return the CPU time of a process and its children, from the scheduler's clock."""
     total = 0
-    for each in descendants(pid):
+    for item in descendants(pid):
         try:
-            total += time.clock_gettime_ns((~each << 3) | 2)  # clock_getcpuclockid(3)
+            total += time.clock_gettime_ns((~item << 3) | 2)  # clock_getcpuclockid(3)
         except OSError:
             continue
     return total
@@ -89,8 +89,8 @@ def cpu_ns(pid: int) -> int:
 def rss_bytes(pid: int, kind: str = "VmRSS") -> int:
     """Return the memory of a process and its children. `RssAnon` leaves out mapped files."""
     total = 0
-    for each in descendants(pid):
-        for line in Path(f"/proc/{each}/status").read_text().splitlines():
+    for item in descendants(pid):
+        for line in Path(f"/proc/{item}/status").read_text().splitlines():
             if line.startswith(f"{kind}:"):
                 total += int(line.split()[1]) * 1024
     return total
@@ -223,14 +223,14 @@ class LoadGenerator(PinnedProcess):
         """Run the load, add the server's CPU time as `cpu_us`, and check the counts."""
         seconds = float(str(values.get("seconds", 0)))
         before = self.server.cpu_ns()
-        answer = self.ask("run", wait + seconds, wait=wait, **values)
-        answer["cpu_us"] = (self.server.cpu_ns() - before) / 1000
-        wanted = answer["messages"] * int(str(values.get("expect", 0)))
-        if answer["deliveries"] != wanted:
+        response = self.ask("run", wait + seconds, wait=wait, **values)
+        response["cpu_us"] = (self.server.cpu_ns() - before) / 1000
+        wanted = response["messages"] * int(str(values.get("expect", 0)))
+        if response["deliveries"] != wanted:
             raise BenchmarkError(
-                f"{self.server.name}: {answer['deliveries']} deliveries, not {wanted}"
+                f"{self.server.name}: {response['deliveries']} deliveries, not {wanted}"
             )
-        return answer
+        return response
 
 
 def evict_page_cache(place: Path) -> None:

@@ -68,12 +68,12 @@ def load_or_create(messages: int, members: int, channels: int) -> seed.SeededGui
     progress(f"  filling {place}: {messages} messages, {members} members, {channels} channels")
     begun = time.monotonic()
     shutil.rmtree(place, ignore_errors=True)
-    made = seed.create_guild(place / "data", members, channels, age_s=YEARS_S)
-    asyncio.run(_fill(made, messages))
+    created = seed.create_guild(place / "data", members, channels, age_s=YEARS_S)
+    asyncio.run(_fill(created, messages))
     os.sync()
-    note.write_text(json.dumps({"format": CACHE_VERSION, **asdict(made)}, default=str))
+    note.write_text(json.dumps({"format": CACHE_VERSION, **asdict(created)}, default=str))
     progress(f"  filled in {time.monotonic() - begun:.0f} s")
-    return made
+    return created
 
 
 class BatchWriter:
@@ -102,20 +102,20 @@ class BatchWriter:
 
 def _messages(made: seed.SeededGuild, count: int) -> Iterator[Message]:
     """Yield messages in the order of their IDs, spread over years up to an hour ago."""
-    dice, ids = random.Random(1), SnowflakeGenerator(0)
+    rng, ids = random.Random(1), SnowflakeGenerator(0)
     words = ["and", "then", "the", "server", "comes", "back", "within", "a", "second", "of", "it"]
-    texts = [" ".join(dice.choices(words, k=1 + int(dice.expovariate(1 / 20)))) for _ in range(999)]
+    texts = [" ".join(rng.choices(words, k=1 + int(rng.expovariate(1 / 20)))) for _ in range(999)]
     first_ms = int((time.time() - YEARS_S) * 1000) + 1000
     step_ms = (YEARS_S - 3600) * 1000 / count
     channel = 0
     for i in range(count):
         if i % BURST == 0:
-            channel = dice.choice(made.channels)
-        mentions = (dice.choice(made.users),) if i % MESSAGES_PER_MENTION == 0 else ()
+            channel = rng.choice(made.channels)
+        mentions = (rng.choice(made.users),) if i % MESSAGES_PER_MENTION == 0 else ()
         yield Message(
             id=ids.generate(first_ms + int(i * step_ms)),
             channel_id=channel,
-            author_id=made.users[dice.getrandbits(30) % len(made.users)],
+            author_id=made.users[rng.getrandbits(30) % len(made.users)],
             type=int(MessageType.DEFAULT),
             content=texts[i % 999],
             mentions=mentions,
@@ -160,18 +160,18 @@ async def _fill(made: seed.SeededGuild, count: int) -> None:
     await index.put((), (), IndexProgress(end, built=True))
     await index.close()
 
-    dice = random.Random(2)
+    rng = random.Random(2)
     entities += [
         ReadState(user_id=user_id, channel_id=channel_id, last_message_id=newest[channel_id])
         for user_id in made.users
-        for channel_id in dice.sample(made.channels, min(CHANNELS_READ, len(made.channels)))
+        for channel_id in rng.sample(made.channels, min(CHANNELS_READ, len(made.channels)))
     ]
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
     for i in range(0, len(entities), CHUNK):
-        await directory.commit(entities[i : i + CHUNK], [])
+        await store.commit(entities[i : i + CHUNK], [])
     for name in (unread.NAME, attachments.NAME):
-        await directory.consume(name, end, [], [])
-    await directory.close()
+        await store.consume(name, end, [], [])
+    await store.close()
 
 
 async def _last_journal_row(log: LmdbLog) -> int:

@@ -67,13 +67,13 @@ def _population(accounts: int) -> tuple[list[SeededUser], list[Struct]]:
         int(time.time() - 3600) * 1000,
         random.Random(accounts),
     )
-    people: list[SeededUser] = []
+    users: list[SeededUser] = []
     rows: list[Struct] = []
     for number in range(accounts):
         stored, token = create_token(ids.generate(wall_ms), wall_ms)
-        people.append(SeededUser(stored.user_id, token))
+        users.append(SeededUser(stored.user_id, token))
         rows += User(id=stored.user_id, username=f"member{number}"), stored
-    mixed = [each for _ in range(GUILDS) for each in chance.sample(people, accounts)]
+    mixed = [item for _ in range(GUILDS) for item in chance.sample(users, accounts)]
     for start in range(0, len(mixed), MEMBERS):
         key, *channels = (ids.generate(wall_ms) for _ in range(1 + CHANNELS))
         rows.append(Guild(id=key, name="Perf", owner_id=mixed[start].id))
@@ -83,7 +83,7 @@ def _population(accounts: int) -> tuple[list[SeededUser], list[Struct]]:
         for who in mixed[start : start + MEMBERS]:
             rows.append(Member(guild_id=key, user_id=who.id, joined_at_ms=wall_ms))
             who.channels.append(chance.choice(channels))
-    ring = [each.id for each in chance.sample(people, accounts)]
+    ring = [item.id for item in chance.sample(users, accounts)]
     for distance in range(1, 1 + FRIENDS // 2):
         for place, one in enumerate(ring):
             key, two = ids.generate(wall_ms), ring[place - distance]
@@ -92,14 +92,14 @@ def _population(accounts: int) -> tuple[list[SeededUser], list[Struct]]:
             for me, other in ((one, two), (two, one)):
                 rows.append(Recipient(channel_id=key, user_id=me, joined_at_ms=wall_ms, open=True))
                 rows.append(Relationship(user_id=me, other_id=other, type=1, since_ms=wall_ms))
-    return people, rows
+    return users, rows
 
 
 async def _store(server: Server, rows: list[Struct]) -> None:
-    directory = await open_metadata(server.data, server.env.get("HEARTH_STORAGE_METADATA"))
+    store = await open_metadata(server.data, server.env.get("HEARTH_STORAGE_METADATA"))
     for start in range(0, len(rows), 10_000):
-        await directory.commit(rows[start : start + 10_000], [])
-    await directory.close()
+        await store.commit(rows[start : start + 10_000], [])
+    await store.close()
 
 
 def _fill(server: Server, accounts: int) -> list[SeededUser]:
@@ -110,9 +110,9 @@ def _fill(server: Server, accounts: int) -> list[SeededUser]:
     server.start().stop()
     server.env = env
     server.log.unlink()
-    people, rows = _population(accounts)
+    users, rows = _population(accounts)
     asyncio.run(_store(server, rows))
-    return people[: accounts // ACCOUNTS_PER_SESSION]
+    return users[: accounts // ACCOUNTS_PER_SESSION]
 
 
 class Population:
@@ -133,18 +133,18 @@ class Population:
             server: Any = node
             server.name = node.data.name
             self._loads[node] = self._stack.enter_context(LoadGenerator(server, *CORES))
-            people = self.people[place :: len(nodes)]
-            paths = [(f"{API}/channels/{i}/messages", p.token) for p in people for i in p.channels]
+            users = self.people[place :: len(nodes)]
+            paths = [(f"{API}/channels/{i}/messages", p.token) for p in users for i in p.channels]
             files = {
-                "tokens": [who.token for who in people],
+                "tokens": [who.token for who in users],
                 "posts": [f"POST {path} {token}" for path, token in paths],
                 "pages": [f"GET {path}?limit=50 {token}" for path, token in paths],
             }
             for name, lines in files.items():
                 node.data.with_suffix(f".{name}").write_text("\n".join([*lines, ""]))
-        each, window = len(self.people) // len(nodes), max(1, 64 // len(nodes))
-        self._ask("open", {"tokens": "tokens"}, n=each, window=window, calm=1, wait=self._wait_s)
-        return each * len(nodes)
+        item, window = len(self.people) // len(nodes), max(1, 64 // len(nodes))
+        self._ask("open", {"tokens": "tokens"}, n=item, window=window, calm=1, wait=self._wait_s)
+        return item * len(nodes)
 
     def run(self, requests: str, seconds: float) -> int:
         """Send `posts` or `pages` without a pause, and return their number."""
@@ -154,13 +154,13 @@ class Population:
             "sleeps": 1,
             "shared": 1,
         }
-        answers = self._ask("run", {"requests": requests}, seconds=seconds, **values)
-        return sum(answer["acked"] for answer in answers)
+        responses = self._ask("run", {"requests": requests}, seconds=seconds, **values)
+        return sum(answer["acked"] for answer in responses)
 
     def lost(self) -> int:
         """Return the number of sessions that have ended."""
-        answers = self._ask("idle", {}, seconds=0.01)
-        return sum(max(answer["gone"], answer["told_off"]) for answer in answers)
+        responses = self._ask("idle", {}, seconds=0.01)
+        return sum(max(answer["gone"], answer["told_off"]) for answer in responses)
 
     def _ask(self, command: str, files: dict[str, str], **values: object) -> list[dict[str, Any]]:
         """Give a command to all load generators at once, each with the files of its server."""
@@ -192,12 +192,12 @@ def _lower_priority(node: Node) -> None:
 def run_on_one_machine(accounts: int, workers: int) -> Generator[Population]:
     """Run one server with several workers."""
     with ExitStack() as stack:
-        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
-        server = Server(place / "node", HEARTH_SERVER_WORKERS=str(workers))
-        people = _fill(server, accounts)
+        path = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
+        server = Server(path / "node", HEARTH_SERVER_WORKERS=str(workers))
+        users = _fill(server, accounts)
         stack.callback(server.start().stop)
         _wait_for_workers(server, workers)
-        yield Population(stack, [server], people)
+        yield Population(stack, [server], users)
 
 
 @contextmanager
@@ -209,20 +209,20 @@ def run_in_cluster(
     Yield all nodes too.
     """
     with ExitStack() as stack:
-        place = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
+        path = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
         s3, server = (
-            S3Server(place),
+            S3Server(path),
             postgres.PostgresServer(connections=30 + 3 * gateway_nodes * (1 + workers)),
         )
         stack.callback(s3.kill)
         stack.callback(server.delete)
         database = server.create()
-        nodes = asyncio.run(cluster(place, s3, database, 2 + gateway_nodes, voters=1))
+        nodes = asyncio.run(cluster(path, s3, database, 2 + gateway_nodes, voters=1))
         for node in nodes:
             node.env["HEARTH_CLUSTER_ROLES"] = "jobs" if node in nodes[:2] else "gateway,rest"
             node.env["HEARTH_SERVER_WORKERS"] = "1" if node in nodes[:2] else str(workers)
             stack.callback(kill, node)
-        people = _fill(nodes[0], accounts)
+        users = _fill(nodes[0], accounts)
         server.run("ANALYZE", database.rpartition("/")[2])
         try:
             for node in nodes:
@@ -230,6 +230,6 @@ def run_in_cluster(
                 _wait_for_workers(node, int(node.env["HEARTH_SERVER_WORKERS"]))
                 if workers > 1:
                     _lower_priority(node)
-            yield Population(stack, nodes[2:], people), nodes
+            yield Population(stack, nodes[2:], users), nodes
         except (AssertionError, ExceptionGroup, OSError) as error:
-            raise error_with_logs(place, error) from error
+            raise error_with_logs(path, error) from error

@@ -51,17 +51,17 @@ async def hearth(url: str, count: int) -> float:
     way: Any = WebPushTransport(StubRuntime, services, CONTACT, "encrypted")  # pyright: ignore[reportArgumentType]
     notice = Notification(tag="c1", title="Ann", body="Hi", path="/", kind="dm", at_ms=1)
     devices = [
-        Device(id=i, user_id=i, way="web_push", address=each["endpoint"],
-               key=each["keys"]["p256dh"], auth=each["keys"]["auth"])
-        for i, each in enumerate(subscriptions(url, count))
+        Device(id=i, user_id=i, way="web_push", address=item["endpoint"],
+               key=item["keys"]["p256dh"], auth=item["keys"]["auth"])
+        for i, item in enumerate(subscriptions(url, count))
     ]  # fmt: skip
     await way.send(devices[0], notice)  # Loads the libraries.
     start = time.process_time()
     for i in range(0, count, CONCURRENCY):
         sent = await asyncio.gather(
-            *(way.send(each, notice) for each in devices[i : i + CONCURRENCY])
+            *(way.send(item, notice) for item in devices[i : i + CONCURRENCY])
         )
-        assert {each.result for each in sent} == {"sent"}
+        assert {item.result for item in sent} == {"sent"}
     spent = time.process_time() - start
     await services.close()
     return spent
@@ -72,8 +72,8 @@ def plain(url: str, count: int) -> float:
     vapid = Vapid02()
     vapid.generate_keys()
     start = time.process_time()
-    for each in subscriptions(url, count):
-        webpush(each, " " * PAYLOAD_BYTES, vapid, {"sub": CONTACT}, ttl=86_400)
+    for item in subscriptions(url, count):
+        webpush(item, " " * PAYLOAD_BYTES, vapid, {"sub": CONTACT}, ttl=86_400)
     return time.process_time() - start
 
 

@@ -168,7 +168,7 @@ def create_token(user_id: int, wall_ms: int) -> tuple[Token, str]:
 async def _store(data: Path, entities: list[Struct]) -> None:
     """Store the metadata, and the message log without which the server would not start."""
     load_secret_key(data)
-    directory = await SqlMetadataStore.open(data / DATABASE)
-    await directory.commit(entities, [])
-    await directory.close()
+    store = await SqlMetadataStore.open(data / DATABASE)
+    await store.commit(entities, [])
+    await store.close()
     await LmdbLog(data / "messages", lambda results: None).close()

@@ -186,7 +186,7 @@ def ejabberd(store: str = "sql") -> Server:
         "EJABBERD_LOG_PATH": str(place / "ejabberd.log"),
         "HOME": str(place),
     }
-    with (place / "said").open("wb") as said:
+    with (place / "said").open("wb") as reported:
         return Server(
-            "ejabberd", command, port, speaks=False, stderr=said, env=environment, cwd=place
+            "ejabberd", command, port, speaks=False, stderr=reported, env=environment, cwd=place
         )

@@ -47,10 +47,10 @@ async def serve(port: int, loudest: int) -> None:
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     print(f"ready http://127.0.0.1:{port}", flush=True)
     while line := await reader.readline():
-        asked = json.loads(line)
+        request = json.loads(line)
         may = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
-        peer = sfu.join(asked["room"], asked["user"], may)
-        print(json.dumps({"answer": await peer.offer(asked["offer"])}), flush=True)
+        peer = sfu.join(request["room"], request["user"], may)
+        print(json.dumps({"answer": await peer.offer(request["offer"])}), flush=True)
     sfu.close()
 
 

@@ -127,41 +127,41 @@ def load_or_create(quick: bool) -> YearDataset:
     begun = time.monotonic()
     shutil.rmtree(place, ignore_errors=True)
     place.mkdir(parents=True)
-    made = asyncio.run(_generate(place, users, messages, files, size))
+    created = asyncio.run(_generate(place, users, messages, files, size))
     os.sync()
-    note.write_text(json.dumps({"format": CACHE_VERSION, **asdict(made)}, default=str))
+    note.write_text(json.dumps({"format": CACHE_VERSION, **asdict(created)}, default=str))
     progress(f"  lived in {time.monotonic() - begun:.0f} s")
-    return made
+    return created
 
 
 async def _generate(place: Path, people: int, messages: int, files: int, size: int) -> YearDataset:
     data = place / "data"
     data.mkdir(mode=0o700)
-    dice, ids = random.Random(3), SnowflakeGenerator(NODE)
+    rng, ids = random.Random(3), SnowflakeGenerator(NODE)
     began_ms = int((time.time() - YEAR_S) * 1000)
     blobs = DiskBlobStore(data / "blobs", wall=time.time)
     try:
-        found = await _files(dice, blobs, files, size)
-        faces = await _create_avatars(dice, blobs, people)
+        found = await _files(rng, blobs, files, size)
+        faces = await _create_avatars(rng, blobs, people)
     finally:
         await blobs.close()
     progress("  files are there")
-    dice.shuffle(found)
-    entities, made, rooms = _create_entities(place, dice, ids, began_ms, people, faces)
+    rng.shuffle(found)
+    entities, created, rooms = _create_entities(place, rng, ids, began_ms, people, faces)
     load_secret_key(data)
-    directory = await SqlMetadataStore.open(data / seed.DATABASE)
-    await directory.commit(entities, [])
-    await directory.close()
+    store = await SqlMetadataStore.open(data / seed.DATABASE)
+    await store.commit(entities, [])
+    await store.close()
     committing = BatchWriter()
     log = LmdbLog(data / "messages", committing.committed, sync=False)
-    entries = _entries(dice, ids, began_ms, made, rooms, messages, found)
+    entries = _entries(rng, ids, began_ms, created, rooms, messages, found)
     while chunk := list(islice(entries, CHUNK)):
         await committing.put(log, chunk)
     await log.close()
     progress("  messages are there")
-    await _run_consumers(data, dice, made, rooms)
-    size = sum(each.size for each in found)
-    return dataclasses.replace(made, messages=messages, files=len(found), bytes=size)
+    await _run_consumers(data, rng, created, rooms)
+    size = sum(item.size for item in found)
+    return dataclasses.replace(created, messages=messages, files=len(found), bytes=size)
 
 
 # Users and channels
@@ -169,7 +169,7 @@ async def _generate(place: Path, people: int, messages: int, files: int, size: i
 
 def _create_entities(
     place: Path,
-    dice: random.Random,
+    rng: random.Random,
     ids: SnowflakeGenerator,
     wall_ms: int,
     people: int,
@@ -210,14 +210,14 @@ def _create_entities(
                 position=len(ROLES) - i,
                 permissions=bits,
                 hoist=i < 2,
-                color=dice.getrandbits(24),
+                color=rng.getrandbits(24),
                 mentionable=True,
             )
         )
     holders: dict[int, list[int]] = {role: [] for role in roles}
     for i, user in enumerate(users):
         # The staff also sees the veterans' channels.
-        mine = [roles[0], roles[4]] if i < STAFF else dice.sample(roles[1:], dice.randrange(3))
+        mine = [roles[0], roles[4]] if i < STAFF else rng.sample(roles[1:], rng.randrange(3))
         entities.append(
             Member(guild_id=guild, user_id=user, joined_at_ms=wall_ms, roles=tuple(sorted(mine)))
         )
@@ -261,30 +261,30 @@ def _create_entities(
                 )
             )
             who = [*users] if sees is None else [*holders[sees]]
-            dice.shuffle(who)
+            rng.shuffle(who)
             rooms.append(ActiveChannel(channel, guild, who, 1 / (1 + len(rooms))))
             if sees is None:
                 seen.append(channel)
-    _create_dms(entities, new, dice, wall_ms, users, rooms)
+    _create_dms(entities, new, rng, wall_ms, users, rooms)
     path = place / "tokens"
     path.write_text("".join(f"{token}\n" for token in tokens))
     channels = [room.id for room in rooms if room.guild is not None]
-    made = YearDataset(
+    created = YearDataset(
         place / "data", path, guild, channels, seen, users, owner_token, vocabulary(), roles
     )
-    return entities, made, rooms
+    return entities, created, rooms
 
 
 def _create_dms(
     entities: list[Struct],
     new: Callable[[], int],
-    dice: random.Random,
+    rng: random.Random,
     wall_ms: int,
     users: list[int],
     rooms: list[ActiveChannel],
 ) -> None:
     """Create DMs of friends, and groups."""
-    pairs = {tuple(sorted(dice.sample(users, 2))) for _ in range(DMS)}
+    pairs = {tuple(sorted(rng.sample(users, 2))) for _ in range(DMS)}
     for one, other in sorted(pairs):
         for mine, theirs in ((one, other), (other, one)):
             entities.append(
@@ -295,7 +295,7 @@ def _create_dms(
                     since_ms=wall_ms,
                 )
             )
-    groups = [tuple(dice.sample(users, dice.randint(3, 8))) for _ in range(GROUPS)]
+    groups = [tuple(rng.sample(users, rng.randint(3, 8))) for _ in range(GROUPS)]
     for who in [*sorted(pairs), *groups]:
         channel, dm = new(), len(who) == 2
         entities.append(
@@ -326,16 +326,16 @@ async def _store_blob(blobs: DiskBlobStore, data: bytes) -> bytes:
 
 
 async def _files(
-    dice: random.Random, blobs: DiskBlobStore, count: int, size: int
+    rng: random.Random, blobs: DiskBlobStore, count: int, size: int
 ) -> list[Attachment]:
     """Create files: two thirds images from a hundred motifs, and others for the remaining size.
 
     Their IDs are 0.
     """
-    motifs = [_sample_jpeg(dice) for _ in range(max(3, min(100, count // 20)))]
+    motifs = [_sample_jpeg(rng) for _ in range(max(3, min(100, count // 20)))]
     images: list[Attachment] = []
     for i in range(count * 2 // 3):
-        data, width, height, placeholder = dice.choice(motifs)
+        data, width, height, placeholder = rng.choice(motifs)
         # A comment makes each image unique.
         data = data[:2] + b"\xff\xfe\x00\x0a" + i.to_bytes(8, "big") + data[2:]
         images.append(
@@ -353,11 +353,11 @@ async def _files(
     others: list[Attachment] = []
     kinds = (("pdf", "application/pdf"), ("zip", "application/zip"), ("mp4", "video/mp4"),
              ("ogg", "audio/ogg"), ("txt", "text/plain"))  # fmt: skip
-    shares = [dice.lognormvariate(0, 1.2) for _ in range(count - len(images))]
-    each = max(size - sum(image.size for image in images), 1000 * len(shares)) / sum(shares)
+    shares = [rng.lognormvariate(0, 1.2) for _ in range(count - len(images))]
+    item = max(size - sum(image.size for image in images), 1000 * len(shares)) / sum(shares)
     for i, share in enumerate(shares):
-        ending, kind = dice.choice(kinds)
-        data = dice.randbytes(max(1, int(share * each)))
+        ending, kind = rng.choice(kinds)
+        data = rng.randbytes(max(1, int(share * item)))
         others.append(
             Attachment(
                 id=0,
@@ -370,11 +370,11 @@ async def _files(
     return images + others
 
 
-def _sample_jpeg(dice: random.Random) -> tuple[bytes, int, int, str]:
+def _sample_jpeg(rng: random.Random) -> tuple[bytes, int, int, str]:
     """Return a JPEG of varied size with its width, height and placeholder."""
-    width, height = dice.randint(320, 1920), dice.randint(240, 1280)
+    width, height = rng.randint(320, 1920), rng.randint(240, 1280)
     small = (max(2, width // 3), max(2, height // 3))
-    bands = [Image.effect_noise(small, dice.uniform(20, 90)) for _ in range(3)]
+    bands = [Image.effect_noise(small, rng.uniform(20, 90)) for _ in range(3)]
     box = (0.0, 0.0, 1.0 * small[0], 1.0 * small[1])
     image = Image.merge("RGB", bands).transform(
         (width, height), Image.Transform.EXTENT, box, Image.Resampling.BICUBIC
@@ -387,7 +387,7 @@ def _sample_jpeg(dice: random.Random) -> tuple[bytes, int, int, str]:
     return into.getvalue(), width, height, mark
 
 
-async def _create_avatars(dice: random.Random, blobs: DiskBlobStore, count: int) -> list[Asset]:
+async def _create_avatars(rng: random.Random, blobs: DiskBlobStore, count: int) -> list[Asset]:
     """Create avatars. The caller adds their owners."""
     found: list[Asset] = []
     for _ in range(count):
@@ -404,16 +404,16 @@ async def _create_avatars(dice: random.Random, blobs: DiskBlobStore, count: int)
 
 def vocabulary() -> list[str]:
     """Return made-up words, the most frequent first."""
-    dice = random.Random(4)
+    rng = random.Random(4)
     parts = [a + b for a in "bdfgklmnprstvz" for b in ("a", "e", "i", "o", "u", "ei", "or")]
     found: dict[str, None] = {}
     while len(found) < VOCABULARY:
-        found["".join(dice.choices(parts, k=dice.choice((1, 2, 2, 3, 3, 4))))] = None
+        found["".join(rng.choices(parts, k=rng.choice((1, 2, 2, 3, 3, 4))))] = None
     return [*found]
 
 
 def _entries(
-    dice: random.Random,
+    rng: random.Random,
     ids: SnowflakeGenerator,
     began_ms: int,
     made: YearDataset,
@@ -427,49 +427,49 @@ def _entries(
     busy = list(accumulate(room.weight for room in rooms))
     step_ms = (YEAR_S - 3600) * 1000 / count
     bundles = [
-        each for i in range(0, len(files), 3) for each in (files[i : i + 2], files[i + 2 : i + 3])
+        item for i in range(0, len(files), 3) for item in (files[i : i + 2], files[i + 2 : i + 3])
     ]
-    with_files = frozenset(dice.sample(range(count), len(bundles)))
+    with_files = frozenset(rng.sample(range(count), len(bundles)))
     room, burst = rooms[0], 0
     for i in range(count):
         if not burst:
-            room = dice.choices(rooms, cum_weights=busy)[0]
-            burst = 1 + int(dice.expovariate(1 / 8))
+            room = rng.choices(rooms, cum_weights=busy)[0]
+            burst = 1 + int(rng.expovariate(1 / 8))
         burst -= 1
         now_ms = began_ms + 1000 + int(i * step_ms)
         # In each room a few users write most of the messages.
-        author = room.people[int(len(room.people) * dice.random() ** 2)]
-        text = " ".join(dice.choices(words, cum_weights=weights, k=2 + int(dice.expovariate(0.09))))
+        author = room.people[int(len(room.people) * rng.random() ** 2)]
+        text = " ".join(rng.choices(words, cum_weights=weights, k=2 + int(rng.expovariate(0.09))))
         message = Message(
             id=0, channel_id=room.id, author_id=author, type=int(MessageType.DEFAULT), content=text
         )
-        message = _enrich(dice, made, room, message)
+        message = _enrich(rng, made, room, message)
         if i in with_files:
-            kept = tuple(replace(each, id=ids.generate(now_ms)) for each in bundles.pop())
+            kept = tuple(replace(item, id=ids.generate(now_ms)) for item in bundles.pop())
             message = replace(message, attachments=kept)
         message = replace(message, id=ids.generate(now_ms))
         yield LogEntry(EntryKind.CREATE, room.id, message.id, encode_record(message))
-        yield from _later_changes(dice, room, message, now_ms)
+        yield from _later_changes(rng, room, message, now_ms)
         room.last.append(message.id)
         del room.last[:-20]
 
 
 def _enrich(
-    dice: random.Random, made: YearDataset, room: ActiveChannel, message: Message
+    rng: random.Random, made: YearDataset, room: ActiveChannel, message: Message
 ) -> Message:
     """Add links, mentions, replies, embeds or other scripts to some messages."""
-    chance = dice.random()
+    chance = rng.random()
     text = message.content
     if chance < 0.04:
-        text += f" https://{dice.choice(HOSTS)}/{dice.getrandbits(24):x}"
+        text += f" https://{rng.choice(HOSTS)}/{rng.getrandbits(24):x}"
         message = replace(message, content=text)
     elif chance < 0.10:
-        user = dice.choice(room.people)
+        user = rng.choice(room.people)
         message = replace(message, content=f"<@{user}> {text}", mentions=(user,))
     elif chance < 0.12:
-        message = replace(message, content="".join(dice.choices(IDEOGRAPHS, k=12)))
+        message = replace(message, content="".join(rng.choices(IDEOGRAPHS, k=12)))
     elif chance < 0.125 and room.guild is not None:
-        role = dice.choice(made.roles)
+        role = rng.choice(made.roles)
         message = replace(message, content=f"<@&{role}> {text}", mention_roles=(role,))
     elif chance < 0.126 and room.guild is not None:
         message = replace(message, content=f"@everyone {text}", mention_everyone=True)
@@ -477,21 +477,21 @@ def _enrich(
         embed = Embed(
             title=text[:60],
             description=text,
-            url=f"https://{dice.choice(HOSTS)}/",
+            url=f"https://{rng.choice(HOSTS)}/",
             fields=[EmbedField(name="what", value=text[:40])],
         )
         message = replace(message, embeds=embeds_json([embed]))
     elif chance < 0.27 and room.last:
-        to = MessageReference(room.id, dice.choice(room.last), room.guild)
+        to = MessageReference(room.id, rng.choice(room.last), room.guild)
         message = replace(message, type=int(MessageType.REPLY), reference=to)
     return message
 
 
 def _later_changes(
-    dice: random.Random, room: ActiveChannel, message: Message, now_ms: int
+    rng: random.Random, room: ActiveChannel, message: Message, now_ms: int
 ) -> Iterator[LogEntry]:
     """Yield the later edits, deletions, reactions and pins of a message."""
-    chance = dice.random()
+    chance = rng.random()
     if chance < 0.02 and not message.attachments:
         yield LogEntry(EntryKind.DELETE, room.id, message.id)
         return
@@ -499,9 +499,9 @@ def _later_changes(
         edited = replace(message, content=f"{message.content} edited", edited_at_ms=now_ms + 9000)
         yield LogEntry(EntryKind.UPDATE, room.id, message.id, encode_record(edited))
     elif chance < 0.14:
-        for name in dice.sample(EMOJI, dice.choice((1, 1, 1, 2, 3))):
+        for name in rng.sample(EMOJI, rng.choice((1, 1, 1, 2, 3))):
             emoji = ReactionEmoji(None, name)
-            for user in dice.sample(room.people, min(len(room.people), dice.randint(1, 5))):
+            for user in rng.sample(room.people, min(len(room.people), rng.randint(1, 5))):
                 yield LogEntry(
                     EntryKind.MARK,
                     room.id,
@@ -516,7 +516,7 @@ def _later_changes(
 
 
 async def _run_consumers(
-    data: Path, dice: random.Random, made: YearDataset, rooms: list[ActiveChannel]
+    data: Path, rng: random.Random, made: YearDataset, rooms: list[ActiveChannel]
 ) -> None:
     """Let all consumers catch up, then check that everything agrees."""
     states: list[ReadState] = []
@@ -534,7 +534,7 @@ async def _run_consumers(
                 states += [
                     ReadState(user_id=user, channel_id=room.id, last_message_id=last)
                     for user in room.people
-                    if dice.random() < 0.9
+                    if rng.random() < 0.9
                 ]
         await runtime.write(states)
         # Do the hourly clean-up now, so that it does not disturb a measurement.

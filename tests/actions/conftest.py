@@ -72,8 +72,8 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     """Return a guild whose calls enter at the leader or at a follower."""
-    made = await AppHarness.build(request.param)
-    yield made
-    differences = await made.differences()
-    await made.close()
+    env = await AppHarness.build(request.param)
+    yield env
+    differences = await env.differences()
+    await env.close()
     assert differences == []

@@ -23,7 +23,7 @@ def minimal_value(types, limits, key=""):
     if kind in FACTS["schemas"]:
         required, _, inner = _fields(kind)
         return {
-            name: minimal_value(each, inner.get(name, {}), name) for name, each in required.items()
+            name: minimal_value(item, inner.get(name, {}), name) for name, item in required.items()
         }
     if kind.startswith("["):
         return [minimal_value(kind[1:-1], limits.get("items", {}), key)] * limits.get(

@@ -82,7 +82,7 @@ class Document:
         facts["required"] = {key: types[key] for key in sorted(types) if key in required}
         facts["optional"] = {key: types[key] for key in sorted(types) if key not in required}
         limits = {key: self.limits(properties[key]) for key in sorted(properties)}
-        limits = {key: each for key, each in limits.items() if each}
+        limits = {key: item for key, item in limits.items() if item}
         if limits:
             facts["limits"] = limits
 
@@ -128,7 +128,7 @@ class Document:
         kind = next((kind for kind in CONTENT if kind in content), None)
         if kind:
             facts["form"] = self.types(content[kind]["schema"], f"{name}.body")
-            facts["body"] = sorted({key for each in self.named(facts["form"]) for key in each})
+            facts["body"] = sorted({key for item in self.named(facts["form"]) for key in item})
         for _, reply in sorted(good.items()):
             kinds = reply.get("content", {})
             if "application/json" in kinds:

@@ -58,8 +58,8 @@ def schema_errors(types: str, value: Any, path: str) -> list[str]:
             return [f"{path}: a list, not {types}"]
         return [
             fault
-            for i, each in enumerate(value)
-            for fault in schema_errors(inner, each, f"{path}.{i}")
+            for i, item in enumerate(value)
+            for fault in schema_errors(inner, item, f"{path}.{i}")
         ]
     if isinstance(value, dict):
         # If there are several schemas, compare with the most similar one.
@@ -70,8 +70,8 @@ def schema_errors(types: str, value: Any, path: str) -> list[str]:
         if inner is not None:
             return [
                 fault
-                for key, each in value.items()
-                for fault in schema_errors(inner, each, f"{path}.{key}")
+                for key, item in value.items()
+                for fault in schema_errors(inner, item, f"{path}.{key}")
             ]
         return [] if "object" in names else [f"{path}: an object, not {types}"]
     kind = JSON_TYPES[type(value)]
@@ -84,12 +84,12 @@ def object_errors(schema: str, value: dict[str, Any], path: str) -> list[str]:
     facts = FACTS["schemas"][schema]
     types = facts["required"] | facts["optional"]
     found = [f"{path}.{name}: missing" for name in facts["required"] if name not in value]
-    for name, each in value.items():
+    for name, item in value.items():
         if name in types:
-            found += schema_errors(types[name], each, f"{path}.{name}")
+            found += schema_errors(types[name], item, f"{path}.{name}")
             limits = facts.get("limits", {}).get(name, {})
-            if each not in EXTRA_VALUES.get((schema, name), []):
-                found += value_errors(limits, each, f"{path}.{name}")
+            if item not in EXTRA_VALUES.get((schema, name), []):
+                found += value_errors(limits, item, f"{path}.{name}")
         elif name not in EXTRA_FIELDS.get(schema, ()):
             found.append(f"{path}.{name}: not in {schema}")
     return found
@@ -101,8 +101,8 @@ def value_errors(limits: dict[str, Any], value: Any, path: str) -> list[str]:
         items = limits.get("items", {})
         return [
             fault
-            for i, each in enumerate(value)
-            for fault in value_errors(items, each, f"{path}.{i}")
+            for i, item in enumerate(value)
+            for fault in value_errors(items, item, f"{path}.{i}")
         ]
     if isinstance(value, str):
         if limits.get("format") == "snowflake" and not value.isdecimal():

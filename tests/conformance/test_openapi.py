@@ -208,12 +208,12 @@ LACKS = {
 def keys_of(form: Any) -> set[str]:
     """Return the JSON keys of a request, or of each item of a list."""
     if isinstance(form, UnionType) and all(
-        hasattr(each, "__struct_config__") for each in get_args(form)
+        hasattr(item, "__struct_config__") for item in get_args(form)
     ):
         return {"type"}.union(*map(keys_of, get_args(form)))
     while get_origin(form) is not None:
         form = get_args(form)[0]
-    return set() if form is None else {each.encode_name for each in fields(form)}
+    return set() if form is None else {item.encode_name for item in fields(form)}
 
 
 @pytest.mark.parametrize("name", [name for name in OPERATIONS if name in FACTS["operations"]])

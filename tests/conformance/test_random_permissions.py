@@ -312,14 +312,14 @@ def in_channel(spec: GuildSpec, member: GuildSpec, channel: GuildSpec, base: set
         ruling = next((x for x in spec["channels"] if x["id"] == channel["parent"]), None)
     if ruling is None:
         return set()
-    said = {x["id"]: x for x in ruling["overwrites"]}
+    reported = {x["id"]: x for x in ruling["overwrites"]}
     can = set(base)
     for together in ([GUILD_ID], member["roles"], [member["id"]]):
-        those = [said[id] for id in together if id in said]
-        for each in those:
-            can -= named(each["deny"]) - set(NOT_IN_CHANNELS.split())
-        for each in those:
-            can |= named(each["allow"]) - set(NOT_IN_CHANNELS.split())
+        those = [reported[id] for id in together if id in reported]
+        for item in those:
+            can -= named(item["deny"]) - set(NOT_IN_CHANNELS.split())
+        for item in those:
+            can |= named(item["allow"]) - set(NOT_IN_CHANNELS.split())
     if "VIEW_CHANNEL" not in can:
         return set()
     if channel["type"] == PRIVATE_THREAD and not (

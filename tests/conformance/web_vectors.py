@@ -61,7 +61,7 @@ def _vector(seed: str) -> dict[str, Any]:
 
 def text() -> str:
     """Return the file's content, one guild per line."""
-    return "[\n" + ",\n".join(json.dumps(each) for each in vectors()) + "\n]\n"
+    return "[\n" + ",\n".join(json.dumps(item) for item in vectors()) + "\n]\n"
 
 
 if __name__ == "__main__":

@@ -221,12 +221,12 @@ async def _add_plans(demo: Demo) -> None:
 async def _add_evening(demo: Demo) -> None:
     ids: dict[str, str] = {}
     for author, text in content.EVENING:
-        more: dict[str, Any] = {}
+        extra: dict[str, Any] = {}
         if author == "tiger":
-            more["message_reference"] = {"message_id": ids["fox"]}
+            extra["message_reference"] = {"message_id": ids["fox"]}
         if author == "hedgehog":
-            more["files"] = {"lake.jpg": media.encode(media.landscape(2400, 700), "JPEG")}
-        ids[author] = await demo.post(author, "general", text, **more)
+            extra["files"] = {"lake.jpg": media.encode(media.landscape(2400, 700), "JPEG")}
+        ids[author] = await demo.post(author, "general", text, **extra)
     messages = f"/channels/{demo.channels['general']}/messages"
     for user, emoji in ((OWNER, "😍"), ("panda", "😍"), ("fox", f"moon:{demo.emoji['moon']}")):
         await demo.request(user, "PUT", f"{messages}/{ids['hedgehog']}/reactions/{emoji}/@me")

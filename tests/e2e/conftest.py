@@ -21,13 +21,13 @@ def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Data of a server with ann and bob in a guild."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
-    made = Server(tmp_path_factory.mktemp("den") / "data").start()
+    created = Server(tmp_path_factory.mktemp("den") / "data").start()
     for name in ("ann", "bob"):
-        made.admin_call("create_user", {"username": name, "password": PASSWORD})
-    guild, _ = made.guild("Den", "ann")
-    made.join(guild, "bob")
-    assert made.stop() == 0
-    return made.data
+        created.admin_call("create_user", {"username": name, "password": PASSWORD})
+    guild, _ = created.guild("Den", "ann")
+    created.join(guild, "bob")
+    assert created.stop() == 0
+    return created.data
 
 
 @pytest.fixture
@@ -44,16 +44,16 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
 @pytest_asyncio.fixture(loop_scope="session")
 async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
     """Return a function that makes an API client for a user. The clients close with the test."""
-    made: list[Client] = []
+    created: list[Client] = []
 
     def client(name: str) -> Client:
         token = server.admin_call("create_token", {"user": name})["token"]
-        made.append(Client(server, 0, token, name=name))
-        return made[-1]
+        created.append(Client(server, 0, token, name=name))
+        return created[-1]
 
     yield client
-    for each in made:
-        await each.close()
+    for item in created:
+        await item.close()
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
@@ -74,8 +74,8 @@ async def launch() -> AsyncIterator[Launch]:
             return running[program]
 
         yield launched
-        for each in running.values():
-            await each.close()
+        for item in running.values():
+            await item.close()
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")

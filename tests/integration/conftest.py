@@ -73,9 +73,11 @@ class GuildEnv:
 
     async def say(self, who: Client, content: str, **more: Any) -> Any:
         """Send a message, and return its object."""
-        answer = await who.post(f"/channels/{self.channel}/messages", {"content": content, **more})
-        assert answer.status == 200, answer.body
-        return answer.body
+        response = await who.post(
+            f"/channels/{self.channel}/messages", {"content": content, **more}
+        )
+        assert response.status == 200, response.body
+        return response.body
 
 
 @pytest.fixture
@@ -87,23 +89,23 @@ def password() -> str | None:
 @pytest.fixture
 async def guild_env(server: Server, password: str | None) -> AsyncIterator[GuildEnv]:
     """Create a guild with two users."""
-    made = GuildEnv(server, password)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(server, password)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
 @pytest.fixture
 async def gateway_env() -> AsyncIterator[GatewayEnv]:
     """Create a guild with ann, bob and a bot, and a second one with only ann. Cat has none."""
-    made = await GatewayEnv.build()
+    env = await GatewayEnv.build()
     for user_id in (ANN, BOB, CAT):
-        await made.create_user(user_id)
-    await made.create_user(BOT, bot=True, flags=FLAGS)
-    await made.guild(GUILD_ID, ANN, [BOB, BOT])
-    await made.guild(OTHER_GUILD_ID, ANN)
-    yield made
-    await made.close()
+        await env.create_user(user_id)
+    await env.create_user(BOT, bot=True, flags=FLAGS)
+    await env.guild(GUILD_ID, ANN, [BOB, BOT])
+    await env.guild(OTHER_GUILD_ID, ANN)
+    yield env
+    await env.close()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

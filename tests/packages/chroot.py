@@ -47,12 +47,12 @@ class Release:
         require_programs("gcc", "dpkg-deb", "minisign")
         if not NATIVE or not any(ROOT.glob(f".cache/release/{NATIVE}/wheels-*")):
             pytest.skip("the parts of a release are not downloaded: packaging/test-deps.sh")
-        said = output(
+        reported = output(
             *(sys.executable, "-m", "release", "build", "--offline", "--out", folder, *options),
             cwd=source,
             env=os.environ | {"PYTHONPATH": f"{source}/packaging"},
         )
-        return cls(folder, said)
+        return cls(folder, reported)
 
     def file(self, ending: str = "") -> Path:
         """Return the executable, or the file beside it with this ending."""

@@ -45,7 +45,7 @@ def test_heic_decodes_without_the_gpl_encoder(tree: Path, tmp_path: Path) -> Non
 
 
 def test_every_file_has_a_hash_and_a_signature(release: Release, keys: Path, tree: Path) -> None:
-    names = {each.name for each in release.folder.iterdir() if each.suffix != ".minisig"}
+    names = {path.name for path in release.folder.iterdir() if path.suffix != ".minisig"}
     checked = output("sha256sum", "--check", "SHA256SUMS", cwd=release.folder)
     assert set(re.findall(r"(.*): OK", checked)) == names - {"SHA256SUMS"}
     for name in names - {"release.pub"}:
@@ -82,10 +82,10 @@ def test_the_locks_of_a_release_follow_the_others() -> None:
 
     shipped = versions("requirements-release.lock")
     for_building = re.compile("editables|hatchling|packaging|pathspec|tomlkit|trove-classifiers")
-    needed = {each for each in versions("requirements.lock") if not for_building.match(each)}
+    needed = {item for item in versions("requirements.lock") if not for_building.match(item)}
     assert needed <= shipped, "run make lock"
     untested = shipped - versions("requirements-dev.lock")
-    assert {each.partition("==")[0] for each in untested} <= {"setuptools"}, "run make lock"
+    assert {item.partition("==")[0] for item in untested} <= {"setuptools"}, "run make lock"
 
 
 def test_dpkg_sorts_versions_as_python_does(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -55,7 +55,7 @@ def image(release: Release, root: Chroot) -> ChrootServer:
     assert whole["architecture"] == release.architecture
     config = whole["config"]
     root.user = config["User"]
-    root.variables |= dict(each.split("=", 1) for each in config["Env"])
+    root.variables |= dict(item.split("=", 1) for item in config["Env"])
     return ChrootServer(root, [*config["Entrypoint"], *config["Cmd"]], "data")
 
 

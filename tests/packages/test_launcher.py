@@ -29,8 +29,8 @@ def pretend_unpacked(folder: Path, tree: Path, script: str) -> None:
     """Put a shell script where the executable expects its unpacked program."""
     program = folder / tree.name / "bin/hearth"
     program.parent.mkdir(parents=True, mode=0o700)
-    for each in (folder, program.parents[1]):
-        each.chmod(0o700)
+    for item in (folder, program.parents[1]):
+        item.chmod(0o700)
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
 
@@ -38,8 +38,8 @@ def pretend_unpacked(folder: Path, tree: Path, script: str) -> None:
 def test_the_program_gets_its_words_and_its_file(release: Release, tree: Path, place: Path) -> None:
     pretend_unpacked(place / ".cache/hearth/programs", tree, 'echo "$HEARTH_EXECUTABLE" "$#" "$1"')
     (place / "link").symlink_to(release.file())
-    said = output("./link", "a  b", "", cwd=place, env={"HOME": str(place)})
-    assert said == f"{release.file()} 2 a  b\n"
+    reported = output("./link", "a  b", "", cwd=place, env={"HOME": str(place)})
+    assert reported == f"{release.file()} 2 a  b\n"
 
 
 def test_a_running_program_locks_its_tree(release: Release, tree: Path, place: Path) -> None:
@@ -83,8 +83,8 @@ def test_a_damaged_download_leaves_nothing(release: Release, place: Path, damage
     with file.open("r+b") as opened:
         opened.seek(2_000_000)
         opened.truncate() if damage == "cut" else opened.write(bytes(300_000))
-    said = refusal(file, HEARTH_UNPACKED=place / "programs")
-    assert said == f"Error: {file} is incomplete or damaged. Download it again.\n"
+    error = refusal(file, HEARTH_UNPACKED=place / "programs")
+    assert error == f"Error: {file} is incomplete or damaged. Download it again.\n"
     assert [*(place / "programs").iterdir()] == []
 
 
@@ -93,9 +93,9 @@ def test_a_damaged_download_leaves_nothing(release: Release, place: Path, damage
 )
 def test_an_unfit_disk_is_named(release: Release, place: Path, option: str, reason: str) -> None:
     script = f'mount -t tmpfs -o mode=700,{option} none "$0"; "$@" || {{ ls -A "$0"; exit 1; }}'
-    words = ("unshare", "--mount", "--map-root-user", "sh", "-ec", script, place)
-    probe("mounts in a user namespace", *words, "true")
-    assert reason in refusal(*words, release.file(), HEARTH_UNPACKED=place, PATH=os.environ["PATH"])
+    args = ("unshare", "--mount", "--map-root-user", "sh", "-ec", script, place)
+    probe("mounts in a user namespace", *args, "true")
+    assert reason in refusal(*args, release.file(), HEARTH_UNPACKED=place, PATH=os.environ["PATH"])
 
 
 def test_starts_at_once_share_one_tree_and_remove_old_ones(
@@ -111,10 +111,10 @@ def test_starts_at_once_share_one_tree_and_remove_old_ones(
     fcntl.flock(held, fcntl.LOCK_SH)
     words, env = (release.file(), "--version"), {"HEARTH_UNPACKED": str(place)}
     starts = [subprocess.Popen(words, env=env, stdout=subprocess.PIPE, text=True) for _ in range(2)]
-    said = [start.communicate()[0] for start in starts]
+    reported = [start.communicate()[0] for start in starts]
     os.close(held)
-    assert said == [VERSION] * 2
-    assert {each.name for each in place.iterdir()} == {tree.name, running, previous, "notes"}
+    assert reported == [VERSION] * 2
+    assert {path.name for path in place.iterdir()} == {tree.name, running, previous, "notes"}
 
 
 @pytest.mark.slow
@@ -129,4 +129,4 @@ def test_kills_never_leave_half_a_tree(release: Release, tree: Path, place: Path
             output("diff", "--recursive", "--brief", tree, place / tree.name)
             shutil.rmtree(place / tree.name)
     assert output(release.file(), "--version", env=env) == VERSION
-    assert [each.name for each in place.iterdir()] == [tree.name]
+    assert [path.name for path in place.iterdir()] == [tree.name]

@@ -59,7 +59,7 @@ def test_the_executable_is_small_and_whole(whole: Release, place: Path, architec
     shutil.copy(file, root.folder / "hearth")
     output(*root.command("/hearth", "--version"))
     (tree,) = root.folder.glob(".hearth-programs/*")
-    assert sum(each.stat().st_size for each in tree.rglob("*") if each.is_file()) <= 180e6
+    assert sum(path.stat().st_size for path in tree.rglob("*") if path.is_file()) <= 180e6
     output(*root.command(f"/.hearth-programs/{tree.name}/bin/python3", "-c", LOAD_EVERYTHING))
 
 

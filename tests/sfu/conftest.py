@@ -32,9 +32,9 @@ class SfuRig:
 
     def browser(self, **words: Any) -> TestPeer:
         """Create a browser that is not in a room yet."""
-        made = TestPeer(**words)
-        self.peers.append(made)
-        return made
+        created = TestPeer(**words)
+        self.peers.append(created)
+        return created
 
     async def join(
         self, room_id: int, user_id: int, may: MediaPermissions = ALL_PERMISSIONS, **words: Any
@@ -51,13 +51,13 @@ class SfuRig:
 @pytest.fixture
 async def rig() -> AsyncIterator[SfuRig]:
     """Start a media server. Close the server and all browsers after the test."""
-    told = RecordingListener()
-    sfu = Sfu(told)
+    listener = RecordingListener()
+    sfu = Sfu(listener)
     await sfu.open("127.0.0.1", 0)
-    made = SfuRig(sfu, told)
+    created = SfuRig(sfu, listener)
     try:
-        yield made
+        yield created
     finally:
-        for peer in made.peers:
+        for peer in created.peers:
             peer.close()
         sfu.close()

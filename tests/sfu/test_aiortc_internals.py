@@ -164,7 +164,7 @@ def test_large_libraries_are_imported_only_when_needed():
         "import sys, hearth.server.run, hearth.sfu.sfu\n"
         f"print([name for name in {heavy!r} if name in sys.modules])"
     )
-    said = subprocess.run(
+    reported = subprocess.run(
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True
     )
-    assert said.stdout.strip() == "[]"
+    assert reported.stdout.strip() == "[]"

@@ -65,11 +65,11 @@ def test_consecutive_packets_need_no_step():
 def test_sequence_numbers_continue_when_the_source_changes(sources: list[tuple[int, int, int]]):
     numbers, now = SequenceRewriter(90_000), 5_000.0
     out: list[tuple[int, int]] = []
-    for each, (_, sequence, timestamp) in enumerate(sources):
+    for item, (_, sequence, timestamp) in enumerate(sources):
         for step in range(4):
             now += 0.033
             out.append(
-                numbers.rewrite(each, (sequence + step) % 65536, timestamp + step * 2970, now)
+                numbers.rewrite(item, (sequence + step) % 65536, timestamp + step * 2970, now)
             )
     assert {(b[0] - a[0]) % 65536 for a, b in itertools.pairwise(out)} <= {1}
     assert all(0 < (b[1] - a[1]) % (1 << 32) < 9000 for a, b in itertools.pairwise(out))
@@ -128,11 +128,11 @@ def test_vp8_keyframes_are_recognized():
 
 @given(st.integers(0, PICTURE_ID_MODULUS - 1), st.integers(0, TL0_INDEX_MODULUS - 1))
 def test_renumbering_changes_only_the_picture_numbers(picture: int, level: int):
-    made = renumber_vp8(VP8, parse_vp8(VP8), picture, level)
-    peek = parse_vp8(made)
+    created = renumber_vp8(VP8, parse_vp8(VP8), picture, level)
+    peek = parse_vp8(created)
     assert peek.picture == (0x7FFF + picture) % PICTURE_ID_MODULUS
     assert peek.level == (7 + level) % TL0_INDEX_MODULUS
-    assert renumber_vp8(made, peek, -picture, -level) == VP8
+    assert renumber_vp8(created, peek, -picture, -level) == VP8
 
 
 @given(st.binary(max_size=40))
@@ -289,9 +289,9 @@ def test_a_probe_without_loss_raises_the_estimate():
     now = 0.0
     while line.probe is None:
         now = steady(line, now, 1)
-    said = [line.padding(now + each / 10) for each in range(int(PROBE_DURATION_S * 10))]
-    assert said == sorted(said)
-    assert 0 < said[0] < said[-1] == line.probe.target - line.rate
+    reported = [line.padding(now + number / 10) for number in range(int(PROBE_DURATION_S * 10))]
+    assert reported == sorted(reported)
+    assert 0 < reported[0] < reported[-1] == line.probe.target - line.rate
     assert line.padding(now + PROBE_DURATION_S) == 0
     now = steady(line, now, 4)
     assert line.probe is None

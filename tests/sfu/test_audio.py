@@ -138,12 +138,12 @@ async def test_speaking_and_silence_are_each_reported_once(rig: SfuRig):
 async def test_only_the_loudest_speakers_are_forwarded(rig: SfuRig):
     rig.sfu.loudest = 2
     _, listener = await rig.join(1, 10, audio_slots=4, microphone=False)
-    speakers = [(await rig.join(1, 11 + each, audio_slots=0))[1] for each in range(4)]
+    speakers = [(await rig.join(1, 11 + item, audio_slots=0))[1] for item in range(4)]
     room = rig.sfu.rooms[1]
 
     def audible() -> set[int]:
-        for number, each in enumerate(speakers):
-            each.say(b"%d" % number, level=20 if number >= 2 else 45)
+        for number, item in enumerate(speakers):
+            item.say(b"%d" % number, level=20 if number >= 2 else 45)
         return {peer.user_id for peer in room.peers if peer.microphone.audible}
 
     await until(lambda: audible() == {10, 13, 14})

@@ -79,9 +79,9 @@ class Listener:
 
 @pytest.fixture
 async def wire():
-    made = Wire()
-    yield made
-    made.sfu.close()
+    created = Wire()
+    yield created
+    created.sfu.close()
 
 
 async def test_ip_discovery_returns_the_address_of_a_bot(wire: Wire) -> None:
@@ -163,8 +163,8 @@ async def test_the_header_is_the_nonce_of_the_older_mode(wire: Wire) -> None:
         return crypt.seal(head[:4] + stamp.to_bytes(4) + head[8:], said, b"")
 
     packets = [packet(number, b"%d" % number) for number in (0, 2, 1, 3)]
-    for each in (*packets, *packets, packet(4, b"\xbe\xde\0\1abcd4", 0x90)):
-        wire.come(each)
+    for item in (*packets, *packets, packet(4, b"\xbe\xde\0\1abcd4", 0x90)):
+        wire.come(item)
     assert listener.heard == [b"0", b"2", b"1", b"3", b"4"]
     wire.sent.clear()
     wire.sfu.join(1, 12, ALL_PERMISSIONS).receive_bot_audio(7, 6720, False, b"back")
@@ -178,8 +178,8 @@ async def test_repeated_packets_are_dropped(wire: Wire, order: Any) -> None:
     frames = [crypt.seal(rtp(peer.ssrc, n), b"%d" % n, n.to_bytes(4, order)) for n in range(1, 600)]
     now = wire.sfu.now()
     for start in range(0, len(frames), 90):
-        for each in frames[start : start + 90]:
-            wire.come(each)
+        for item in frames[start : start + 90]:
+            wire.come(item)
         now += 1
         wire.sfu.now = lambda: now  # type: ignore[method-assign]  # noqa: B023
         wire.media.bots._now = wire.sfu.now
@@ -187,10 +187,10 @@ async def test_repeated_packets_are_dropped(wire: Wire, order: Any) -> None:
         assert isinstance(bot, UdpBotTransport)
         bot._now = wire.sfu.now
         before = len(listener.heard)
-        for each in frames[start : start + 9]:
-            wire.come(each)
+        for item in frames[start : start + 9]:
+            wire.come(item)
         assert len(listener.heard) == before
-    assert [int(said) for said in listener.heard] == list(range(1, 600))
+    assert [int(reported) for reported in listener.heard] == list(range(1, 600))
 
 
 async def test_a_nonce_from_the_servers_half_ends_the_connection(wire: Wire) -> None:
@@ -322,11 +322,11 @@ def test_a_replay_window_accepts_each_number_once(numbers: list[int]) -> None:
 
 
 def test_a_cipher_detects_the_byte_order_of_nonces() -> None:
-    made: list[Callable[[int], bytes]] = [
+    created: list[Callable[[int], bytes]] = [
         lambda n: n.to_bytes(4, "little"),
         lambda n: n.to_bytes(4),
     ]
-    for order, count in zip(("little", "big"), made, strict=True):
+    for order, count in zip(("little", "big"), created, strict=True):
         key = secrets.token_bytes(32)
         cipher, crypt = AeadCipher(GCM, key), PacketCipher(GCM, key)
         for n in (1, 2, 300, 299, 70_000):

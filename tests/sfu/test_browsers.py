@@ -80,10 +80,10 @@ class Person:
     async def stats(self, type: str, **words: Any) -> list[dict[str, Any]]:
         """Return the browser's WebRTC statistics of one type, filtered by these values."""
         return [
-            each
-            for each in await self.page.evaluate("stats()")
-            if each["type"] == type
-            and all(each.get(word) == value for word, value in words.items())
+            item
+            for item in await self.page.evaluate("stats()")
+            if item["type"] == type
+            and all(item.get(word) == value for word, value in words.items())
         ]
 
     async def again(self, call: str) -> None:
@@ -112,14 +112,14 @@ async def come(
     )
     await page.goto("http://localhost/")
     peer = rig.sfu.join(1, user_id, may)
-    asked = {
+    request = {
         "tone": tone,
         "camera": camera,
         "simulcast": simulcast,
         "audioSlots": audio,
         "videoSlots": video,
     }
-    offer = await page.evaluate("asked => begin(asked)", asked)
+    offer = await page.evaluate("asked => begin(asked)", request)
     answer = await peer.offer(offer)
     await page.evaluate("sdp => answer(sdp)", answer if by is None else by.lead(answer))
     return Person(peer, page)
@@ -139,19 +139,17 @@ async def test_two_browsers_hear_each_other(rig: SfuRig, chromium: Browser):
 
 async def test_a_sixth_participant_is_heard_after_adding_a_slot(rig: SfuRig, chromium: Browser):
     tones = [300.0, 500.0, 700.0, 900.0, 1100.0]
-    people = [
-        await come(rig, chromium, 11 + number, tone=tone) for number, tone in enumerate(tones)
-    ]
-    for person, own in zip(people, tones, strict=True):
-        await person.hears(*(tone for tone in tones if tone != own))
+    users = [await come(rig, chromium, 11 + number, tone=tone) for number, tone in enumerate(tones)]
+    for user, own in zip(users, tones, strict=True):
+        await user.hears(*(tone for tone in tones if tone != own))
     await come(rig, chromium, 21, tone=1300.0, audio=5)
-    await people[0].again("more('audio', 1)")
-    await people[0].hears(*tones[1:], 1300.0)
+    await users[0].again("more('audio', 1)")
+    await users[0].hears(*tones[1:], 1300.0)
     # A participant who leaves is silent at once. An ICE restart does not interrupt audio.
-    people[1].peer.close()
-    await people[0].hears(*tones[2:], 1300.0)
-    await people[0].again("offer(true)")
-    await people[0].hears(*tones[2:], 1300.0)
+    users[1].peer.close()
+    await users[0].hears(*tones[2:], 1300.0)
+    await users[0].again("offer(true)")
+    await users[0].hears(*tones[2:], 1300.0)
 
 
 async def test_viewers_see_a_camera_in_the_requested_layer(rig: SfuRig, chromium: Browser):
@@ -159,9 +157,9 @@ async def test_viewers_see_a_camera_in_the_requested_layer(rig: SfuRig, chromium
     two = await come(rig, chromium, 12, audio=0, video=1)
 
     async def width() -> int:
-        for each in await two.stats("inbound-rtp", kind="video"):
-            if each.get("framesDecoded"):
-                return each.get("frameWidth", 0)
+        for item in await two.stats("inbound-rtp", kind="video"):
+            if item.get("framesDecoded"):
+                return item.get("frameWidth", 0)
         return 0
 
     async def seen(wanted: int) -> None:
@@ -182,7 +180,7 @@ async def test_viewers_see_a_camera_in_the_requested_layer(rig: SfuRig, chromium
     assert inbound["packetsLost"] <= 0
     # A browser raises its bitrate only if the server reports when packets arrived.
     outbound = await one.stats("outbound-rtp", kind="video")
-    assert {each["rid"] for each in outbound if each["packetsSent"]} == {"q", "h", "f"}
+    assert {item["rid"] for item in outbound if item["packetsSent"]} == {"q", "h", "f"}
     two.peer.set_subscriptions(0, {}, {})
 
     async def paused() -> bool:
@@ -194,9 +192,9 @@ async def test_viewers_see_a_camera_in_the_requested_layer(rig: SfuRig, chromium
 @pytest.fixture
 async def relay(rig: SfuRig) -> AsyncIterator[LossyRelay]:
     """Create a network in front of the media server. It is good at first."""
-    made = LossyRelay(("127.0.0.1", rig.sfu.port), seed=6)
-    yield made
-    made.close()
+    created = LossyRelay(("127.0.0.1", rig.sfu.port), seed=6)
+    yield created
+    created.close()
 
 
 async def test_audio_and_video_survive_packet_loss_and_outages(
@@ -226,7 +224,7 @@ async def test_audio_and_video_survive_packet_loss_and_outages(
 
     async def frames() -> int:
         return sum(
-            each.get("framesDecoded", 0) for each in await two.stats("inbound-rtp", kind="video")
+            item.get("framesDecoded", 0) for item in await two.stats("inbound-rtp", kind="video")
         )
 
     # After an outage audio and video continue, even from another address.

@@ -11,28 +11,28 @@ FAR: SocketAddress = ("198.51.100.7", 4321)
 
 def request(ufrag: str, password: str) -> bytes:
     """Return a connectivity check with only the required attributes."""
-    made = stun.Message(
+    created = stun.Message(
         stun.Method.BINDING,
         stun.Class.REQUEST,
         attributes={"USERNAME": f"{ufrag}:x", "PRIORITY": 1, "ICE-CONTROLLING": 1},
     )
-    made.add_message_integrity(password.encode())
-    return bytes(made)
+    created.add_message_integrity(password.encode())
+    return bytes(created)
 
 
 def test_a_valid_check_is_answered_and_stores_nothing() -> None:
     ice = IceLite()
     ufrag, password = ice.probe_credentials(now=100.0)
-    asked = request(ufrag, password)
-    found = ice.receive(asked, FAR, 100.0 + PROBE_CREDENTIAL_TTL_S - 1)
+    requested = request(ufrag, password)
+    found = ice.receive(requested, FAR, 100.0 + PROBE_CREDENTIAL_TTL_S - 1)
     assert found is not None
     agent, answer = found
     assert agent is None
-    assert len(answer) < len(asked)
-    said = stun.parse_message(answer)
-    assert said.message_class is stun.Class.RESPONSE
-    assert said.attributes["XOR-MAPPED-ADDRESS"] == FAR
-    assert said.check_message_integrity(password.encode())
+    assert len(answer) < len(requested)
+    reported = stun.parse_message(answer)
+    assert reported.message_class is stun.Class.RESPONSE
+    assert reported.attributes["XOR-MAPPED-ADDRESS"] == FAR
+    assert reported.check_message_integrity(password.encode())
     assert ice.by_address == {}
     assert ice.by_ufrag == {}
 
@@ -43,8 +43,8 @@ def test_expired_and_forged_checks_get_no_answer() -> None:
     late = 101.0 + PROBE_CREDENTIAL_TTL_S
     assert ice.receive(request(ufrag, password), FAR, late) is None
     # The expiry time in the username cannot be extended, and usernames cannot be invented.
-    _, hour, dice = ufrag.split("+")
-    for name in (f"+{int(hour, 16) + 99:x}+{dice}", f"++{dice}", f"+zz+{dice}", f"{ufrag}+", "+"):
+    _, hour, rng = ufrag.split("+")
+    for name in (f"+{int(hour, 16) + 99:x}+{rng}", f"++{rng}", f"+zz+{rng}", f"{ufrag}+", "+"):
         assert ice.receive(request(name, password), FAR, 100.0) is None
     assert ice.receive(request(ufrag, "0" * 32), FAR, 100.0) is None
     assert ice.receive(request(*other.probe_credentials(now=100.0)), FAR, 100.0) is None

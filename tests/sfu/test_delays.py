@@ -36,7 +36,7 @@ async def test_every_input_of_a_receiver_list_invalidates_it(rig: SfuRig) -> Non
     exempt = {"peer", "room", "destination"}
     peer, _ = await rig.join(1, 11)
     readers = [Peer.bots, WebRtcTransport.target]
-    readers += [each.fget for each in vars(WebRtcTransport).values() if isinstance(each, property)]
+    readers += [item.fget for item in vars(WebRtcTransport).values() if isinstance(item, property)]
     codes = [reader.__code__ for reader in readers]
     codes += [const for code in codes for const in code.co_consts if hasattr(const, "co_names")]
     names = {name for code in codes for name in code.co_names} - exempt

@@ -48,11 +48,11 @@ async def test_unfinished_handshakes_time_out_and_get_few_bytes(call: Call):
         browser.half = True
         browser.answered(await peer.offer(browser.offer()))
         half.append(browser)
-    await call.until(lambda: all(each.handshake_octets for each in half), 5)
+    await call.until(lambda: all(item.handshake_octets for item in half), 5)
     await call.until(lambda: len(call.told.gone) == len(half), HANDSHAKE_TIMEOUT_S + 1)
     assert {why for _, why in call.told.gone} == {"handshake took too long"}
     # Only a verified address gets the certificate, and only a few times.
-    assert max(each.handshake_octets for each in half) < 6000
+    assert max(item.handshake_octets for item in half) < 6000
     for peer in list(call.sfu.rooms[1].peers):
         peer.close()
     web = call.sfu.webrtc

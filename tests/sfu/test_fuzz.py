@@ -26,21 +26,21 @@ FOR_S = 4.0
 
 def mutated(data: bytes, dice: random.Random) -> bytes:
     """Return the data after changing, cutting, repeating or inserting some bytes."""
-    made = bytearray(data)
+    created = bytearray(data)
     for _ in range(dice.randint(1, 4)):
-        at = dice.randrange(len(made) + 1)
+        at = dice.randrange(len(created) + 1)
         kind = dice.randrange(5)
-        if kind == 0 and at < len(made):
-            made[at] = dice.randrange(256)
-        elif kind == 1 and at < len(made):
-            made[at] ^= 1 << dice.randrange(8)
+        if kind == 0 and at < len(created):
+            created[at] = dice.randrange(256)
+        elif kind == 1 and at < len(created):
+            created[at] ^= 1 << dice.randrange(8)
         elif kind == 2:
-            del made[at:]
+            del created[at:]
         elif kind == 3:
-            made[at:at] = dice.randbytes(dice.randint(1, 8))
+            created[at:at] = dice.randbytes(dice.randint(1, 8))
         else:
-            made += made[at : at + 40]
-    return bytes(made[:1900])
+            created += created[at : at + 40]
+    return bytes(created[:1900])
 
 
 def resident() -> int:
@@ -61,7 +61,7 @@ async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None
     """Send this many packets to a room with two participants, who must still see and hear each
     other.
     """
-    dice = random.Random(SEED)
+    rng = random.Random(SEED)
     loop = asyncio.get_running_loop()
     one, of_one = await rig.join(1, 11, camera=("q", "h", "f"), video_slots=1)
     _two, of_two = await rig.join(1, 12, camera=("",), video_slots=1)
@@ -81,12 +81,12 @@ async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None
         if number == count // 10:
             start = resident()
         kind = number % 4
-        address = of_one.address if kind < 3 else dice.choice(others)
+        address = of_one.address if kind < 3 else rng.choice(others)
         if kind == 0:
-            data = mutated(dice.choice(whole), dice)
+            data = mutated(rng.choice(whole), rng)
         elif kind == 1:
             # Encrypt the packet correctly, so that the server decrypts malformed content.
-            plain = mutated(dice.choice(plains(of_one)), dice)
+            plain = mutated(rng.choice(plains(of_one)), rng)
             if len(plain) < 12 or plain[0] >> 6 != 2 or len(plain) > 1400:
                 continue
             try:
@@ -94,7 +94,7 @@ async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None
             except AssertionError:
                 continue
         elif kind == 2:
-            plain = mutated(dice.choice(reports(of_one)), dice)
+            plain = mutated(rng.choice(reports(of_one)), rng)
             if len(plain) < 8:
                 continue
             try:
@@ -102,7 +102,7 @@ async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None
             except AssertionError:
                 continue
         else:
-            data = dice.randbytes(dice.randint(0, 100))
+            data = rng.randbytes(rng.randint(0, 100))
         rig.sfu.udp.feed(data, address)
         if number % 200 == 0:
             await asyncio.sleep(0)
@@ -118,7 +118,7 @@ async def run(rig: SfuRig, count: int, caplog: pytest.LogCaptureFixture) -> None
 
     def heard() -> bool:
         of_two.say(b"still here", level=10)
-        return any(b"still here" in each.payloads for each in of_three.received.values())
+        return any(b"still here" in item.payloads for item in of_three.received.values())
 
     await until(heard)
     assert loop.is_running()
@@ -183,25 +183,25 @@ async def test_a_million_mutated_packets(rig: SfuRig, caplog: pytest.LogCaptureF
 
 def offers(count: int) -> None:
     """Check that mutated offers are answered or rejected."""
-    dice = random.Random(SEED)
+    rng = random.Random(SEED)
     lines = [str(line) for line in OFFER.split("\r\n")]
     began = time.monotonic()
     for _ in range(count):
         if count < SOAK and time.monotonic() - began > FOR_S:
             return
-        made: list[str] = list(lines)
-        for _ in range(dice.randint(1, 4)):
-            kind, at = dice.randrange(4), dice.randrange(len(made))
+        created: list[str] = list(lines)
+        for _ in range(rng.randint(1, 4)):
+            kind, at = rng.randrange(4), rng.randrange(len(created))
             if kind == 0:
-                del made[at]
+                del created[at]
             elif kind == 1:
-                made.insert(dice.randrange(len(made)), made[at])
+                created.insert(rng.randrange(len(created)), created[at])
             elif kind == 2:
-                made[at] = mutated(made[at].encode(), dice).decode("utf-8", "replace")
+                created[at] = mutated(created[at].encode(), rng).decode("utf-8", "replace")
             else:
-                made[at] = made[at].replace("1", str(dice.randrange(1 << dice.randrange(70))))
-            made = made or lines
-        text = "\r\n".join(made)
+                created[at] = created[at].replace("1", str(rng.randrange(1 << rng.randrange(70))))
+            created = created or lines
+        text = "\r\n".join(created)
         try:
             sdp.parse(text)
         except ValueError:

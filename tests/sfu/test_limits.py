@@ -76,6 +76,6 @@ async def test_clients_that_send_too_many_packets_are_removed(
     web.now = lambda: now
     for packet in packets:
         rig.sfu.udp.feed(packet, browser.address)
-    (track,) = (each for each in peer.tracks() if isinstance(each, VideoTrack))
+    (track,) = (item for item in peer.tracks() if isinstance(item, VideoTrack))
     assert sum(layer.packets for layer in track.layers) == MAX_PACKETS_PER_S
     assert rig.told.gone == [(11, "sends too much")]

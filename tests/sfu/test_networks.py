@@ -55,10 +55,10 @@ async def test_ten_percent_loss_both_ways_is_hardly_visible(call: Call):
     up = await call.films(11, {"": 400e3})
     _, watch, relay = await call.watches(12)
     await call.until(lambda: watch.shown, 5)
-    for each in (up, relay):
-        each.up.loss = each.down.loss = 0.1
-        each.up.delay_s = each.down.delay_s = 0.02
-        each.up.jitter_s = each.down.jitter_s = 0.03
+    for item in (up, relay):
+        item.up.loss = item.down.loss = 0.1
+        item.up.delay_s = item.down.delay_s = 0.02
+        item.up.jitter_s = item.down.jitter_s = 0.03
     began, before = call.sfu.now(), len(watch.shown)
     await asyncio.sleep(20)
     frames = len(watch.shown) - before
@@ -100,9 +100,9 @@ async def test_speakers_get_reports_of_packet_loss_at_listeners(call: Call):
 
     await talk(2)
     (ssrc,) = listener.received
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
-    assert told
-    assert {fact.fraction for fact in told} == {0.0}
+    received = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
+    assert received
+    assert {fact.fraction for fact in received} == {0.0}
     relay.down.loss = 0.2
     listener.send_rtcp(
         rtcp.receiver_report(1, [rtcp.ReportBlock(ssrc, int(0.2 * 256), 40, 9000, 0, 0, 0)])
@@ -114,11 +114,11 @@ async def test_speakers_get_reports_of_packet_loss_at_listeners(call: Call):
     stream = listener.received[ssrc]
     numbers = stream.sequences[before:]
     assert len(numbers) < (numbers[-1] - numbers[0]) % 65536
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
-    assert abs(max(fact.fraction for fact in told) - 0.2) < 0.01
+    received = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
+    assert abs(max(fact.fraction for fact in received) - 0.2) < 0.01
     await talk(14)
-    told = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
-    assert told[-1].fraction == 0.0
+    received = [fact for fact in speaker.facts if isinstance(fact, rtcp.ReceiverReport)]
+    assert received[-1].fraction == 0.0
 
 
 @virtual
@@ -138,7 +138,7 @@ async def test_media_continues_at_a_new_address_after_one_check(call: Call):
 async def test_the_configured_bitrate_is_never_exceeded(call: Call):
     call.sfu.viewer_bits = 900e3
     await call.films(11)
-    viewers = [await call.watches(12 + each) for each in range(3)]
+    viewers = [await call.watches(12 + number) for number in range(3)]
     for peer, watch, _ in viewers:
         await call.until(lambda watch=watch: watch.layer == "h", 8)
         assert peer.bandwidth.next_bitrate == 0.0
@@ -157,7 +157,7 @@ async def test_the_configured_bitrate_is_never_exceeded(call: Call):
 @virtual
 async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(call: Call):
     loop = asyncio.get_running_loop()
-    speakers = [(await call.come(11 + each, audio_slots=0))[1] for each in range(12)]
+    speakers = [(await call.come(11 + item, audio_slots=0))[1] for item in range(12)]
     await call.films(30, {"": 60e3})
     listeners: list[TestPeer] = []
     for number in range(87):
@@ -184,7 +184,7 @@ async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(ca
 
     async def heard(loud: range) -> None:
         await talk(0.6, loud)
-        assert audible() == {11 + each for each in loud}
+        assert audible() == {11 + item for item in loud}
         for listener in listeners:
             for stream in listener.received.values():
                 stream.packets = 0
@@ -199,7 +199,7 @@ async def test_a_hundred_participants_hear_the_loudest_and_see_chosen_cameras(ca
     # Other users are louder now. Each slot keeps its SSRC.
     await heard(range(4, 12))
     # A packet is dropped if newer packets of the slot's next speaker overtook it.
-    assert all(each.bad <= (number % 3 == 0) * 4 for number, each in enumerate(listeners))
-    for number, each in enumerate(listeners):
-        picture = each.slot_ssrcs[each.mids["video"][0]][0]
-        assert (picture in each.received) == (number % 2 == 1)
+    assert all(item.bad <= (number % 3 == 0) * 4 for number, item in enumerate(listeners))
+    for number, item in enumerate(listeners):
+        picture = item.slot_ssrcs[item.mids["video"][0]][0]
+        assert (picture in item.received) == (number % 2 == 1)

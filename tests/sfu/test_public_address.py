@@ -36,9 +36,9 @@ class FakeStunServer(asyncio.DatagramProtocol):
             self.transport.sendto(self.answer(number, self.seen[0]), addr)
 
     def answer(self, number: bytes, host: str) -> bytes:
-        made = stun.Message(stun.Method.BINDING, stun.Class.RESPONSE, number)
-        made.attributes["XOR-MAPPED-ADDRESS"] = (host, self.seen[1])
-        return bytes(made)
+        created = stun.Message(stun.Method.BINDING, stun.Class.RESPONSE, number)
+        created.attributes["XOR-MAPPED-ADDRESS"] = (host, self.seen[1])
+        return bytes(created)
 
 
 @contextlib.asynccontextmanager

@@ -79,14 +79,14 @@ async def test_closed_participants_and_empty_rooms_are_removed():
 
 
 async def test_the_first_loud_packet_reports_a_speaker():
-    told = RecordingListener()
-    sfu = Sfu(told)
+    listener = RecordingListener()
+    sfu = Sfu(listener)
     one = sfu.join(1, 11, ALL_PERMISSIONS)
     for number in (1, 2):
         one.receive_bot_audio(number, number * 960, False, b"loud")
-    assert told.spoken == [(11, MICROPHONE)]
+    assert listener.spoken == [(11, MICROPHONE)]
     # Bots report their speaking state themselves.
     bot, _ = joined(sfu, 1, 12)
     bot.receive_bot_audio(1, 960, False, b"loud")
-    assert told.spoken == [(11, MICROPHONE)]
+    assert listener.spoken == [(11, MICROPHONE)]
     sfu.close()

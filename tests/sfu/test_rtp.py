@@ -44,8 +44,8 @@ def test_rtp_packets_are_parsed_like_aiortc_does(
     assert (packet.payload_type, packet.sequence) == (payload_type, sequence)
     assert (packet.timestamp, packet.ssrc) == (timestamp, ssrc)
     assert data[packet.start : packet.end] == payload
-    for id, said in dict(reversed(extensions)).items():
-        assert rtp.read_extension(data, packet, id) == said
+    for id, reported in dict(reversed(extensions)).items():
+        assert rtp.read_extension(data, packet, id) == reported
     parsed = theirs.RtpPacket.parse(data)
     assert parsed.payload == payload
 
@@ -82,19 +82,19 @@ def test_packets_without_extensions_are_valid():
 
 @given(st.lists(numbers_16, min_size=1, max_size=40, unique=True))
 def test_nack_messages_round_trip(sequences: list[int]):
-    asked = sorted(sequences)
-    (fact,) = rtcp.parse(rtcp.nack(1, 2, asked))
+    requested = sorted(sequences)
+    (fact,) = rtcp.parse(rtcp.nack(1, 2, requested))
     assert isinstance(fact, rtcp.Nack)
     assert fact.ssrc == 2
-    assert set(fact.sequences) == set(asked)
-    (parsed,) = theirs.RtcpPacket.parse(rtcp.nack(1, 2, asked))
+    assert set(fact.sequences) == set(requested)
+    (parsed,) = theirs.RtcpPacket.parse(rtcp.nack(1, 2, requested))
     assert isinstance(parsed, theirs.RtcpRtpfbPacket)
-    assert {each & 0xFFFF for each in parsed.lost} == set(asked)
+    assert {item & 0xFFFF for item in parsed.lost} == set(requested)
 
 
 def test_one_datagram_can_request_a_limited_number_of_packets():
-    asked = rtcp.nack(1, 2, list(range(0, 2000, 20)))
-    facts = rtcp.parse(asked * 3 + rtcp.pli(1, 9))
+    requested = rtcp.nack(1, 2, list(range(0, 2000, 20)))
+    facts = rtcp.parse(requested * 3 + rtcp.pli(1, 9))
     assert (
         sum(len(fact.sequences) for fact in facts if isinstance(fact, rtcp.Nack)) == rtcp.MAX_NACKED
     )
@@ -161,7 +161,7 @@ def test_arrival_reports_contain_the_real_times(base: int, steps: list[tuple[int
     body = arrivals.report()
     assert body is not None
     assert len(body) % 4 == 0
-    told = deltas(body)
-    assert set(told) == set(came)
-    assert all(abs(told[each] - came[each]) < 0.001 for each in came)
+    received = deltas(body)
+    assert set(received) == set(came)
+    assert all(abs(received[item] - came[item]) < 0.001 for item in came)
     assert arrivals.report() is None

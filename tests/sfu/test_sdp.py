@@ -70,9 +70,9 @@ def answered(offer: str = OFFER, *stereo: str) -> list[list[str]]:
         sdp.IceCandidate("tcp", "192.0.2.1", 8080),
     ]
     slots = {"2": sdp.SsrcPair(5, 6)}
-    made = sdp.build_answer(sdp.parse(offer), "uf", "pw", "CC:DD", candidates, slots, 1, stereo)
+    created = sdp.build_answer(sdp.parse(offer), "uf", "pw", "CC:DD", candidates, slots, 1, stereo)
     parts: list[list[str]] = [[]]
-    for line in made.split("\r\n"):
+    for line in created.split("\r\n"):
         if line.startswith("m="):
             parts.append([])
         parts[-1].append(line)

@@ -57,8 +57,8 @@ def tls(request: pytest.FixtureRequest, tmp_path: Path) -> ServerCertificate | N
     if shutil.which("openssl") is None:
         pytest.skip("the openssl command is missing")
     done = hearth("admin", "--data", tmp_path, "cert", "--json", "--name", "localhost")
-    made = json.loads(done.stdout)
-    return ServerCertificate(Path(made["certificate"]), Path(made["key"]))
+    created = json.loads(done.stdout)
+    return ServerCertificate(Path(created["certificate"]), Path(created["key"]))
 
 
 async def test_media_and_http_share_a_port(rig: SfuRig, tls: ServerCertificate | None):
@@ -80,7 +80,7 @@ async def test_media_and_http_share_a_port(rig: SfuRig, tls: ServerCertificate |
             browser.say(b"by tcp")
             of_two.say(b"by udp")
             return all(
-                any(words in each.payloads for each in who.received.values())
+                any(words in item.payloads for item in who.received.values())
                 for who, words in ((of_two, b"by tcp"), (browser, b"by udp"))
             )
 

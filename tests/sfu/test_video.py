@@ -43,10 +43,12 @@ class Camera:
 
     def frame(self, lose: str | None = None) -> None:
         """Send a frame in every layer. The second packet of layer `lose` is lost."""
-        asked = {fact.ssrc for fact in self.browser.facts if isinstance(fact, rtcp.KeyframeRequest)}
+        requested = {
+            fact.ssrc for fact in self.browser.facts if isinstance(fact, rtcp.KeyframeRequest)
+        }
         self.count += 1
         for rid in self.rids:
-            if self.browser.layer_ssrcs[rid] in asked:
+            if self.browser.layer_ssrcs[rid] in requested:
                 self.key[rid] = True
                 self.browser.facts = [
                     fact
@@ -164,7 +166,7 @@ async def test_a_lost_packet_is_sent_again_up_to_six_times(rig: SfuRig):
     seen = shown(of_two)
     numbered = [*zip(seen.sequences, seen.payloads, strict=True)]
     before = [sequence for sequence, payload in numbered if mark(payload)[:1] == b"f"][-1]
-    wanted = [before, *[each for each in seen.sequences[-3:] if each != before][-2:]]
+    wanted = [before, *[item for item in seen.sequences[-3:] if item != before][-2:]]
     lost = {sequence: payload for sequence, payload in numbered if sequence in wanted}
     for _ in range(8):
         of_two.send_rtcp(rtcp.nack(1, media, wanted))
@@ -207,20 +209,20 @@ async def test_packets_lost_by_the_camera_are_requested_and_put_in_order(rig: Sf
     seen = shown(of_two)
     marks = [mark(payload) for payload in seen.payloads]
     assert marks.count(mark(payload)) == marks.count(mark(probe[1])) == 1
-    ordered = sorted(seen.sequences, key=lambda each: (each - seen.sequences[0]) % 65536)
+    ordered = sorted(seen.sequences, key=lambda item: (item - seen.sequences[0]) % 65536)
     assert {(b - a) % 65536 for a, b in pairwise(ordered)} == {1}
 
 
 async def test_packets_are_kept_for_about_a_second(rig: SfuRig):
     one, camera, _, of_two = await pair(rig, ("",))
     await camera.until(lambda: last_layer(of_two))
-    track = next(each for each in one.tracks() if isinstance(each, VideoTrack))
+    track = next(item for item in one.tracks() if isinstance(item, VideoTrack))
     (layer,) = track.layers
     camera.frame()
-    await until(lambda: sum(each is not None for each in layer.ring) >= 4)
-    at = max(each.at for each in layer.ring if each is not None)
-    await camera.until(lambda: all(each is None or each.at > at for each in layer.ring))
-    assert max(each.at for each in layer.ring if each is not None) < at + 20 * HISTORY_TTL_S
+    await until(lambda: sum(item is not None for item in layer.ring) >= 4)
+    at = max(item.at for item in layer.ring if item is not None)
+    await camera.until(lambda: all(item is None or item.at > at for item in layer.ring))
+    assert max(item.at for item in layer.ring if item is not None) < at + 20 * HISTORY_TTL_S
 
 
 async def test_keyframes_are_requested_at_most_twice_a_second(rig: SfuRig):
@@ -248,8 +250,8 @@ async def test_the_camera_gets_reports_about_its_packets(rig: SfuRig):
     ssrcs = set(browser.layer_ssrcs.values())
 
     def reported() -> bool:
-        told = {fact.ssrc for fact in browser.facts if isinstance(fact, rtcp.ReceiverReport)}
-        return told == ssrcs
+        received = {fact.ssrc for fact in browser.facts if isinstance(fact, rtcp.ReceiverReport)}
+        return received == ssrcs
 
     await camera.until(reported)
     await camera.until(lambda: any(isinstance(fact, rtcp.SenderReport) for fact in of_two.facts))

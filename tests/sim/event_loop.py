@@ -14,17 +14,17 @@ from tests.sim.network import Clock, Network
 
 def use_virtual_time(monkeypatch: pytest.MonkeyPatch, network: Network) -> None:
     """Replace the system's clocks and random numbers for nodes."""
-    dice = network.dice
+    rng = network.dice
     clocks = SimpleNamespace(
         CLOCK_MONOTONIC=0,
         clock_gettime=lambda clock: asyncio.get_running_loop().time(),
         time=lambda: 1e9 + network.now,
     )
-    secrets = SimpleNamespace(randbits=dice.getrandbits, token_bytes=dice.randbytes)
+    secrets = SimpleNamespace(randbits=rng.getrandbits, token_bytes=rng.randbytes)
     monkeypatch.setattr(node, "time", clocks)
     monkeypatch.setattr(node, "secrets", secrets)
-    monkeypatch.setattr(node, "random", SimpleNamespace(SystemRandom=lambda: dice))
-    monkeypatch.setattr(election, "random", dice)
+    monkeypatch.setattr(node, "random", SimpleNamespace(SystemRandom=lambda: rng))
+    monkeypatch.setattr(election, "random", rng)
 
 
 class SimulatedLoop(asyncio.AbstractEventLoop):

@@ -196,8 +196,8 @@ class Cluster:
     def is_settled(self) -> bool:
         """Return whether each node knows exactly those that run."""
         running = [process.node.gossip for process in self.processes if process.loop.runs]
-        nodes = {each.me for each in running}
-        return all({*each.running} == nodes for each in running)
+        nodes = {item.me for item in running}
+        return all({*item.running} == nodes for item in running)
 
     def close(self) -> None:
         self.network.run(self.network.now + 0.001)  # Tasks that never began would cause warnings.
@@ -216,9 +216,9 @@ def cluster(
     use_virtual_time(monkeypatch, network)
     monkeypatch.setattr(postgres_connection, "RECONNECT_GRACE_S", 0.0)
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as real:
-        made = Cluster(network, real, tmp_path)
-        yield made
-        made.close()
+        created = Cluster(network, real, tmp_path)
+        yield created
+        created.close()
 
 
 def test_the_leader_stays_while_new_nodes_become_voters(cluster: Cluster) -> None:

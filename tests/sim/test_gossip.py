@@ -31,9 +31,9 @@ class Machine:
 
     def start(self, *, id: int | None = None, claims: NodeAddress | None = None, version: int = 1):
         """Start a node, and end the one that ran before."""
-        made = int(self.network.now * 1000) << 20 | self.network.dice.getrandbits(20)
+        created = int(self.network.now * 1000) << 20 | self.network.dice.getrandbits(20)
         address = claims or self.address
-        me = Node(made if id is None else id, self.name, address, version, version + 1)
+        me = Node(created if id is None else id, self.name, address, version, version + 1)
         first = [NodeAddress("10.0.0.1", number) for number in range(3)]
         self.gossip = Gossip(me, first, self.clock.now(), self.network.dice)
         self._wake(self.gossip)
@@ -90,8 +90,8 @@ class Cluster:
         self.network = Network(seed, loss)
         self.machines: dict[NodeAddress, Machine] = {}
         self.all = [Machine(self, number) for number in range(count)]
-        for each in self.all:
-            each.start()
+        for item in self.all:
+            item.start()
 
     def unsettled(self) -> list[str]:
         """Return the nodes that do not know exactly those which run."""
@@ -142,11 +142,11 @@ def test_a_hundred_nodes_settle(seed: int) -> None:
 @pytest.mark.parametrize("seed", seeds(10, 2000))
 def test_few_nodes_settle_after_any_faults(seed: int) -> None:
     cluster = Cluster(seed, 2 + seed % 6)
-    dice = cluster.network.dice
+    rng = cluster.network.dice
     for _ in range(20):
-        cluster.run(dice.uniform(0, 5))
-        machine = dice.choice(cluster.all)
-        what = dice.choice(("start", "stop", "leave", "split", "join", "pause", "resume"))
+        cluster.run(rng.uniform(0, 5))
+        machine = rng.choice(cluster.all)
+        what = rng.choice(("start", "stop", "leave", "split", "join", "pause", "resume"))
         if what == "split":
             cluster.split()
         elif what == "join":
@@ -204,16 +204,16 @@ def test_the_younger_of_two_nodes_with_one_name_gives_way(seed: int) -> None:
 def test_a_node_of_another_version_cannot_join() -> None:
     cluster = Cluster(1, 3, loss=0)
     cluster.settle()
-    assert [each.gossip.version for each in cluster.all] == [2, 2, 2]
+    assert [item.gossip.version for item in cluster.all] == [2, 2, 2]
     newer, newest = Machine(cluster, 100), Machine(cluster, 101)
     newer.start(version=2)
     refused = newest.start(version=3)
     cluster.settle()
     assert newer.gossip.version == 2
-    assert refused.conflicting_node in [each.gossip.me for each in cluster.all]
+    assert refused.conflicting_node in [item.gossip.me for item in cluster.all]
     # After all others have been replaced, the newest version can join.
-    for each in cluster.all:
-        each.start(version=2)
+    for item in cluster.all:
+        item.start(version=2)
         cluster.settle()
     newest.start(version=3)
     cluster.settle()
@@ -256,7 +256,7 @@ def test_a_node_that_was_paused_judges_nobody() -> None:
 def test_nodes_know_whether_another_one_could_serve(seed: int) -> None:
     cluster = Cluster(seed, 20)
     cluster.settle()
-    views = [each.gossip for each in cluster.all]
+    views = [item.gossip for item in cluster.all]
     assert not any(view.has_standby for view in views)
     views[7].set_eligible(True)
     cluster.run(SETTLE_S)
@@ -282,4 +282,4 @@ def test_only_nodes_that_fail_count_as_harmed() -> None:
     cluster.settle()
     restarted.start()
     cluster.settle()
-    assert judge.gossip.healthy_addresses == {each.address for each in (restarted, left, working)}
+    assert judge.gossip.healthy_addresses == {item.address for item in (restarted, left, working)}

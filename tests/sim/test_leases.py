@@ -103,7 +103,7 @@ class Machine:
     def wanted(self, voters: Voters) -> Voters | None:
         """Return better voters. Different nodes see different nodes running."""
         running = [
-            each.address for each in self.sim.running if self.network.dice.random() < self.sim.seen
+            item.address for item in self.sim.running if self.network.dice.random() < self.sim.seen
         ]
         return better(voters, running)
 
@@ -133,8 +133,8 @@ class Machine:
         """Write a message, which takes a while, and acknowledge it if the slot is still ours."""
         epoch = self.lease.epoch(self.clock.now(), SLOT)
         if epoch is not None:
-            dice = self.network.dice
-            s = dice.uniform(0, 4) if dice.random() < 0.1 else 0.01
+            rng = self.network.dice
+            s = rng.uniform(0, 4) if rng.random() < 0.1 else 0.01
             self.later(s, self.acknowledge, epoch)
         self.later(0.05, self.write)
 
@@ -176,7 +176,7 @@ class Simulation:
 
     def owner(self) -> Machine | None:
         """Return the machine that owns the slot."""
-        lease = (each for each in self.running if each.lease.holder == self.database.holder)
+        lease = (item for item in self.running if item.lease.holder == self.database.holder)
         return next(lease, None)
 
     def run(self, s: float) -> None:
@@ -188,18 +188,18 @@ class Simulation:
 def test_no_slot_has_two_leaders(seed: int) -> None:
     """Nodes end and start, also those that vote. The network splits, and the database is away."""
     sim = Simulation(seed, 3 + seed % 5, loss=0.1, seen=0.6)
-    dice = sim.network.dice
+    rng = sim.network.dice
     sim.run(15)
     for _ in range(25):
-        machine = dice.choice([*sim.machines.values()])
+        machine = rng.choice([*sim.machines.values()])
         faults = ("stop", "start", "start", "split", "join", "away", "back", "owner", "leave")
-        match dice.choice(faults):
+        match rng.choice(faults):
             case "stop":
                 sim.stop(machine)
             case "start":
                 sim.start(machine)
             case "split":
-                sim.network.sides = {machine: dice.randrange(2) for machine in sim.machines}
+                sim.network.sides = {machine: rng.randrange(2) for machine in sim.machines}
             case "join":
                 sim.network.sides.clear()
             case "owner":
@@ -208,7 +208,7 @@ def test_no_slot_has_two_leaders(seed: int) -> None:
                 (sim.owner() or machine).leave()
             case what:
                 sim.database.away = what == "away"
-        sim.run(dice.uniform(0, 6))
+        sim.run(rng.uniform(0, 6))
     sim.database.away = False
     sim.network.sides.clear()
     for machine in sim.machines.values():
@@ -280,8 +280,8 @@ def test_late_votes_end_no_lease() -> None:
     lease = Lease(voters(3), 0, iter((8, 9)).__next__)
 
     def agree(wish: Wish, holder: int, s: float) -> Question | None:
-        asked = lease.ask(0, wish, holder)
-        votes = [lease.receive(s, to, Vote(each.number, True, voters(3))) for to, each in asked]
+        requested = lease.ask(0, wish, holder)
+        votes = [lease.receive(s, to, Vote(item.number, True, voters(3))) for to, item in requested]
         assert votes[::2] == [None, None]  # The first vote does not decide, and the last is late.
         return votes[1]
 
@@ -297,9 +297,9 @@ def test_late_votes_end_no_lease() -> None:
 def test_votes_for_a_former_life_renew_no_lease() -> None:
     """They can arrive late, or be repeated by someone who recorded them."""
     former, lease = (Lease(voters(3), 0, iter([holder]).__next__) for holder in (8, 9))
-    asked, _ = former.tick(0), lease.tick(0)
-    for to, each in asked:
-        lease.receive(0.1, to, Vote(each.number, True, voters(3)))
+    requested, _ = former.tick(0), lease.tick(0)
+    for to, item in requested:
+        lease.receive(0.1, to, Vote(item.number, True, voters(3)))
     assert not lease.is_valid(0.1)
 
 

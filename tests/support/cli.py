@@ -19,14 +19,14 @@ def hearth(*words: str | Path, stdin: str = "", **env: str) -> subprocess.Comple
     ):
         given.write(stdin.encode())
         given.seek(0)
-        said = [str(word) for word in words]
-        running = fork_server.start(said, {**os.environ, **env}, err, stdin=given, stdout=out)
+        reported = [str(word) for word in words]
+        running = fork_server.start(reported, {**os.environ, **env}, err, stdin=given, stdout=out)
         try:
             code = running.wait(TIMEOUT_S)
         except subprocess.TimeoutExpired:
             running.kill()
             running.wait()
             raise
-        for each in (out, err):
-            each.seek(0)
-        return subprocess.CompletedProcess(said, code, out.read().decode(), err.read().decode())
+        for item in (out, err):
+            item.seek(0)
+        return subprocess.CompletedProcess(reported, code, out.read().decode(), err.read().decode())

@@ -151,9 +151,9 @@ def next_version(folder: Path, version: str, migration: str = "") -> Path:
     for part in ("hearth", "hearth/store", "hearth/store/migrations"):
         (folder / part).unlink(missing_ok=True)
         (folder / part).mkdir(parents=True)
-        for each in (ROOT / part).iterdir():
-            if part != "hearth" or each.name not in ("__init__.py", "__pycache__"):
-                (folder / part / each.name).symlink_to(each)
+        for path in (ROOT / part).iterdir():
+            if part != "hearth" or path.name not in ("__init__.py", "__pycache__"):
+                (folder / part / path.name).symlink_to(path)
     (folder / "hearth/__init__.py").write_text(f'__version__ = "{version}"\n')
     if migration:
         (folder / "hearth/store/migrations/9999_next.sql").write_text(migration)

@@ -155,9 +155,9 @@ class _ForkServer:
             if stdout is None:
                 read, write = os.pipe()
                 pipe, stdout = open(read), stack.enter_context(open(write, "wb"))  # noqa: SIM115
-            streams = [each.fileno() for each in (stdin or nothing, stdout, stderr)]
-            asked = json.dumps({"words": words, "env": env, "cwd": os.getcwd()})
-            socket.send_fds(self._line, [asked.encode()], [*streams, far.fileno()])
+            streams = [item.fileno() for item in (stdin or nothing, stdout, stderr)]
+            requested = json.dumps({"words": words, "env": env, "cwd": os.getcwd()})
+            socket.send_fds(self._line, [requested.encode()], [*streams, far.fileno()])
         return ForkedProcess(life, pipe)
 
     def _end(self) -> None:
@@ -173,31 +173,31 @@ def _serve_forks(line: socket.socket) -> bool:
             return False
         if os.fork() == 0:
             break
-        for each in descriptors:
-            os.close(each)
+        for item in descriptors:
+            os.close(item)
     # Run between the tests and the command: report its exit code, which only its parent can read.
     line.close()
-    *streams, told = descriptors
-    life = socket.socket(fileno=told)
+    *streams, received = descriptors
+    life = socket.socket(fileno=received)
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     pid = os.fork()
     if pid:
-        for each in streams:
-            os.close(each)
+        for item in streams:
+            os.close(item)
         life.send(pid.to_bytes(_INT_BYTES, signed=True))
         _, status = os.waitpid(pid, 0)
         with contextlib.suppress(OSError):
             life.send(os.waitstatus_to_exitcode(status).to_bytes(_INT_BYTES, signed=True))
         os._exit(0)
     life.close()
-    for number, each in enumerate(streams):
-        os.dup2(each, number)
-        os.close(each)
-    asked = json.loads(data)
-    os.chdir(asked["cwd"])
+    for number, item in enumerate(streams):
+        os.dup2(item, number)
+        os.close(item)
+    request = json.loads(data)
+    os.chdir(request["cwd"])
     os.environ.clear()
-    os.environ.update(asked["env"])
-    sys.argv = ["hearth", *asked["words"]]
+    os.environ.update(request["env"])
+    sys.argv = ["hearth", *request["words"]]
     sys.orig_argv = [sys.executable, "-m", *sys.argv]  # A server restarts itself with these.
     return True
 

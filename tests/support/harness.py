@@ -117,10 +117,10 @@ class Server:
         """Start the server and wait until it listens. A restart keeps the port."""
         if not self.port and not self.passed:
             self.port = reserve_port()
-        words = ["serve", "--data", str(self.data), "--listen", f"{self.host}:{self.port}"]
+        args = ["serve", "--data", str(self.data), "--listen", f"{self.host}:{self.port}"]
         with self.log.open("ab") as log:
             self.process = fork_server.start(
-                [*words, *self.words], self.env, log, prefix=self.prefix, passed=self.passed
+                [*args, *self.words], self.env, log, prefix=self.prefix, passed=self.passed
             )
         self._lost = weakref.finalize(self, _kill_leaked, self.process)
         assert self.process.stdout is not None
@@ -159,20 +159,20 @@ class Server:
 
     def create_user(self, name: str, password: str | None = None) -> "Client":
         """Create a user. Without a password, which takes long to hash, the user cannot log in."""
-        made = self.admin_call("create_user", {"username": name, "password": password})
-        return Client(self, int(made["id"]), made["token"], name=name)
+        created = self.admin_call("create_user", {"username": name, "password": password})
+        return Client(self, int(created["id"]), created["token"], name=name)
 
     def bot(self, name: str, owner: str, guild: int, permissions: int = 0) -> "Client":
         """Create a bot that is a member of `guild`."""
-        made = self.admin_call("create_bot", {"username": name, "owner": owner})
+        created = self.admin_call("create_bot", {"username": name, "owner": owner})
         self.admin_call("join_bot", {"user": name, "permissions": permissions}, guild_id=guild)
-        return Client(self, int(made["user_id"]), made["token"], name=name, bot=True)
+        return Client(self, int(created["user_id"]), created["token"], name=name, bot=True)
 
     def guild(self, name: str, owner: str) -> tuple[int, int]:
         """Create a guild. Return its ID and the ID of its text channel."""
-        made = self.admin_call("create_guild", {"name": name, "owner": owner})
-        text = next(channel for channel in made["channels"] if channel["type"] == 0)
-        return int(made["id"]), int(text["id"])
+        created = self.admin_call("create_guild", {"name": name, "owner": owner})
+        text = next(channel for channel in created["channels"] if channel["type"] == 0)
+        return int(created["id"]), int(text["id"])
 
     def join(self, guild: int, name: str) -> None:
         """Make a user a member of a guild."""
@@ -361,9 +361,11 @@ class Gateway:
         while (index := find()) is None:
             left = deadline - time.monotonic()
             if self._reader.done() or left <= 0:
-                told = [t for _, t, _ in self.dispatches]
+                received = [t for _, t, _ in self.dispatches]
                 code = self.socket.close_code
-                raise TimeoutError(f"no {what}; told {told}, others {self.others}, close {code}")
+                raise TimeoutError(
+                    f"no {what}; told {received}, others {self.others}, close {code}"
+                )
             self._news.clear()
             try:
                 await asyncio.wait_for(self._news.wait(), left)
@@ -376,8 +378,8 @@ class Gateway:
         try:
             await asyncio.wait_for(asyncio.shield(self._reader), within)
         except TimeoutError:
-            told = [t for _, t, _ in self.dispatches]
-            raise TimeoutError(f"not closed; told {told}, others {self.others}") from None
+            received = [t for _, t, _ in self.dispatches]
+            raise TimeoutError(f"not closed; told {received}, others {self.others}") from None
         return self.socket.close_code
 
     @property

@@ -34,7 +34,7 @@ class SourceContents:
 
     def texts(self, name: str) -> list[str]:
         """Return the texts of a channel or thread."""
-        return [each.content for each in self.of(name)]
+        return [item.content for item in self.of(name)]
 
 
 async def read_all(source: ImportSource) -> SourceContents:
@@ -42,14 +42,14 @@ async def read_all(source: ImportSource) -> SourceContents:
     read = SourceContents()
     try:
         read.survey = await source.survey()
-        read.threads = [each async for page in source.iter_threads() for each in page]
-        read.members = [each async for page in source.iter_members() for each in page]
+        read.threads = [item async for page in source.iter_threads() for item in page]
+        read.members = [item async for page in source.iter_members() for item in page]
         read.messages = {}
         for channel in *read.survey.guild.channels, *read.threads:
             whole = read.messages[channel.id] = await _messages(source, channel.id, 0)
-            ids = [each.id for each in whole]
+            ids = [item.id for item in whole]
             assert ids == sorted(set(ids))
-            counted = [each for each in read.messages[channel.id] if not each.synthetic]
+            counted = [item for item in read.messages[channel.id] if not item.synthetic]
             assert len(counted) == read.survey.messages.get(channel.id, 0)
             if half := len(ids) // 2:
                 assert await _messages(source, channel.id, ids[half - 1]) == whole[half:]
@@ -59,4 +59,4 @@ async def read_all(source: ImportSource) -> SourceContents:
 
 
 async def _messages(source: ImportSource, channel_id: int, after: int) -> list[ForeignMessage]:
-    return [each async for page in source.iter_messages(channel_id, after) for each in page]
+    return [item async for page in source.iter_messages(channel_id, after) for item in page]

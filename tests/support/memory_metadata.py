@@ -19,9 +19,9 @@ def new_database() -> bytes:
 
 class _TemplateCopy(SqliteEngine):
     def connect(self, write: bool) -> SqliteConnection:
-        made = super().connect(write)
-        made._raw.deserialize(new_database())
-        return made
+        created = super().connect(write)
+        created._raw.deserialize(new_database())
+        return created
 
 
 async def memory_store() -> SqlMetadataStore:

@@ -34,9 +34,9 @@ class Authenticator:
         key = cbor2.dumps({1: 2, 3: -7, -1: 1, -2: point.x.to_bytes(32), -3: point.y.to_bytes(32)})
         data = self._data(options["rp"]["id"], NEW_KEY)
         data += bytes(16) + len(self.id).to_bytes(2) + self.id + key
-        made = cbor2.dumps({"fmt": "none", "attStmt": {}, "authData": data})
+        created = cbor2.dumps({"fmt": "none", "attStmt": {}, "authData": data})
         client = self._client("create", options)
-        return self._answer(asked, client, attestationObject=base64url(made))
+        return self._answer(asked, client, attestationObject=base64url(created))
 
     def get(self, asked: dict[str, Any]) -> dict[str, str]:
         """Return the ticket and the answer for a challenge that uses the passkey."""
@@ -57,8 +57,8 @@ class Authenticator:
         return sha256(domain.encode()).digest() + flags + self.count.to_bytes(4)
 
     def _client(self, verb: str, options: dict[str, Any]) -> bytes:
-        said = {"type": f"webauthn.{verb}", "challenge": options["challenge"]}
-        return json.dumps({**said, "origin": self.origin}).encode()
+        reported = {"type": f"webauthn.{verb}", "challenge": options["challenge"]}
+        return json.dumps({**reported, "origin": self.origin}).encode()
 
     def _answer(self, asked: dict[str, Any], client: bytes, **more: str) -> dict[str, str]:
         id, response = base64url(self.id), {"clientDataJSON": base64url(client), **more}

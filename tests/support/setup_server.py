@@ -48,8 +48,8 @@ class SetupServer(Server):
     def start(self) -> Self:
         """Start the server, and wait for its first `ready` line."""
         with self.log.open("ab") as log:
-            words = ["serve", "--data", str(self.data), *self.words]
-            self.process = fork_server.start(words, self.env, log, prefix=self.prefix)
+            args = ["serve", "--data", str(self.data), *self.words]
+            self.process = fork_server.start(args, self.env, log, prefix=self.prefix)
         self._lost = weakref.finalize(self, _kill_leaked, self.process)
         assert self.process.stdout is not None
         self.ready = self.process.stdout.readline().strip()
@@ -72,18 +72,18 @@ class SetupServer(Server):
 
     async def choose(self, way: str, host: str) -> dict[str, Any]:
         """Choose a setup method. Return its state once the server has succeeded or failed."""
-        answer = await self.ask(way=way, host=host)
-        assert answer.status == 200, answer.body
+        response = await self.ask(way=way, host=host)
+        assert response.status == 200, response.body
 
         async def is_done() -> bool:
-            nonlocal answer
+            nonlocal response
             assert self.process is not None
             assert self.process.poll() is None, self.log.read_text()
             try:
-                answer = await self.ask()
+                response = await self.ask()
             except aiohttp.ClientError:
                 return False
-            return answer.body["chosen"]["state"] != "waiting"
+            return response.body["chosen"]["state"] != "waiting"
 
         await poll_until(is_done)
-        return answer.body["chosen"]
+        return response.body["chosen"]

@@ -103,9 +103,9 @@ class VoiceBot:
     async def own_state(self) -> dict[str, Any]:
         """Return the next voice state of this client."""
         while True:
-            told = await self.client.event("VOICE_STATE_UPDATE")
-            if told["user_id"] == str(self.client.id):
-                return told
+            event = await self.client.event("VOICE_STATE_UPDATE")
+            if event["user_id"] == str(self.client.id):
+                return event
 
     async def dial(self) -> Self:
         """Connect to the voice gateway."""
@@ -145,8 +145,8 @@ class VoiceBot:
         if self.udp is None:
             loop = asyncio.get_running_loop()
             to = (self.ready["ip"], self.ready["port"])
-            made = await loop.create_datagram_endpoint(lambda: self.datagrams, remote_addr=to)
-            self.udp = made[0]
+            created = await loop.create_datagram_endpoint(lambda: self.datagrams, remote_addr=to)
+            self.udp = created[0]
         self.udp.sendto(discovery(self.ready["ssrc"]))
         answer = await self.datagram()
         assert (len(answer), answer[:4]) == (74, b"\x00\x02\x00\x46")
@@ -171,22 +171,22 @@ class VoiceBot:
             # answer.
             self.code = got.data if got.type is aiohttp.WSMsgType.CLOSE else None
             return None
-        said = json.loads(got.data)
-        self.told.append(said)
-        return said
+        reported = json.loads(got.data)
+        self.told.append(reported)
+        return reported
 
     async def next(self, op: int, within: float = TIMEOUT_S) -> Any:
         """Return the next message with this opcode. Keep earlier ones in `untold`."""
-        for index, said in enumerate(self.untold):
-            if said["op"] == op:
+        for index, reported in enumerate(self.untold):
+            if reported["op"] == op:
                 return self.untold.pop(index)["d"]
         while True:
-            said = await self.message(within)
-            if said is None:
+            reported = await self.message(within)
+            if reported is None:
                 raise AssertionError(f"closed by {self.code}")
-            if said["op"] == op:
-                return said["d"]
-            self.untold.append(said)
+            if reported["op"] == op:
+                return reported["d"]
+            self.untold.append(reported)
 
     async def closed(self) -> int | None:
         """Wait until the server closes the connection, and return the close code."""

@@ -96,15 +96,15 @@ async def get_application_allowance(scope: HumanScope) -> ApplicationAllowance:
 @operation("POST", "/applications", commits=True, status=201, rate=CREATE_RATE)
 async def create_application(scope: HumanScope, body: ApplicationCreate) -> ApplicationObject:
     """Create an application with a bot of the same name, without privileged intents."""
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     allowance = await get_application_allowance(scope)
     if not allowance.allowed:
         raise ApiError(APPLICATIONS_CLOSED)
-    if len(await runtime.metadata.owned_applications(me)) >= allowance.most:
+    if len(await runtime.metadata.owned_applications(caller_id)) >= allowance.most:
         raise ApiError(MAX_APPLICATIONS)
     await require_active_session(scope)  # The account may have been deleted while this call waited.
     try:
-        application = await create_application_with_bot(runtime, me, body.name)
+        application = await create_application_with_bot(runtime, caller_id, body.name)
     except ApiError as exc:
         if "errors" not in exc.extra:
             raise

@@ -82,20 +82,22 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
     runtime, terms = scope.runtime, search_terms(query.query)
-    found: list[tuple[bool, int, ListedGuildObject]] = []
+    ranked: list[tuple[bool, int, ListedGuildObject]] = []
     for guild in await _load_listed_guilds(runtime):
         if _matches_terms(terms, f"{guild.name} {guild.description or ''}"):
             rendered = await _render_listed_guild(runtime, guild)
-            found.append(
+            ranked.append(
                 (
                     not _matches_terms(terms, guild.name),
                     -rendered.approximate_member_count,
                     rendered,
                 )
             )
-    found.sort(key=lambda row: row[:2])
-    page = [row[2] for row in found[query.offset : query.offset + query.limit]]
-    return ListedGuildsObject(guilds=page, total=len(found), offset=query.offset, limit=query.limit)
+    ranked.sort(key=lambda row: row[:2])
+    page = [row[2] for row in ranked[query.offset : query.offset + query.limit]]
+    return ListedGuildsObject(
+        guilds=page, total=len(ranked), offset=query.offset, limit=query.limit
+    )
 
 
 @operation("GET", "/stage-instances", rate=Rate(20, per=10))
@@ -106,7 +108,7 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     listed = (guild.id for guild in await _load_listed_guilds(runtime))
-    found: list[LiveStageObject] = []
+    live_stages: list[LiveStageObject] = []
     for guild_id in dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed)):
         snapshot = _cached_snapshot(runtime, guild_id)
         if snapshot is None or not snapshot.stages:
@@ -136,8 +138,8 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
                     channel=channel_object,
                     participant_count=participant_counts[channel.id],
                 )
-                found.append(live)
-    return sorted(found, key=lambda item: -item.participant_count)[:MAX_STAGES]
+                live_stages.append(live)
+    return sorted(live_stages, key=lambda item: -item.participant_count)[:MAX_STAGES]
 
 
 def _is_listed(runtime: Runtime, guild: Guild) -> bool:

@@ -147,14 +147,14 @@ async def list_my_join_requests(scope: HumanScope) -> list[JoinRequestObject]:
     """Return the caller's requests that are open or were rejected, each with its guild."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     await runtime.load_users([caller_id])
-    found: list[JoinRequestObject] = []
+    rendered: list[JoinRequestObject] = []
     for request in await runtime.metadata.user_join_requests(caller_id):
         if request.status != APPROVED and (
             snapshot := (await runtime.load_aggregate(request.guild_id)).snapshot
         ):
-            found.append(join_request_object(request, runtime.user(caller_id)))
-            found[-1].guild = invite_guild_object(snapshot.required_guild)
-    return found
+            rendered.append(join_request_object(request, runtime.user(caller_id)))
+            rendered[-1].guild = invite_guild_object(snapshot.required_guild)
+    return rendered
 
 
 @operation("PUT", "/guilds/{guild_id}/requests/@me", commits=True, rate=Rate(5, per=60))

@@ -111,8 +111,8 @@ async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> Answe
     options, assignable = _available_options(welcome), _self_assignable_roles(scope.snapshot)
 
     def roles_of(option_ids: tuple[int, ...]) -> set[int]:
-        named = {role for i in option_ids if i in options for role in options[i].role_ids}
-        return named & assignable
+        option_role_ids = {role for i in option_ids if i in options for role in options[i].role_ids}
+        return option_role_ids & assignable
 
     roles = {*member.roles} - roles_of(await _load_chosen_options(scope, member)) | roles_of(chosen)
     flags = member.flags | STARTED_ONBOARDING | COMPLETED_ONBOARDING
@@ -123,9 +123,9 @@ async def put_onboarding_responses(scope: GuildScope, body: AnswersPut) -> Answe
         store_only=[
             OnboardingAnswers(guild_id=member.guild_id, user_id=member.user_id, option_ids=chosen)
         ],
-        events=[GuildMemberUpdate(each) for each in changed],
+        events=[GuildMemberUpdate(item) for item in changed],
     )
-    return AnswersObject(onboarding_responses=[str(each) for each in chosen])
+    return AnswersObject(onboarding_responses=[str(item) for item in chosen])
 
 
 def _require_human_member(scope: GuildScope) -> Member:

@@ -76,7 +76,7 @@ async def update_invite_target_users(
     if targets is None:
         raise invalid_form(((TARGETS_FIELD,), "BASE_TYPE_REQUIRED", "This field is required"))
     before = await scope.runtime.metadata.invite_targets(code)
-    old, new = (each and [str(i) for i in each.user_ids] for each in (before, targets))
+    old, new = (version and [str(i) for i in version.user_ids] for version in (before, targets))
     audit_changes = [FieldChange("code", None, code), FieldChange("target_user_ids", old, new)]
     channel = scope.snapshot.channels[invite.channel_id]
     await scope.commit(

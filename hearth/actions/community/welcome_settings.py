@@ -86,11 +86,11 @@ class WelcomeValidator:
 
     def check_emoji(self, path: FieldPath, emoji_id: int | None, name: str | None) -> str | None:
         """Return a normalized Unicode emoji, or None for a custom emoji or no emoji."""
-        found = None if emoji_id or not name else normalize_emoji(name)
-        if emoji_id not in self._snapshot.emojis if emoji_id else name and found is None:
+        normalized = None if emoji_id or not name else normalize_emoji(name)
+        if emoji_id not in self._snapshot.emojis if emoji_id else name and normalized is None:
             text = "Use one Unicode emoji, or an emoji of this guild."
             self.problems.append((path, "EMOJI_INVALID", text))
-        return found
+        return normalized
 
     def raise_if_invalid(self) -> None:
         """Raise 50035 with all problems, if there are any."""

@@ -69,14 +69,14 @@ async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm)
 
     Send it in the `X-Hearth-Proof` header.
     """
-    runtime, me = scope.runtime, scope.caller.user_id
-    if await runtime.metadata.second_factor(me) is None:
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    if await runtime.metadata.second_factor(caller_id) is None:
         await reauthenticate(scope, body.password)
     elif body.code is None:
         raise invalid_form((("code",), "BASE_TYPE_REQUIRED", "This field is required"))
     else:
-        login_attempt = await begin_attempt(scope, f"mfa {me}", me)
-        await consume_mfa_code(runtime, me, MfaCodeSubmission(body.code))
+        login_attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
+        await consume_mfa_code(runtime, caller_id, MfaCodeSubmission(body.code))
         login_attempt.succeed()
     return issue_console_proof(scope)
 

@@ -108,7 +108,7 @@ async def find_accounts(scope: OperatorScope, body: AccountSearchForm) -> Accoun
             *accounts,
         ]
     await runtime.load_users({account.owner_id for account in accounts if account.owner_id})
-    return AccountSearchResult([_build_row(runtime, each) for each in accounts[: body.limit]])
+    return AccountSearchResult([_build_row(runtime, item) for item in accounts[: body.limit]])
 
 
 def _build_row(runtime: Runtime, account: AccountSearchRow) -> AccountRow:
@@ -131,14 +131,18 @@ async def find_deletion_obstacles(scope: OperatorScope, body: UserSelector) -> D
     """Return all reasons for which `delete_user` would reject an account."""
     runtime, metadata = scope.runtime, scope.runtime.metadata
     user = await find_user(runtime, body.user)
-    bots = [each.bot_id for each in await metadata.owned_applications(user.id)]
+    bots = [application.bot_id for application in await metadata.owned_applications(user.id)]
     await runtime.load_users(bots)
     guilds: list[OwnedGuild] = []
     for owner_id in (user.id, *bots):
         bot = None if owner_id == user.id else runtime.user(owner_id).username
         names = await metadata.get_guild_names([*await metadata.guilds_owned_by(owner_id)])
         guilds += [OwnedGuild(str(id), name, bot) for id, name in sorted(names.items())]
-    active = [each.id for each in await metadata.operators() if each.disabled == ACTIVE]
+    active = [
+        application.id
+        for application in await metadata.operators()
+        if application.disabled == ACTIVE
+    ]
     return DeletionBlockers(guilds, last_operator=active == [user.id])
 
 

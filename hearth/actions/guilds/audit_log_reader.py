@@ -27,14 +27,14 @@ async def readable_entries(scope: GuildScope, query: AuditLogQuery) -> list[Audi
     """
     hidden = [id for id in scope.snapshot.channels if not scope.can_view(id)]
     reader, limit = _EntryFilter(scope), query.limit
-    found: list[AuditEntry] = []
+    readable: list[AuditEntry] = []
     while True:
         page = await scope.runtime.metadata.audit_entries(
             scope.guild.id, **asdict(query), hidden_channel_ids=hidden
         )
-        found += await reader.filter_readable(page)
-        if len(found) >= limit or len(page) < query.limit:
-            return found[:limit]
+        readable += await reader.filter_readable(page)
+        if len(readable) >= limit or len(page) < query.limit:
+            return readable[:limit]
         cursor = "before" if query.after is None else "after"
         query = replace(query, limit=SCAN_PAGE_SIZE, **{cursor: page[-1].id})
 

@@ -92,7 +92,7 @@ async def ban_user_from_guild(scope: GuildScope, user_id: int, body: BanPut) -> 
 async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBanObject:
     """Ban up to 200 users. The response lists those who could not be banned."""
     requested = list(dict.fromkeys(body.user_ids))
-    known = await _existing_user_ids(scope, requested)
+    existing_ids = await _existing_user_ids(scope, requested)
     already_banned = {
         ban.user_id
         for ban in await scope.runtime.metadata.bans_for_users(scope.guild.id, requested)
@@ -100,7 +100,7 @@ async def bulk_ban_users_from_guild(scope: GuildScope, body: BulkBan) -> BulkBan
     banned = [
         user_id
         for user_id in requested
-        if user_id in known and user_id not in already_banned and _can_ban(scope, user_id)
+        if user_id in existing_ids and user_id not in already_banned and _can_ban(scope, user_id)
     ]
     if not banned:
         raise ApiError(NOBODY_BANNED)
@@ -154,10 +154,10 @@ async def remove_with_messages(scope: GuildScope, members: list[Member], *, ban:
 
 
 async def _require_ban(scope: GuildScope, user_id: int) -> Ban:
-    found = await scope.runtime.metadata.bans_for_users(scope.guild.id, [user_id])
-    if not found:
+    bans = await scope.runtime.metadata.bans_for_users(scope.guild.id, [user_id])
+    if not bans:
         raise ApiError(UNKNOWN_BAN)
-    return found[0]
+    return bans[0]
 
 
 async def _existing_user_ids(scope: GuildScope, user_ids: list[int]) -> set[int]:
@@ -259,8 +259,10 @@ async def sweep_banned(scope: GuildScope) -> None:
     """Delete the remaining messages of banned users in a guild."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    known = await scope.runtime.metadata.ban_sweeps()
-    await _run_sweeps(scope, [sweep for sweep in known if sweep.guild_id == scope.guild.id])
+    pending_sweeps = await scope.runtime.metadata.ban_sweeps()
+    await _run_sweeps(
+        scope, [sweep for sweep in pending_sweeps if sweep.guild_id == scope.guild.id]
+    )
 
 
 async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:

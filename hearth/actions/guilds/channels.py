@@ -365,9 +365,9 @@ def _grantable_permissions(
     if member is None or bits & P.ADMINISTRATOR:
         return ALL_PERMISSIONS
     if channel is not None:
-        own = {member.user_id, scope.guild.id, *member.roles}
+        own_ids = {member.user_id, scope.guild.id, *member.roles}
         if any(
-            overwrite.id in own and overwrite.allow & P.MANAGE_ROLES
+            overwrite.id in own_ids and overwrite.allow & P.MANAGE_ROLES
             for overwrite in channel.overwrites
         ):
             return ALL_PERMISSIONS

@@ -24,6 +24,6 @@ async def former_name_rows(
         )
         for name in dropped
     ]
-    known = await scope.runtime.metadata.list_former_names(user_id, guild_id)
-    others = [row for row in known if row.name not in dropped]
+    stored = await scope.runtime.metadata.list_former_names(user_id, guild_id)
+    others = [row for row in stored if row.name not in dropped]
     return save, [*others[MAX_FORMER_NAMES - len(save) :]]

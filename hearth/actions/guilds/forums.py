@@ -48,10 +48,10 @@ def forum_values(
             ("default_reaction_emoji",),
         )
     if isinstance(body, ChannelPatch | InitialChannelForm) and body.flags is not UNSET:
-        known = ChannelFlag.REQUIRE_TAG
+        supported_flags = ChannelFlag.REQUIRE_TAG
         if kind == ChannelType.GUILD_MEDIA:
-            known |= ChannelFlag.HIDE_MEDIA_DOWNLOAD_OPTIONS
-        values["flags"] = (body.flags or 0) & int(known)
+            supported_flags |= ChannelFlag.HIDE_MEDIA_DOWNLOAD_OPTIONS
+        values["flags"] = (body.flags or 0) & int(supported_flags)
     if before is not None and values.get("flags", before.flags) & ChannelFlag.REQUIRE_TAG:
         tags: tuple[ForumTag, ...] = values.get("available_tags", before.available_tags)
         if all(tag.moderated for tag in tags):

@@ -153,12 +153,12 @@ async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     guild_id = runtime.make_id()
     roles, role_ids = _new_roles(scope, guild_id, body)
     channels, channel_ids = _new_channels(scope, guild_id, body, role_ids)
-    named = {name: getattr(body, name) for name in ("afk_channel_id", "system_channel_id")}
+    channel_refs = {name: getattr(body, name) for name in ("afk_channel_id", "system_channel_id")}
     values: dict[str, Any] = {
-        name: channel_ids.get(id, id) for name, id in named.items() if id is not None
+        name: channel_ids.get(id, id) for name, id in channel_refs.items() if id is not None
     }
-    known = {channel.id: channel for channel in channels}
-    problems = _channel_problems(known, values)
+    channels_by_id = {channel.id: channel for channel in channels}
+    problems = _channel_problems(channels_by_id, values)
     if problems:
         raise invalid_form(*problems)
     if not body.channels:
@@ -177,7 +177,7 @@ async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     return guild_object(
         Snapshot(
             guild=guild,
-            channels=known,
+            channels=channels_by_id,
             roles={role.id: role for role in roles},
             members={caller_id: member},
             users={},
@@ -213,8 +213,8 @@ async def leave_guild(scope: LeaveGuildScope) -> None:
     cleanup = await plan_bot_cleanup(scope, [member.user_id])
     events = [GuildMemberRemove(member), *cleanup.events]
     # Prevent the undo of an earlier kick from bringing the member back.
-    kept = RetainedMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
-    delete = [member, kept, *cleanup.delete]
+    retained = RetainedMember(action_id=0, guild_id=member.guild_id, user_id=member.user_id)
+    delete = [member, retained, *cleanup.delete]
     await scope.commit(save=cleanup.save, delete=delete, audit=cleanup.audit, events=events)
 
 
@@ -304,8 +304,11 @@ def _new_roles(
         values: dict[str, Any] = form.values()
         values["permissions"] = values.get("permissions", DEFAULT_PERMISSIONS) & ALL_PERMISSIONS
         if position == 0:
-            kept: dict[str, Any] = {"name": "@everyone", "permissions": values["permissions"]}
-            values = kept
+            everyone_values: dict[str, Any] = {
+                "name": "@everyone",
+                "permissions": values["permissions"],
+            }
+            values = everyone_values
         values.setdefault("name", "new role")
         roles.append(Role(id=role_id, guild_id=guild_id, position=position, **values))
     if not roles:

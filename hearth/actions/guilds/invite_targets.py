@@ -36,9 +36,9 @@ async def read_targets(scope: GuildScope, code: str, text: str | None) -> Invite
         lines = await asyncio.to_thread(read_user_ids, data)
     except InvalidTargetListError as error:
         raise _invalid_targets(str(error)) from None
-    known = {user.id for user in await runtime.metadata.users(list(lines))}
+    existing_ids = {user.id for user in await runtime.metadata.users(list(lines))}
     for user_id, line in lines.items():
-        if user_id not in known:
+        if user_id not in existing_ids:
             # Spreadsheets keep 15 digits of a number.
             hint = (
                 f"A spreadsheet may have rounded it. {TEXT_FORMAT_HINT}"

@@ -69,10 +69,12 @@ INVITABLE_TYPES = frozenset(
 
 async def _resolve_guild_id(runtime: Runtime, params: Params) -> int:
     code = str(params["code"])
-    found = await runtime.metadata.invite(code) or await runtime.metadata.vanity_url(code.lower())
-    if found is None:
+    resolved = await runtime.metadata.invite(code) or await runtime.metadata.vanity_url(
+        code.lower()
+    )
+    if resolved is None:
         raise ApiError(UNKNOWN_INVITE)
-    return found.guild_id
+    return resolved.guild_id
 
 
 class InviteScope(GuildScope):
@@ -240,9 +242,11 @@ async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, Va
     """Return a valid invite with its guild. A vanity URL is returned as an invite too."""
     invite = await runtime.metadata.invite(code)
     vanity = None if invite else await runtime.metadata.vanity_url(code.lower())
-    found = invite or vanity
+    resolved = invite or vanity
     # This may be a replica, which is fine for reading.
-    snapshot = None if found is None else (await runtime.load_aggregate(found.guild_id)).snapshot
+    snapshot = (
+        None if resolved is None else (await runtime.load_aggregate(resolved.guild_id)).snapshot
+    )
     if snapshot is not None and vanity is not None:
         landing = Invite(
             code=vanity.code,

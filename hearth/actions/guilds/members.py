@@ -244,8 +244,8 @@ async def list_guild_members(scope: GuildScope, query: MembersQuery) -> list[Mem
     """Return members by ID. Bots need the GUILD_MEMBERS intent."""
     await require_members_intent(scope)
     after = query.after
-    found = nsmallest(query.limit, (i for i in scope.snapshot.members if i > after))
-    return [_render_member(scope, scope.snapshot.members[user_id]) for user_id in found]
+    user_ids = nsmallest(query.limit, (i for i in scope.snapshot.members if i > after))
+    return [_render_member(scope, scope.snapshot.members[user_id]) for user_id in user_ids]
 
 
 async def require_members_intent(scope: GuildScope) -> None:
@@ -271,15 +271,15 @@ async def find_members_by_prefix(scope: GuildScope, prefix: str, limit: int) -> 
     This yields to the event loop, because a large guild takes tens of milliseconds.
     """
     prefix = fold(prefix) or prefix  # An invisible query must not list everyone.
-    found: list[Member] = []
+    matches: list[Member] = []
     # A copy, because members can join and leave meanwhile.
     for number, member in enumerate(list(scope.snapshot.members.values()), 1):
         user = scope.aggregate.user(member.user_id)
         names = (user.username, user.global_name or "", member.nick or "")
         if any(fold(name).startswith(prefix) for name in names):
-            found.append(member)
-            if len(found) == limit:
+            matches.append(member)
+            if len(matches) == limit:
                 break
         if number % SEARCH_BATCH_SIZE == 0:
             await asyncio.sleep(0)
-    return found
+    return matches

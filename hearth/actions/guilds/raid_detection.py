@@ -63,8 +63,8 @@ def get_join_baseline(scope: GuildScope) -> JoinBaseline:
 
 def queued_members(scope: GuildScope) -> list[Member]:
     """Return the members who wait in the queue, earliest first."""
-    found = [member for member in scope.snapshot.members.values() if member.holds & Hold.QUEUE]
-    return sorted(found, key=lambda member: (member.joined_at_ms, member.user_id))
+    queued = [member for member in scope.snapshot.members.values() if member.holds & Hold.QUEUE]
+    return sorted(queued, key=lambda member: (member.joined_at_ms, member.user_id))
 
 
 def count_queued_members(scope: GuildScope) -> int:
@@ -73,7 +73,7 @@ def count_queued_members(scope: GuildScope) -> int:
     recent = [
         members[newcomer] for newcomer in get_join_meter(scope).newcomers if newcomer in members
     ]
-    return len([each for each in recent if each.holds & Hold.QUEUE])
+    return len([newcomer for newcomer in recent if newcomer.holds & Hold.QUEUE])
 
 
 async def count_join(scope: GuildScope, user_id: int) -> bool:
@@ -111,16 +111,16 @@ async def raise_alarm(scope: GuildScope, suspects: list[int], *, manual: bool = 
     guild = replace(scope.guild, raid_detected_at_ms=now, raid_until_ms=now + ALARM_DURATION_MS)
     present = [snapshot.members[suspect] for suspect in suspects if suspect in snapshot.members]
     held = [
-        replace(each, holds=each.holds | Hold.QUEUE)
-        for each in present
-        if not resolve_permissions(snapshot, each, None, now) & RAID_MODERATOR_PERMISSIONS
+        replace(newcomer, holds=newcomer.holds | Hold.QUEUE)
+        for newcomer in present
+        if not resolve_permissions(snapshot, newcomer, None, now) & RAID_MODERATOR_PERMISSIONS
     ]
     change = FieldChange("raid_protection_until", None, timestamp(now + ALARM_DURATION_MS))
     await scope.commit(
         save=[guild, *held],
         # An automatic alarm gets no audit entry, because that would blame the last user to join.
         audit=[AuditDraft(AuditAction.GUILD_UPDATE, guild.id, [change])] if manual else [],
-        events=[GuildUpdate(), *(GuildMemberUpdate(each) for each in held)],
+        events=[GuildUpdate(), *(GuildMemberUpdate(newcomer) for newcomer in held)],
     )
     scope.snapshot = scope.aggregate.snapshot or snapshot
 

@@ -174,7 +174,10 @@ def plan_role_removal(
     for member in snapshot.members.values():
         if not deleted_ids.isdisjoint(member.roles) and member.user_id not in leaving:
             after = replace(
-                member, roles=tuple(held for held in member.roles if held not in deleted_ids)
+                member,
+                roles=tuple(
+                    assigned_id for assigned_id in member.roles if assigned_id not in deleted_ids
+                ),
             )
             save.append(after)
             events.append(GuildMemberUpdate(after))
@@ -216,7 +219,7 @@ async def delete_guild_member_role(scope: GuildScope, user_id: int, role_id: int
     member = scope.get_member(user_id)
     role = _require_assignable_role(scope, role_id)
     if role_id in member.roles:
-        remaining = tuple(held for held in member.roles if held != role_id)
+        remaining = tuple(assigned_id for assigned_id in member.roles if assigned_id != role_id)
         await set_roles(scope, member, remaining, removed=[role])
 
 

@@ -110,23 +110,23 @@ class AuthorImporter:
 
         Do not pass webhook authors. A user known only by ID gets a name later.
         """
-        wanted: dict[int, ForeignUser] = {}
+        foreign_users: dict[int, ForeignUser] = {}
         for user in users:
-            if user.username or user.id not in wanted:
-                wanted[user.id] = user
-        found = {id: self._cache[id] for id in wanted if id in self._cache}
-        if new := [user for id, user in wanted.items() if id not in found]:
+            if user.username or user.id not in foreign_users:
+                foreign_users[user.id] = user
+        resolved = {id: self._cache[id] for id in foreign_users if id in self._cache}
+        if new := [user for id, user in foreign_users.items() if id not in resolved]:
             if len(self._cache) > MAX_CACHED_AUTHORS:
                 self._cache.clear()
             authors = await self._upsert(new)
             await self._import_avatars(new, authors)
             for user in new:
                 author = authors[user.id]
-                found[user.id] = (author.id, author.state == ERASED)
+                resolved[user.id] = (author.id, author.state == ERASED)
                 if user.username:
-                    self._cache[user.id] = found[user.id]
-        ids = {id: local for id, (local, _) in found.items()}
-        return AuthorMapping(ids, {id for id, (_, excluded) in found.items() if excluded})
+                    self._cache[user.id] = resolved[user.id]
+        ids = {id: local for id, (local, _) in resolved.items()}
+        return AuthorMapping(ids, {id for id, (_, excluded) in resolved.items() if excluded})
 
     async def import_members(
         self, members: Sequence[ForeignMember], role_ids: Mapping[int, int] | None = None
@@ -134,7 +134,7 @@ class AuthorImporter:
         """Store nicknames and roles. `role_ids` maps role IDs that were replaced."""
 
         def local(member: ForeignMember) -> ForeignMember:
-            roles = ((role_ids or {}).get(each, each) for each in member.roles[:250])
+            roles = ((role_ids or {}).get(role_id, role_id) for role_id in member.roles[:250])
             return replace(member, roles=[role for role in roles if 0 < role <= MAX_ID])
 
         await self._upsert(
@@ -162,26 +162,28 @@ class AuthorImporter:
 
         `channel_ids` maps channel IDs that were replaced.
         """
-        found: list[FormerAccess] = []
+        entries: list[FormerAccess] = []
         for channel in channels:
             id = (channel_ids or {}).get(channel.id, channel.id)
             if not 0 < id <= MAX_ID:
                 continue
             if channel.type == ChannelType.PRIVATE_THREAD:
                 member_ids = channel.member_ids
-                found += [FormerAccess(author_id=i, channel_id=id, thread=True) for i in member_ids]
+                entries += [
+                    FormerAccess(author_id=i, channel_id=id, thread=True) for i in member_ids
+                ]
             for overwrite in channel.permission_overwrites or ():
                 if overwrite.type == 1:
                     access = FormerAccess(author_id=overwrite.id, channel_id=id)
-                    found.append(
+                    entries.append(
                         replace(
                             access, allow=overwrite.allow & MAX_ID, deny=overwrite.deny & MAX_ID
                         )
                     )
-        if found:
-            authors = await self._upsert([ForeignUser(id=each.author_id) for each in found])
-            pairs = ((each, authors[each.author_id]) for each in found)
-            rows = [replace(each, author_id=a.id) for each, a in pairs if a.state == PRESENT]
+        if entries:
+            authors = await self._upsert([ForeignUser(id=entry.author_id) for entry in entries])
+            pairs = ((entry, authors[entry.author_id]) for entry in entries)
+            rows = [replace(entry, author_id=a.id) for entry, a in pairs if a.state == PRESENT]
             await self._runtime.write(rows)
 
     @asynccontextmanager
@@ -202,8 +204,12 @@ class AuthorImporter:
             await self._runtime.load.yield_if_due()
             claims = await metadata.get_claims(self._guild_id, user_ids)
             claimers = {claim.author_id: claim.user_id for claim in claims}
-            kept = [message for message in messages if message.author_id not in erased]
-            yield [authors.reattribute(each, claimers) for each in kept] if claimers else kept
+            remaining = [message for message in messages if message.author_id not in erased]
+            yield (
+                [authors.reattribute(other, claimers) for other in remaining]
+                if claimers
+                else remaining
+            )
 
     async def _upsert(
         self, users: Sequence[ForeignUser], members: Mapping[int, ForeignMember] | None = None
@@ -222,20 +228,24 @@ class AuthorImporter:
                 self._guild_id, (m for m, _ in hashes.values())
             )
             known = {row.mark: row for row in rows}
-            found = {id: known[id_hash] for id, (id_hash, _) in hashes.items() if id_hash in known}
-            objections = await metadata.get_objections(m for both in hashes.values() for m in both)
+            known_authors = {
+                id: known[id_hash] for id, (id_hash, _) in hashes.items() if id_hash in known
+            }
+            objections = await metadata.get_objections(m for pair in hashes.values() for m in pair)
             states = {id: max(objections.get(m, PRESENT) for m in hashes[id]) for id in hashes}
-            new = await self._create({id: hashes[id] for id in by_id if id not in found}, states)
-            accounts = {u.id: u for u in await metadata.users(a.id for a in found.values())}
+            new = await self._create(
+                {id: hashes[id] for id in by_id if id not in known_authors}, states
+            )
+            accounts = {u.id: u for u in await metadata.users(a.id for a in known_authors.values())}
             save: list[Entity] = []
             changed: list[User] = []
-            for id, before in (found | new).items():
+            for id, before in (known_authors | new).items():
                 if states[id] > before.state:
-                    found[id] = replace(before, state=ERASED)
+                    known_authors[id] = replace(before, state=ERASED)
                     continue
                 account = accounts.get(before.id)
                 author, user = _update_profile(before, account, by_id[id], (members or {}).get(id))
-                found[id] = author
+                known_authors[id] = author
                 if id in new or author != before:
                     save.append(author)
                 if user != account:
@@ -246,7 +256,7 @@ class AuthorImporter:
                 await runtime.write([*save, *changed])
             if changed:
                 await runtime.save(changed)
-        return found
+        return known_authors
 
     async def _create(
         self, hashes: Mapping[int, tuple[str, str]], states: Mapping[int, int]
@@ -303,7 +313,7 @@ class AuthorImporter:
                 replace(row, pictured=bool(assets[row.id])) for row in rows if row.state == PRESENT
             ]
             save: list[Entity] = [*present]
-            for user in await runtime.metadata.users(each.id for each in present):
+            for user in await runtime.metadata.users(author.id for author in present):
                 if (asset := assets[user.id]) is not None:
                     save += [replace(user, avatar=asset.hash), asset]
             await runtime.save(save)

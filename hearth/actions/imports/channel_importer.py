@@ -112,11 +112,16 @@ class ChannelImporter:
             if not page:
                 break
             covered = {id for id in gaps if id <= page[-1].id}
-            page, gaps = [each for each in page if each.id in covered], gaps[len(covered) :]
+            page, gaps = (
+                [message for message in page if message.id in covered],
+                gaps[len(covered) :],
+            )
             await self._throttle.wait(len(page))
             await self._backfill(channel, page)
             importer.add_recurring_losses(importer.take_conversion_losses())
-            covered -= {each.id for each in page if find_incomplete(runtime, channel.id, each)}
+            covered -= {
+                message.id for message in page if find_incomplete(runtime, channel.id, message)
+            }
             await runtime.write([], self._gap_entries(covered))
             await self._checkpoint()
 
@@ -150,8 +155,8 @@ class ChannelImporter:
         """Return the messages to skip, with reasons. Already imported ones have an empty reason."""
         runtime, channel_id = self._runtime, self._target.id
         future = first_id(runtime.wall_ms() + MAX_CLOCK_SKEW_MS)
-        skipped = {each.id: "message_from_future" for each in page if each.id >= future}
-        ids = [each.id for each in page if 0 < each.id < future]
+        skipped = {message.id: "message_from_future" for message in page if message.id >= future}
+        ids = [message.id for message in page if 0 < message.id < future]
         if not ids:
             return skipped
         # Some tables and the search index key messages by ID alone.
@@ -174,26 +179,26 @@ class ChannelImporter:
         self, channel: Channel, batch: Sequence[ForeignMessage], skipped: dict[int, str]
     ) -> None:
         importer = self._guild_importer
-        new = [each for each in batch if each.id not in skipped]
+        new = [entry for entry in batch if entry.id not in skipped]
         await self._throttle.wait(len(new))
-        await self._backfill(channel, [each for each in batch if skipped.get(each.id) == ""])
+        await self._backfill(channel, [entry for entry in batch if skipped.get(entry.id) == ""])
         page = convert_messages.ConvertedPage()
         if new:
             converter, authors = importer.converter, importer.authors
             page = await convert_messages.convert_page(converter, channel, new, authors.resolve)
         losses = importer.take_conversion_losses()
-        reasons = (skipped.get(each.id) for each in batch)
+        reasons = (skipped.get(entry.id) for entry in batch)
         losses += [
             ImportLoss(reason=reason, subject=self._target.name) for reason in reasons if reason
         ]
         # A cursor in the future would hide all messages that are still to come.
-        seen = (each.id for each in batch if skipped.get(each.id) != "message_from_future")
+        seen = (entry.id for entry in batch if skipped.get(entry.id) != "message_from_future")
         cursor = max(self._cursor, 0, *seen)
 
         async def store() -> None:
             if page.messages:
                 await self._write(page)
-            self._synthetic.update(each.id for each in new if each.synthetic)
+            self._synthetic.update(entry.id for entry in new if entry.synthetic)
             # File sources are reread from the start on every run.
             if self._job.run.kind == "discord":
                 self._gaps += [e.id for e in new if find_incomplete(self._runtime, channel.id, e)]
@@ -236,14 +241,14 @@ class ChannelImporter:
         try:
             while batch := list(islice(entries, WRITE_BATCH_SIZE)):
                 await self._throttle.spread(ceil((count - len(posted)) / WRITE_BATCH_SIZE))
-                for each in batch:
-                    each.low_priority = len(posted) + 1 < count or runtime.load.is_busy
-                    posted.append(runtime.append(aggregate, each))
+                for entry in batch:
+                    entry.low_priority = len(posted) + 1 < count or runtime.load.is_busy
+                    posted.append(runtime.append(aggregate, entry))
         finally:
             # The log completes writes in order, so waiting for the last one is enough.
             if posted:
                 await asyncio.wait(posted[-1:])
-            errors = [each.exception() for each in posted]
+            errors = [entry.exception() for entry in posted]
         for error in errors:
             if error is not None and not isinstance(
                 error, EntryExistsError | EntryNotFoundError | EntryLimitError

@@ -108,16 +108,16 @@ async def convert_page(
         losses=losses,
     )
     result, copier = ConvertedPage(marks=builder.marks), _MediaCopier(converter, snapshot, channel)
-    kept = [
+    importable = [
         message
         for message in foreign
         if message.author.id not in excluded or is_webhook_message(message)
     ]
-    losses.add("author_stays_out", count=len(foreign) - len(kept))
+    losses.add("author_stays_out", count=len(foreign) - len(importable))
     parts = await copier.copy_page(
-        [message for message in kept if not _is_plain(message)], forwards
+        [message for message in importable if not _is_plain(message)], forwards
     )
-    for message in kept:
+    for message in importable:
         await runtime.load.yield_if_due()
         message = await rewrite_links(converter, channel, message, parts)
         if (record := builder.build(message, parts.get(message.id, NO_MEDIA))) is not None:
@@ -165,12 +165,12 @@ async def _find_thread_starters(
     """Return the messages that started a public thread. Such a thread shares the message's ID."""
     if channel.is_thread:
         return set()
-    found = await converter.runtime.metadata.threads(
-        converter.guild_id, [each.id for each in foreign]
+    threads = await converter.runtime.metadata.threads(
+        converter.guild_id, [message.id for message in foreign]
     )
     return {
         thread.id
-        for thread in (each.channel for each in found)
+        for thread in (message.channel for message in threads)
         if thread.parent_id == channel.id and thread.type != ChannelType.PRIVATE_THREAD
     }
 
@@ -215,7 +215,7 @@ class _MediaCopier:
             async with self._converter.copy_limit:
                 return await self._copy_message(foreign, forwards.get(foreign.id))
 
-        tasks = {each.id: asyncio.create_task(copy(each)) for each in page}
+        tasks = {message.id: asyncio.create_task(copy(message)) for message in page}
         try:
             return {id: await task for id, task in tasks.items()}
         finally:
@@ -233,12 +233,18 @@ class _MediaCopier:
             full_text = sanitize_text(foreign.content).encode()
             if upload := await self._converter.copy_file("message.txt", full_text, None):
                 files["whole text"] = await self._build_attachment(foreign, 0, upload)
-        for each in foreign.sticker_items[:MAX_STICKERS]:
-            name = self._losses.clean_name(each.name, 30, "sticker")
-            if (own := self._snapshot.stickers.get(each.id)) is not None:
-                parts.stickers += (StickerItem(id=own.id, name=name, format_type=own.format_type),)
-            elif upload := await self._copy_sticker(each, name):
-                files[f"sticker {each.id}"] = await self._build_attachment(foreign, 0, upload)
+        for sticker_item in foreign.sticker_items[:MAX_STICKERS]:
+            name = self._losses.clean_name(sticker_item.name, 30, "sticker")
+            if (guild_sticker := self._snapshot.stickers.get(sticker_item.id)) is not None:
+                parts.stickers += (
+                    StickerItem(
+                        id=guild_sticker.id, name=name, format_type=guild_sticker.format_type
+                    ),
+                )
+            elif upload := await self._copy_sticker(sticker_item, name):
+                files[f"sticker {sticker_item.id}"] = await self._build_attachment(
+                    foreign, 0, upload
+                )
             else:
                 self._losses.add("sticker_as_name", name)
                 parts.names += (f"[{escape(name)}]",)
@@ -279,18 +285,18 @@ class _MediaCopier:
         embedded_urls = {url for url, _ in images}
         files: dict[str, Attachment] = {}
         listed = 0
-        for position, each in enumerate(foreign.attachments):
+        for position, file in enumerate(foreign.attachments):
             names = [
-                f"{ATTACHMENT_SCHEME}{each.id}",
-                f"{ATTACHMENT_SCHEME}{each.filename}",
-                each.url or "",
+                f"{ATTACHMENT_SCHEME}{file.id}",
+                f"{ATTACHMENT_SCHEME}{file.filename}",
+                file.url or "",
             ]
             listed += embedded_urls.isdisjoint(names)
             if listed > MAX_ATTACHMENTS or position >= MAX_ATTACHMENTS + MAX_EMBEDDED_FILES:
-                self._losses.add("too_many_files", each.filename)
-            elif upload := await self._copy_attachment(each):
-                result = await self._build_attachment(foreign, each.id, upload)
-                result = self._with_file_metadata(result, each)
+                self._losses.add("too_many_files", file.filename)
+            elif upload := await self._copy_attachment(file):
+                result = await self._build_attachment(foreign, file.id, upload)
+                result = self._with_file_metadata(result, file)
                 for name in (f"file {position}", *names):
                     files.setdefault(name, result)
         for url, source_url in [image for image in images if image[1]][:MAX_EMBEDDED_FILES]:

@@ -133,9 +133,9 @@ async def prepare_structure(
             builder.build_stickers(foreign.stickers),
         )
         change.save += [*channels, *emojis, *stickers]
-        change.ids = [each.id for each in (*roles, *channels, *emojis, *stickers)]
+        change.ids = [entity.id for entity in (*roles, *channels, *emojis, *stickers)]
         for path, owner in (
-            *((f"emojis/{each.id}", {"emoji_id": each.id}) for each in emojis),
+            *((f"emojis/{entity.id}", {"emoji_id": entity.id}) for entity in emojis),
             *((f"stickers/{sticker.id}", {"sticker_id": sticker.id}) for sticker in stickers),
         ):
             change.beside.append(replace(build_asset(path, images[path], **owner), hash=None))
@@ -171,29 +171,31 @@ async def _copy_images(
         return images.get(path)
 
     # A dry run determines which images are needed.
-    trial = StructureBuilder(snapshot, taken, min_future_id(runtime), LossTracker())
-    wanted = {each.id for each in trial.build_roles(foreign.roles)}
+    dry_run = StructureBuilder(snapshot, taken, min_future_id(runtime), LossTracker())
+    role_ids = {other.id for other in dry_run.build_roles(foreign.roles)}
     for role in foreign.roles:
-        if role.id in wanted and role.icon_url:
+        if role.id in role_ids and role.icon_url:
             await copy(f"role-icons/{role.id}", role.icon_url, role.name)
-    trial = StructureBuilder(snapshot, taken, min_future_id(runtime), trial_losses := LossTracker())
-    emojis = {each.id: each for each in reversed(foreign.emojis)}
+    dry_run = StructureBuilder(
+        snapshot, taken, min_future_id(runtime), trial_losses := LossTracker()
+    )
+    emojis = {other.id: other for other in reversed(foreign.emojis)}
     stickers = {sticker.id: sticker for sticker in reversed(foreign.stickers)}
-    kept = replace(foreign, emojis=[], stickers=[])
-    for emoji in (emojis[each.id] for each in trial.build_emojis(foreign.emojis)):
+    importable = replace(foreign, emojis=[], stickers=[])
+    for emoji in (emojis[other.id] for other in dry_run.build_emojis(foreign.emojis)):
         if image := await copy(f"emojis/{emoji.id}", emoji.url, emoji.name or ""):
-            kept.emojis.append(replace(emoji, animated=image[1].animated))
-    for sticker in (stickers[each.id] for each in trial.build_stickers(foreign.stickers)):
+            importable.emojis.append(replace(emoji, animated=image[1].animated))
+    for sticker in (stickers[other.id] for other in dry_run.build_stickers(foreign.stickers)):
         if image := await copy(f"stickers/{sticker.id}", sticker.url, sticker.name):
             animated_format = GIF if asset_type(image[1]) == "gif" else APNG
-            kept.stickers.append(
+            importable.stickers.append(
                 replace(sticker, format_type=animated_format if image[1].animated else PNG)
             )
     for loss in trial_losses.take():
         # The change builder counts these.
         if loss.reason not in ("expression_unavailable", "text_cut"):
             losses.add(loss.reason, loss.subject, loss.count)
-    return kept, images
+    return importable, images
 
 
 async def prepare_threads(
@@ -205,7 +207,7 @@ async def prepare_threads(
         [ForeignUser(id=id) for id in {t.owner_id for t in page} if id]
     )
     page = [replace(t, name=DELETED_NAME) if t.owner_id in erased else t for t in page]
-    ids = [id for each in page if (id := valid_id(each.id))]
+    ids = [id for foreign_thread in page if (id := valid_id(foreign_thread.id))]
     taken = await find_conflicting_ids(runtime, converter.guild_id, ids)
     existing = await runtime.metadata.existing_channels(ids) - taken
 

@@ -95,8 +95,8 @@ class ImportConverter:
                 return cached
         if len(self._images) >= MAX_CACHED_IMAGES:
             del self._images[next(iter(self._images))]
-        found = self._images[url] = await self._fetch_image(url, subject)
-        return found
+        result = self._images[url] = await self._fetch_image(url, subject)
+        return result
 
     async def _fetch_image(self, url: str, subject: str) -> StoredImage | None:
         runtime, limit = self.runtime, MAX_ASSET_BYTES
@@ -134,8 +134,8 @@ class ImportConverter:
             )
             if not self._is_within_quota(upload.size):
                 raise FileUnavailableError("storage_limit")
-        except FileUnavailableError as lost:
-            self.losses.add(lost.reason, name)
+        except FileUnavailableError as error:
+            self.losses.add(error.reason, name)
         except ApiError as exc:
             if isinstance(exc.__cause__, InvalidImageError):
                 self.losses.add("picture_unusable", name)

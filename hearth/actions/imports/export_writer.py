@@ -97,7 +97,9 @@ class _ExportWriter:
         await self._write_settings()
         await self._write_members(snapshot)
         await self._write_bans()
-        channels = [id for id, each in snapshot.channels.items() if each.type in TEXT_CHANNELS]
+        channels = [
+            id for id, channel in snapshot.channels.items() if channel.type in TEXT_CHANNELS
+        ]
         channels += await self._write_threads(snapshot)
         for channel_id in channels:
             self._progress.all_messages += await runtime.log.count_after(channel_id, 0, MAX_ID)
@@ -132,15 +134,15 @@ class _ExportWriter:
         members = list(snapshot.members.values())
         for start in range(0, len(members), PAGE_SIZE):
             page = members[start : start + PAGE_SIZE]
-            await self._load_users(each.user_id for each in page)
+            await self._load_users(member.user_id for member in page)
             records = [
                 ForeignMember(
-                    user=self._users[each.user_id],
-                    nick=each.nick,
-                    roles=list(each.roles),
-                    joined_at=timestamp(each.joined_at_ms),
+                    user=self._users[member.user_id],
+                    nick=member.nick,
+                    roles=list(member.roles),
+                    joined_at=timestamp(member.joined_at_ms),
                 )
-                for each in page
+                for member in page
             ]
             await self._write_lines(export_format.MEMBERS, records)
 
@@ -148,10 +150,8 @@ class _ExportWriter:
         await self._archive.write(export_format.BANS, b"")
         after = 0
         while page := await self._runtime.metadata.bans(self._guild_id, PAGE_SIZE, after=after):
-            await self._load_users(each.user_id for each in page)
-            records = [
-                ForeignBan(user=self._users[each.user_id], reason=each.reason) for each in page
-            ]
+            await self._load_users(ban.user_id for ban in page)
+            records = [ForeignBan(user=self._users[ban.user_id], reason=ban.reason) for ban in page]
             await self._write_lines(export_format.BANS, records)
             after = page[-1].user_id
 
@@ -163,33 +163,33 @@ class _ExportWriter:
             page = await self._runtime.metadata.threads(
                 self._guild_id, ids[start : start + PAGE_SIZE]
             )
-            page = [each for each in page if each.channel.parent_id in snapshot.channels]
+            page = [thread for thread in page if thread.channel.parent_id in snapshot.channels]
             await self._write_lines(
-                export_format.THREADS, [serialize_thread(each) for each in page]
+                export_format.THREADS, [serialize_thread(thread) for thread in page]
             )
-            exported_ids += [each.channel.id for each in page]
+            exported_ids += [thread.channel.id for thread in page]
         return exported_ids
 
     async def _write_messages(self, channel_id: int) -> None:
         log, name, after = self._runtime.log, export_format.messages_file(channel_id), 0
         await self._archive.write(name, b"")
         while page := decode_messages((await log.page(channel_id, PAGE_SIZE, after=after))[::-1]):
-            attached = await log.load_marks(channel_id, [each.id for each in page], 0, cold=True)
+            attached = await log.load_marks(channel_id, [item.id for item in page], 0, cold=True)
             marks = {
                 m.id: await self._load_marks(m, attached[m.id]) for m in page if m.id in attached
             }
             marking = [id for mark in marks.values() for _, ids in mark for id in ids]
             await self._load_users(
-                [*marking, *(id for each in page for id in message_user_ids(each))]
+                [*marking, *(id for item in page for id in message_user_ids(item))]
             )
             await self._load_images(
-                path for each in page for path in message_image_paths(each, marks.get(each.id, ()))
+                path for item in page for path in message_image_paths(item, marks.get(item.id, ()))
             )
             emojis = (await self._get_snapshot()).emojis
             exporter = MessageExporter(
                 users=self._users, images=self._images, emojis=emojis, file=self._add_attachment
             )
-            pinned = {id: each.pinned_at_ms for id, each in attached.items()}
+            pinned = {id: item.pinned_at_ms for id, item in attached.items()}
             records = [exporter.serialize(m, marks.get(m.id, ()), pinned.get(m.id)) for m in page]
             await self._write_lines(name, records)
             self._progress.messages += len(page)
@@ -198,8 +198,11 @@ class _ExportWriter:
     async def _load_marks(self, message: Message, attached: MessageMarks) -> Marks:
         marked = self._runtime.log.mark_users
         return [
-            (tally, await marked(message.channel_id, message.id, tally.name, 0, tally.count))
-            for tally in attached.tallies
+            (
+                mark_count,
+                await marked(message.channel_id, message.id, mark_count.name, 0, mark_count.count),
+            )
+            for mark_count in attached.tallies
         ]
 
     # Users and files

@@ -50,7 +50,7 @@ def without_imported(guild: ForeignGuild, imported: Container[int | None]) -> Fo
         guild,
         roles=[role for role in guild.roles if role.id not in imported],
         channels=[channel for channel in guild.channels if channel.id not in imported],
-        emojis=[each for each in guild.emojis if each.id not in imported],
+        emojis=[entity for entity in guild.emojis if entity.id not in imported],
         stickers=[sticker for sticker in guild.stickers if sticker.id not in imported],
     )
 
@@ -121,8 +121,12 @@ class GuildImporter:
 
     def take_conversion_losses(self) -> list[ImportLoss]:
         """Return and reset the conversion losses since the last call."""
-        lost, self.authors.failed_avatars = self.authors.failed_avatars, 0
-        images = [ImportLoss(reason="profile_picture_lost", count=lost)] if lost else []
+        failed_avatars, self.authors.failed_avatars = self.authors.failed_avatars, 0
+        images = (
+            [ImportLoss(reason="profile_picture_lost", count=failed_avatars)]
+            if failed_avatars
+            else []
+        )
         return [*self.converter.take_losses(), *images]
 
     def add_recurring_losses(self, losses: Sequence[ImportLoss]) -> None:
@@ -141,7 +145,7 @@ class GuildImporter:
     async def import_structure(self) -> list[ImportTarget]:
         """Import new roles, channels, emojis and stickers. Return all imported channels."""
         imported = self._imported[ledger.PART]
-        self.converter.own_emoji_ids = {*imported, *(each.id for each in self.foreign.emojis)}
+        self.converter.own_emoji_ids = {*imported, *(other.id for other in self.foreign.emojis)}
         new = [channel for channel in self.foreign.channels if channel.id not in imported]
         opened = self.job.run.open_channels
         foreign = without_imported(self.foreign, imported)
@@ -151,7 +155,7 @@ class GuildImporter:
         await self._commit(build_change, ledger.PART)
         await self._import_access(self.foreign.channels, new, imported)
         if denying := [
-            each.id for each in new if each.id in imported and _has_denials(each, foreign.id)
+            other.id for other in new if other.id in imported and _has_denials(other, foreign.id)
         ]:
             snapshot = (await self.get_aggregate()).snapshot
             for user_id in list(snapshot.members if snapshot else ()):
@@ -178,7 +182,7 @@ class GuildImporter:
         """Import new threads and forum posts. Return all imported ones."""
         imported, targets = self._imported[ledger.THREAD], dict[int, ImportTarget]()
         async for page in self.source.iter_threads():
-            new = [each for each in page if each.id not in imported]
+            new = [thread for thread in page if thread.id not in imported]
             async for batch in throttle.batches(new, THREAD_COST):
                 build_change = await convert_structure.prepare_threads(
                     self.converter, batch, self.authors.resolve
@@ -227,25 +231,26 @@ class GuildImporter:
                 change = build_change(aggregate.snapshot)
                 if not (change.save or change.beside):
                     return
-                types = Counter(type(each) for each in change.save)
+                types = Counter(type(entity) for entity in change.save)
                 done = ImportCounts(threads=len(change.ids))
                 if kind == ledger.PART:
                     done = ImportCounts(
                         channels=sum(
-                            isinstance(each, Channel) and each.type != ChannelType.GUILD_CATEGORY
-                            for each in change.save
+                            isinstance(entity, Channel)
+                            and entity.type != ChannelType.GUILD_CATEGORY
+                            for entity in change.save
                         ),
                         roles=types[Role],
                         emojis=types[Emoji],
                         stickers=types[Sticker],
                     )
                 run = self.job.with_progress(done=done, repeated=self.collect_recurring_losses())
-                beside = [
+                extra_changes = [
                     *change.beside,
                     *ledger.build_entries(aggregate.id, kind, change.ids),
                     run,
                 ]
-                await self.runtime.commit(aggregate, change.save, [], change.events, beside)
+                await self.runtime.commit(aggregate, change.save, [], change.events, extra_changes)
                 self.job.run = run
                 self._imported[kind].update(change.ids)
         finally:

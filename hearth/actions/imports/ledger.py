@@ -31,10 +31,10 @@ def build_entries(guild_id: int, kind: str, ids: Iterable[int]) -> list[Imported
 
 async def load_imported_ids(runtime: Runtime, guild_id: int) -> dict[str, set[int]]:
     """Return the IDs of all imported objects, by kind."""
-    found: dict[str, set[int]] = {GUILD: set(), PART: set(), THREAD: set()}
-    for each in await runtime.metadata.list_imported_entities(guild_id):
-        found.setdefault(each.kind, set()).add(each.id)
-    return found
+    ids_by_kind: dict[str, set[int]] = {GUILD: set(), PART: set(), THREAD: set()}
+    for entry in await runtime.metadata.list_imported_entities(guild_id):
+        ids_by_kind.setdefault(entry.kind, set()).add(entry.id)
+    return ids_by_kind
 
 
 async def get_creating_import_id(runtime: Runtime, run: ImportRun) -> int | None:
@@ -53,10 +53,10 @@ async def load_imported_message_ids(
     runtime: Runtime, channel_id: int, first: int, last: int
 ) -> set[int]:
     """Return the IDs of a channel's imported messages: all in this range, and maybe more."""
-    found: set[int] = set()
+    message_ids: set[int] = set()
     for page in await runtime.metadata.list_imported_pages(channel_id, first, last):
-        found.update(struct.unpack(f">{len(page.ids) // 8}q", page.ids))
-    return found
+        message_ids.update(struct.unpack(f">{len(page.ids) // 8}q", page.ids))
+    return message_ids
 
 
 async def _iter_journal(runtime: Runtime) -> AsyncIterator[list[JournalRow]]:

@@ -92,7 +92,7 @@ async def check_import(scope: OperatorScope, body: ImportSourceForm) -> ImportOb
     async with runtime.imports.lock:
         runs = await runtime.metadata.list_import_runs()
         checking = [run for run in runs if run.state == ImportStatus.CHECKING]
-        if sum(each.id in runtime.imports.tasks for each in checking) >= MAX_CONCURRENT_CHECKS:
+        if sum(other.id in runtime.imports.tasks for other in checking) >= MAX_CONCURRENT_CHECKS:
             raise ApiError(TOO_MANY_CHECKS)
         run = ImportRun(id=runtime.make_id(), kind=body.kind, source_guild_id=body.guild_id)
         if uses_bot and body.token:
@@ -141,8 +141,8 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
         others = await _list_dependent_runs(runtime, run) if body.step == "undo" else []
         halted = [run, *others]
         try:
-            for each in halted:
-                await stop_import_task(runtime, each.id)
+            for other in halted:
+                await stop_import_task(runtime, other.id)
             run = await _get_run(runtime, body.id)  # The task may have saved more progress.
             _require_step(run, body)
             if body.step == "discard":
@@ -151,13 +151,13 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
             changed = await _apply_step(runtime, run, body)
             await runtime.write(changed)
             if all(
-                each.state != ImportStatus.STOPPED
-                for each in await runtime.metadata.list_import_runs()
+                other.state != ImportStatus.STOPPED
+                for other in await runtime.metadata.list_import_runs()
             ):
                 await clear_alert(runtime, ALERT_KEY)
         finally:
-            for each in halted:
-                if (stored := await runtime.metadata.get_import_run(each.id)) is not None:
+            for other in halted:
+                if (stored := await runtime.metadata.get_import_run(other.id)) is not None:
                     start_import_task(runtime, stored)
     return import_object(runtime, changed[0])
 
@@ -169,7 +169,10 @@ async def _apply_step(runtime: Runtime, run: ImportRun, body: ImportActionForm) 
         return [replace(run, state=ImportStatus.PAUSED.value)]
     if body.step == "undo":
         undone = [run, *await _list_dependent_runs(runtime, run)]
-        return [replace(each, state=ImportStatus.UNDOING.value, token=None) for each in undone]
+        return [
+            replace(undone_run, state=ImportStatus.UNDOING.value, token=None)
+            for undone_run in undone
+        ]
     if body.step == "finish" and run.state in _UNFINISHED_STATES and not run.follow:
         if body.token is not None:
             text = "Finishing ends this import as it is. Resume it to use the new token."
@@ -243,12 +246,12 @@ async def _get_run(runtime: Runtime, import_id: int) -> ImportRun:
 async def _list_related_runs(runtime: Runtime, run: ImportRun) -> list[ImportRun]:
     """Return the other imports that have written into the same guild."""
     return [
-        each
-        for each in await runtime.metadata.list_import_runs()
-        if each.guild_id == run.guild_id
-        and each.id != run.id
-        and each.state not in DRAFT_STATES
-        and each.state != ImportStatus.UNDONE
+        other
+        for other in await runtime.metadata.list_import_runs()
+        if other.guild_id == run.guild_id
+        and other.id != run.id
+        and other.state not in DRAFT_STATES
+        and other.state != ImportStatus.UNDONE
     ]
 
 
@@ -300,7 +303,9 @@ def _check_object(runtime: Runtime, check: PreflightResult) -> PreflightObject:
         duration_s=check.duration_s,
         needed_bytes=check.needed_bytes,
         free_bytes=available_import_bytes(runtime),
-        closed_channels=[ClosedChannelObject(str(each.id), each.name) for each in check.closed],
+        closed_channels=[
+            ClosedChannelObject(str(channel.id), channel.name) for channel in check.closed
+        ],
         losses=_serialize_losses(check.losses),
     )
 

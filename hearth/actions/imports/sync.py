@@ -105,10 +105,10 @@ async def _load_cursors(job: ImportJob) -> dict[int, int]:
     """
     metadata, run = job.runtime.metadata, job.run
     cursors: dict[int, int] = {}
-    for each in await metadata.list_import_runs():
-        if each.id == run.id or (
-            each.kind == run.kind == "discord" and each.guild_id == run.guild_id
+    for other in await metadata.list_import_runs():
+        if other.id == run.id or (
+            other.kind == run.kind == "discord" and other.guild_id == run.guild_id
         ):
-            for cursor in await metadata.list_import_cursors(each.id):
+            for cursor in await metadata.list_import_cursors(other.id):
                 cursors[cursor.channel_id] = max(cursor.last_id, cursors.get(cursor.channel_id, 0))
     return cursors

@@ -87,12 +87,12 @@ class ImportThrottle:
     async def batches(self, items: Sequence[T], cost: int) -> AsyncIterator[Sequence[T]]:
         """Yield items in throttled batches. Each item counts as `cost` messages."""
         start, calls = 0, self._runtime.load
-        while some := items[
+        while batch := items[
             start : start + (BUSY_BATCH_SIZE if calls.is_busy else IDLE_BATCH_SIZE) // cost
         ]:
-            await self.wait(len(some) * cost)
-            yield some
-            start += len(some)
+            await self.wait(len(batch) * cost)
+            yield batch
+            start += len(batch)
 
     async def record_written(self, messages: int) -> None:
         """Record that messages are in the log, and wait if the search index is too far behind."""

@@ -50,7 +50,7 @@ async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUn
         after = min(starts, default=0)
         while messages < MAX_COUNTED_MESSAGES and (runtime.log.last_id(channel_id) or 0) > after:
             page = decode_messages(await runtime.log.page(channel_id, 500, after=after))
-            if not (ids := {each.id for each in page}):
+            if not (ids := {message.id for message in page}):
                 break
             messages += len(
                 ids - await load_imported_message_ids(runtime, channel_id, min(ids), max(ids))

@@ -167,10 +167,12 @@ async def _post_alert(
     rule, match = violation.rule, violation.match
     quoted = location is None or _can_quote(scope, rule, location)
     timeout = rule.find_action(ActionType.TIMEOUT)
-    held = rule.find_action(ActionType.BLOCK_INTERACTION) is not None
+    blocks_interaction = rule.find_action(ActionType.BLOCK_INTERACTION) is not None
     fields: dict[str, object] = {
         "rule_name": rule.name,
-        "decision_outcome": "blocked" if held or (location and location.blocked) else "flagged",
+        "decision_outcome": "blocked"
+        if blocks_interaction or (location and location.blocked)
+        else "flagged",
         "trigger_type": rule.trigger_type,
         "timeout_duration": timeout and timeout.duration_s,
     }

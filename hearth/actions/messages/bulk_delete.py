@@ -41,12 +41,12 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     oldest_ms = runtime.wall_ms() - MAX_BULK_DELETE_AGE_MS
     if any(created_ms(message_id) < oldest_ms for message_id in body.messages):
         raise ApiError(MESSAGE_TOO_OLD)
-    found = get_messages(scope, body.messages)
-    if any(message.type in UNDELETABLE_TYPES for message in found):
+    targets = get_messages(scope, body.messages)
+    if any(message.type in UNDELETABLE_TYPES for message in targets):
         raise ApiError(SYSTEM_MESSAGE)
-    action_of = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
+    resolve_action = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
     deleted_ids = await run_shielded(
-        runtime, delete_with_undo(scope, scope.channel.id, found, action_of)
+        runtime, delete_with_undo(scope, scope.channel.id, targets, resolve_action)
     )
     if deleted_ids:
         options = {"count": str(len(deleted_ids))}
@@ -113,7 +113,7 @@ async def sweep_channel(
     before = 0 if last is None else last + 1
     while before > oldest:
         page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
-        found = [message for message in page if message.id >= oldest and should_delete(message)]
-        count += len(await delete_with_undo(scope, channel_id, found, action_of))
+        targets = [message for message in page if message.id >= oldest and should_delete(message)]
+        count += len(await delete_with_undo(scope, channel_id, targets, action_of))
         before = page[-1].id if page else 0
     return count

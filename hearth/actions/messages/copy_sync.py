@@ -145,11 +145,13 @@ async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -
         after = await _from_source(runtime, row, copy) if is_open else None
         if await _replace_message(runtime, aggregate, copy, after or redact_copy(copy)):
             break
-    for kept in [] if copy else await metadata.list_retained_copies(row.id):
-        old = try_decode_message(kept.record) if kept.channel_id == row.channel_id else None
+    for retained in [] if copy else await metadata.list_retained_copies(row.id):
+        old = try_decode_message(retained.record) if retained.channel_id == row.channel_id else None
         if old and not (is_open and await _from_source(runtime, row, old)):
             # Deleting the row first releases the files.
-            await runtime.write([replace(kept, record=encode_record(redact_copy(old)))], [kept])
+            await runtime.write(
+                [replace(retained, record=encode_record(redact_copy(old)))], [retained]
+            )
     if not exists:
         await runtime.write([], [row])
     elif hidden != row.hidden:

@@ -51,8 +51,8 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     is_author = message.author_id == scope.caller.user_id
     if not is_author:
         scope.require(P.MANAGE_MESSAGES)
-    action_of = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
-    async with retain_for_undo(scope, [message], action_of) as to_delete:
+    resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
+    async with retain_for_undo(scope, [message], resolve_action) as to_delete:
         if not to_delete:
             raise ApiError(UNKNOWN_MESSAGE)
         await remove_message(scope, to_delete[0])

@@ -94,9 +94,9 @@ async def create_dm(scope: UserScope, body: DmCreateForm) -> DmChannelObject:
 async def _get_or_create_dm(runtime: Runtime, caller_id: int, other: int) -> int:
     """Return the ID of the DM of two users; create it if there is none."""
     pair = dm_pair_key(caller_id, other)
-    found = await runtime.metadata.dm_by_pair(pair)
-    if found is not None:
-        return found
+    existing = await runtime.metadata.dm_by_pair(pair)
+    if existing is not None:
+        return existing
     if runtime.user(other).is_deleted:
         raise await dm_denied_error(runtime, runtime.user(caller_id), runtime.user(other))
     channel_id = runtime.make_id()
@@ -108,10 +108,10 @@ async def _get_or_create_dm(runtime: Runtime, caller_id: int, other: int) -> int
         )
     except ConflictError:
         # The other user opened it concurrently. Pairs are unique.
-        found = await runtime.metadata.dm_by_pair(pair)
-        if found is None:
+        existing = await runtime.metadata.dm_by_pair(pair)
+        if existing is None:
             raise ApiError(INVALID_RECIPIENTS) from None
-        return found
+        return existing
     return channel_id
 
 
@@ -137,9 +137,9 @@ async def _create_bot_group(
         *{await _resolve_join_token(scope, token): None for token in dict.fromkeys(tokens)}
     ]
     scope.rate_limit("create_dm group", BOT_GROUP_RATE)
-    named = ((id, truncate(clean_name(nicks.get(str(id)) or ""), 32)) for id in recipient_ids)
+    nick_pairs = ((id, truncate(clean_name(nicks.get(str(id)) or ""), 32)) for id in recipient_ids)
     return await _open_group(
-        scope.runtime, scope.caller.user_id, recipient_ids, [n for n in named if n[1]]
+        scope.runtime, scope.caller.user_id, recipient_ids, [n for n in nick_pairs if n[1]]
     )
 
 
@@ -224,9 +224,9 @@ async def list_private_channels(scope: UserScope) -> list[DmChannelObject]:
 
 async def load_open_dms(runtime: Runtime, caller_id: int) -> list[DmChannel]:
     """Return the DMs in a user's list by ID, and load their recipients into memory."""
-    found = await runtime.metadata.open_dms(caller_id)
-    await runtime.load_users({r.user_id for dm in found for r in dm.recipients})
-    return found
+    dms = await runtime.metadata.open_dms(caller_id)
+    await runtime.load_users({r.user_id for dm in dms for r in dm.recipients})
+    return dms
 
 
 def render_dms(
@@ -342,10 +342,10 @@ async def leave_dm(scope: ChannelScope) -> DmChannelObject:
     if scope.channel.type == ChannelType.GROUP_DM:
         await _remove_recipient(scope, caller_id)
         return rendered
-    own = scope.snapshot.recipients[caller_id]
-    if own.open:
+    own_recipient = scope.snapshot.recipients[caller_id]
+    if own_recipient.open:
         await scope.commit(
-            save=[replace(own, open=False)],
+            save=[replace(own_recipient, open=False)],
             events=[
                 DmChannelDelete(scope.channel, caller_id, other_recipient_ids(scope, caller_id))
             ],
@@ -373,11 +373,11 @@ async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
     events.append(ChannelRecipientRemove(channel.id, user_id))
     after = replace(channel, nicks=tuple(nick for nick in channel.nicks if nick[0] != user_id))
     if channel.owner_id == user_id:
-        first = min(remaining, key=lambda each: (each.joined_at_ms, each.user_id))
+        first = min(remaining, key=lambda other: (other.joined_at_ms, other.user_id))
         after = replace(after, owner_id=first.user_id)
     if after != channel:
         save.append(after)
-        events += _update_events(scope, after, [each.user_id for each in remaining])
+        events += _update_events(scope, after, [other.user_id for other in remaining])
     await scope.commit(save=save, delete=[removed], events=events)
     await write_system_message(scope, MessageType.RECIPIENT_REMOVE, mentions=(user_id,))
 

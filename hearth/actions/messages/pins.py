@@ -51,10 +51,10 @@ from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 async def list_pins(scope: MessageScope, query: PinsQuery) -> PinnedMessagesObject:
     """List a channel's pins, newest first. Empty without READ_MESSAGE_HISTORY."""
     before_ms = query.before_ms
-    found, has_more = await _load_pins(scope, query.limit, before_ms)
+    pins, has_more = await _load_pins(scope, query.limit, before_ms)
     items = [
         PinnedMessageObject(pinned_at=timestamp(at_ms), message=rendered)
-        for at_ms, rendered in found
+        for at_ms, rendered in pins
     ]
     return PinnedMessagesObject(items=items, has_more=has_more)
 
@@ -99,8 +99,8 @@ async def delete_pin(scope: MessageScope, message_id: int) -> None:
 @operation("GET", "/channels/{channel_id}/pins", anywhere=True)
 async def deprecated_list_pins(scope: MessageScope) -> list[MessageObject]:
     """List a channel's 50 newest pins. Empty without READ_MESSAGE_HISTORY."""
-    found, _ = await _load_pins(scope, 50, None)
-    return [rendered for _, rendered in found]
+    pins, _ = await _load_pins(scope, 50, None)
+    return [rendered for _, rendered in pins]
 
 
 @operation("PUT", "/channels/{channel_id}/pins/{message_id}", needs=P.PIN_MESSAGES)
@@ -127,7 +127,7 @@ async def _load_pins(
     messages = await fetch_messages(scope, pin_times)
     rendered = await render_messages(scope, messages, cold=True)
     pairs = zip(messages, rendered, strict=True)
-    return [(pin_times[message.id], each) for message, each in pairs], len(pins) > limit
+    return [(pin_times[message.id], item) for message, item in pairs], len(pins) > limit
 
 
 def _require_pinnable(scope: ChannelScope, message_id: int) -> Message:

@@ -222,8 +222,8 @@ async def _find_existing_emoji(
     scope: ChannelScope, message_id: int, emoji: ReactionEmoji
 ) -> ReactionEmoji | None:
     """Return a guild's emoji as the message shows it, or None if nobody has reacted with it."""
-    attached = await scope.runtime.log.load_marks(scope.channel.id, [message_id], 0)
-    for tally in attached[message_id].tallies if message_id in attached else ():
+    marks_by_id = await scope.runtime.log.load_marks(scope.channel.id, [message_id], 0)
+    for tally in marks_by_id[message_id].tallies if message_id in marks_by_id else ():
         if tally.name == emoji.mark:
             return emoji_from_mark(tally.name, tally.label, scope.snapshot.emojis)
     return None

@@ -109,10 +109,10 @@ async def _fetch_referenced(runtime: Runtime, messages: Sequence[Message]) -> li
         else None
         for item in messages
     ]
-    known = {(item.channel_id, item.id): item for item in messages}
-    others = await runtime.log.fetch([item for item in {*keys} if item and item not in known])
-    known |= {(item.channel_id, item.id): item for item in decode_messages(others)}
-    return [key and known.get(key) for key in keys]
+    loaded = {(item.channel_id, item.id): item for item in messages}
+    others = await runtime.log.fetch([item for item in {*keys} if item and item not in loaded])
+    loaded |= {(item.channel_id, item.id): item for item in decode_messages(others)}
+    return [key and loaded.get(key) for key in keys]
 
 
 def can_read_content(scope: GuildScope) -> bool:
@@ -121,8 +121,8 @@ def can_read_content(scope: GuildScope) -> bool:
     In guilds, bots need the message content intent. This holds for the HTTP API too
     (Discord topic "Gateway", "Message content intent").
     """
-    who = scope.caller
-    return who.kind != "bot" or who.content or scope.snapshot.guild is None
+    caller = scope.caller
+    return caller.kind != "bot" or caller.content or scope.snapshot.guild is None
 
 
 def _lacks_history(scope: GuildScope) -> bool:
@@ -160,32 +160,34 @@ async def render_messages(
     """
     runtime = scope.runtime
     ids: list[int] = []
-    plain = can_read_content(scope) and not _lacks_history(scope)
+    is_unrestricted = can_read_content(scope) and not _lacks_history(scope)
     for message in messages:
         ids.append(message.id)
         if message.reference is not None:
-            plain = False
+            is_unrestricted = False
             if message.shows_referenced:
                 ids.append(message.reference.message_id)
         elif message.mentions or message.interaction is not None or message.flags & HAS_THREAD:
-            plain = False
-    attached = await runtime.log.load_marks(scope.channel.id, ids, scope.caller.user_id, cold=cold)
+            is_unrestricted = False
+    marks_by_id = await runtime.log.load_marks(
+        scope.channel.id, ids, scope.caller.user_id, cold=cold
+    )
     authors = author_ids(messages)
-    known = {i: user for i in authors if (user := runtime.cached_user(i)) is not None}
-    if plain and len(known) == len(authors):
+    cached_users = {i: user for i in authors if (user := runtime.cached_user(i)) is not None}
+    if is_unrestricted and len(cached_users) == len(authors):
         # Fast path for most pages: plain messages come from a cache of encoded JSON.
         return [
-            message_json(message, known.get(message.author_id, WEBHOOK_AUTHOR))
-            if message.id not in attached and not message.attachments
+            message_json(message, cached_users.get(message.author_id, WEBHOOK_AUTHOR))
+            if message.id not in marks_by_id and not message.attachments
             else _add_marks(
                 scope,
                 message,
                 message_object(
                     message,
-                    known.get(message.author_id, WEBHOOK_AUTHOR),
+                    cached_users.get(message.author_id, WEBHOOK_AUTHOR),
                     files=runtime.sign_attachments(message.channel_id, message.attachments),
                 ),
-                attached.get(message.id),
+                marks_by_id.get(message.id),
             )
             for message in messages
         ]
@@ -193,7 +195,7 @@ async def render_messages(
     referenced = await _fetch_referenced(runtime, messages)
     await load_message_users(runtime, [*messages, *referenced])
     rendered = [
-        render_message(scope, message, other, attached, full_content=full_content)
+        render_message(scope, message, other, marks_by_id, full_content=full_content)
         for message, other in zip(messages, referenced, strict=True)
     ]
     await add_threads(scope, rendered)
@@ -261,9 +263,9 @@ def render_message(
 def poll_votes(poll: Poll, attached: MessageMarks | None) -> tuple[list[int], list[int]]:
     """Return the number of votes for each answer, and the IDs of the reader's answers."""
     tallies = {tally.name: tally for tally in attached.tallies} if attached else {}
-    found = {id: tallies.get(vote_mark(id)) for id in poll.answer_ids}
-    counts = [0 if tally is None else tally.count for tally in found.values()]
-    return counts, [id for id, tally in found.items() if tally is not None and tally.mine]
+    by_answer = {id: tallies.get(vote_mark(id)) for id in poll.answer_ids}
+    counts = [0 if tally is None else tally.count for tally in by_answer.values()]
+    return counts, [id for id, tally in by_answer.items() if tally is not None and tally.mine]
 
 
 def _add_marks(

@@ -97,8 +97,8 @@ class ScheduledContent(Struct):
 @operation("GET", PATH, rate=Rate(10, per=10), anywhere=True)
 async def list_scheduled_messages(scope: HumanScope) -> list[ScheduledMessageObject]:
     """Return the caller's scheduled messages by time."""
-    found = await scope.runtime.metadata.scheduled_messages(scope.caller.user_id)
-    return [render_scheduled_message(scope.runtime, message) for message in found]
+    pending = await scope.runtime.metadata.scheduled_messages(scope.caller.user_id)
+    return [render_scheduled_message(scope.runtime, message) for message in pending]
 
 
 @operation("POST", PATH, rate=Rate(10, per=10), commits=True)
@@ -110,9 +110,9 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     earlier = nonces.find(body)
     if earlier is not None:
         # The message may have been sent already. Its files are in the channel then.
-        found = [item for item in pending if item.id == earlier]
+        duplicates = [item for item in pending if item.id == earlier]
         return render_scheduled_message(
-            runtime, found[0] if found else _from_form(earlier, caller_id, body)
+            runtime, duplicates[0] if duplicates else _from_form(earlier, caller_id, body)
         )
     if len(pending) >= MAX_SCHEDULED_MESSAGES:
         text = f"Must be {MAX_SCHEDULED_MESSAGES} or fewer scheduled messages."

@@ -86,7 +86,7 @@ async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list
     # A capped bot sees a private thread only together with its sponsor.
     caller_id = 0 if scope.caller.user_id in snapshot.sponsors() else scope.caller.user_id
     archived = await scope.runtime.metadata.archived_thread_ids(parent_ids, moderated, caller_id)
-    return [*(each.channel.id for each in active), *archived]
+    return [*(thread.channel.id for thread in active), *archived]
 
 
 @operation(
@@ -140,13 +140,13 @@ async def _render_hits(scope: GuildScope, hits: SearchHits) -> list[tuple[FoundM
     records = [try_decode_message(runtime.log.get(*key)) for key in hits.found]
     messages = [message for message in records if message is not None]
     referenced = {message.id: get_referenced_message(scope, message) for message in messages}
-    attached: dict[int, MessageMarks] = {}
+    marks_by_id: dict[int, MessageMarks] = {}
     for channel_id in {message.channel_id for message in messages}:
         ids = _with_referenced(messages, channel_id)
-        attached |= await runtime.log.load_marks(channel_id, ids, caller_id, cold=True)
+        marks_by_id |= await runtime.log.load_marks(channel_id, ids, caller_id, cold=True)
     await load_message_users(runtime, [*messages, *referenced.values()])
     return [
-        (_render_hit(scope, message, referenced[message.id], attached),) for message in messages
+        (_render_hit(scope, message, referenced[message.id], marks_by_id),) for message in messages
     ]
 
 
@@ -164,9 +164,9 @@ def _render_hit(
     scope: GuildScope,
     message: Message,
     referenced: Message | None,
-    attached: dict[int, MessageMarks],
+    marks_by_id: dict[int, MessageMarks],
 ) -> FoundMessageObject:
-    rendered = render_message(scope, message, referenced, attached, full_content=True)
+    rendered = render_message(scope, message, referenced, marks_by_id, full_content=True)
     rendered.reactions = UNSET
     return FoundMessageObject(**msgspec.structs.asdict(rendered))
 

@@ -78,11 +78,11 @@ def eligible_thread_members(
 ) -> list[int]:
     """Return those users who see the channel of a thread and have not joined the thread."""
     parent = snapshot.channels[thread.parent_id or 0]
-    known = snapshot.thread(thread.id)
+    cached = snapshot.thread(thread.id)
     return [
         user_id
         for user_id in dict.fromkeys(user_ids)
-        if (known is None or user_id not in known.members)
+        if (cached is None or user_id not in cached.members)
         and (member := snapshot.members.get(user_id)) is not None
         and can_view_channel(snapshot, member, parent)
     ]

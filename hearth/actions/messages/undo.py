@@ -84,7 +84,7 @@ async def retain_for_undo(
         return
     async with undo_lock(scope):
         stored = await runtime.metadata.get_moderator_actions(scope.guild.id, actions)
-        actions |= {each.id: each for each in stored}
+        actions |= {item.id: item for item in stored}
         new: list[Entity] = [action for action in actions.values() if action not in stored]
         actions_by_message = {
             message.id: actions[action.id] for message in messages if (action := action_of(message))
@@ -98,12 +98,12 @@ async def retain_for_undo(
         # Repeat until the copies are current: an author can edit or delete a message meanwhile.
         while True:
             to_delete = [
-                current for each in to_delete if (current := _reload_message(runtime, each))
+                current for item in to_delete if (current := _reload_message(runtime, item))
             ]
-            to_copy = {each.id: each for each in to_delete if each.id in actions_by_message}
+            to_copy = {item.id: item for item in to_delete if item.id in actions_by_message}
             if to_copy == copied:
                 break
-            stale = [_undo_copy(each, actions_by_message[id].id) for id, each in copied.items()]
+            stale = [_undo_copy(item, actions_by_message[id].id) for id, item in copied.items()]
             rows = await _undo_rows(runtime, [*to_copy.values()], actions_by_message)
             await runtime.write([*new, *rows], stale)
             copied = to_copy
@@ -140,12 +140,12 @@ async def _undo_rows(
     if not messages:
         return []
     ids = sorted(message.id for message in messages)
-    attached = await runtime.log.load_marks(messages[0].channel_id, ids, 0, cold=True)
+    marks_by_id = await runtime.log.load_marks(messages[0].channel_id, ids, 0, cold=True)
     rows: list[Entity] = []
     for message in messages:
         action_id, message_marks = (
             actions_by_message[message.id].id,
-            attached.get(message.id, MessageMarks()),
+            marks_by_id.get(message.id, MessageMarks()),
         )
         marks = [
             RetainedMark(
@@ -231,17 +231,17 @@ async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> 
     files: list[Entity] = []
     posted: list[asyncio.Future[None]] = []
     try:
-        for kept in page:
-            if (message := try_decode_message(kept.record)) is None:
+        for retained in page:
+            if (message := try_decode_message(retained.record)) is None:
                 continue
             if _reload_message(runtime, message) is None:
                 channel_id, author_id = message.channel_id, message.author_id
                 files += attachment_rows(message.id, channel_id, author_id, message.attachments)
-                entry = LogEntry(EntryKind.RESTORE, channel_id, message.id, kept.record)
+                entry = LogEntry(EntryKind.RESTORE, channel_id, message.id, retained.record)
                 posted.append(runtime.append(scope.aggregate, entry))
             posted += [
-                runtime.append(scope.aggregate, each)
-                for each in _mark_entries(kept, runtime.wall_ms())
+                runtime.append(scope.aggregate, item)
+                for item in _mark_entries(retained, runtime.wall_ms())
             ]
     finally:
         outcomes = await asyncio.gather(*posted, return_exceptions=True)

@@ -89,7 +89,7 @@ async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
     reported_in = {report.guild_id for report in reports if report.guild_id}
     names = await metadata.get_guild_names([*reported_in, *banned, *lifted])
     entries = [
-        *((None, each.guild_id, each) for each in lifted.values()),
+        *((None, case.guild_id, case) for case in lifted.values()),
         *((ban, ban.guild_id, _latest_appeal(appeals, ban)) for ban in bans),
     ]
     return MyCasesObject(
@@ -113,16 +113,16 @@ async def get_user_cases(runtime: Runtime, user_id: int) -> MyCasesObject:
 @operation("POST", "/users/@me/cases/ack", rate=Rate(20, per=10))
 async def ack_my_cases(scope: HumanScope) -> None:
     """Mark the outcomes of the caller's reports and appeals as read."""
-    runtime, me = scope.runtime, scope.caller.user_id
-    unseen = await _list_unseen(runtime, me)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    unseen = await _list_unseen(runtime, caller_id)
     if direct := [replace(case, seen=True) for case in unseen if case.guild_id is None]:
         await runtime.write(direct)
     for guild_id in {case.guild_id for case in unseen if case.guild_id}:
         with suppress(ApiError):  # The guild is gone, or the outcome just stays unread.
-            params = {"guild_id": guild_id, "user_id": me}
+            params = {"guild_id": guild_id, "user_id": caller_id}
             await dispatch(runtime, OPERATIONS["mark_cases_seen"], SYSTEM, params)
     if unseen:
-        scope.publish([CasesUpdate(me)])
+        scope.publish([CasesUpdate(caller_id)])
 
 
 @operation(name="mark_cases_seen", commits=True)
@@ -145,18 +145,23 @@ async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:
 @operation("POST", "/guilds/{guild_id}/appeals", commits=True, rate=Rate(5, per=60))
 async def appeal_ban(scope: NonMemberScope, body: AppealCreate) -> MyAppealObject:
     """Ask a guild's moderators to lift the caller's ban."""
-    runtime, me = scope.runtime, scope.caller.user_id
-    bans = await runtime.metadata.bans_for_users(scope.guild.id, [me])
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    bans = await runtime.metadata.bans_for_users(scope.guild.id, [caller_id])
     if not bans:
         raise ApiError(UNKNOWN_BAN)
     if not _can_appeal(
-        _latest_appeal(await runtime.metadata.list_appeals_by_user(me), bans[0]), runtime.wall_ms()
+        _latest_appeal(await runtime.metadata.list_appeals_by_user(caller_id), bans[0]),
+        runtime.wall_ms(),
     ):
         raise ApiError(NO_APPEAL)
     if not (text := body.text.strip()):
         raise invalid_form((("text",), "BASE_TYPE_REQUIRED", "This field is required"))
     appeal = Appeal(
-        id=runtime.make_id(), guild_id=scope.guild.id, user_id=me, ban_id=bans[0].id, text=text
+        id=runtime.make_id(),
+        guild_id=scope.guild.id,
+        user_id=caller_id,
+        ban_id=bans[0].id,
+        text=text,
     )
     await scope.commit(store_only=[appeal], events=[AppealsUpdate()])
     return my_appeal_object(appeal)

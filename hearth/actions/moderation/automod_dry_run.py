@@ -69,7 +69,7 @@ async def _scan_messages(
     scope: GuildScope, rule: AutomodRule, matcher: KeywordMatcher | None
 ) -> AutomodDryRunObject:
     snapshot, wall_ms = scope.snapshot, scope.runtime.wall_ms()
-    channels = {each.id: each for each in _readable_channels(scope)}
+    channels = {channel.id: channel for channel in _readable_channels(scope)}
     messages = await _load_recent_messages(scope, list(channels))
     await scope.runtime.load_users(
         {message.author_id for message in messages if message.via is None}
@@ -139,16 +139,16 @@ async def _load_recent_messages(scope: GuildScope, channel_ids: Sequence[int]) -
     ]
     heapify(heads)
     pages: dict[int, list[Message]] = {}
-    found: list[Message] = []
-    while heads and len(found) < SAMPLE_SIZE:
+    messages: list[Message] = []
+    while heads and len(messages) < SAMPLE_SIZE:
         head, channel_id = heappop(heads)
         if page := pages.get(channel_id):
-            found.append(page.pop())
+            messages.append(page.pop())
             heappush(heads, (-page[-1].id if page else head + 1, channel_id))
         elif page := decode_messages(await log.page(channel_id, _PAGE_SIZE, before=1 - head))[::-1]:
             pages[channel_id] = page
             heappush(heads, (-page[-1].id, channel_id))
-    return found
+    return messages
 
 
 async def _scan_names(
@@ -159,11 +159,11 @@ async def _scan_names(
 
     def match_all() -> list[tuple[Member, Violation]]:
         user = scope.aggregate.user
-        found = (
+        results = (
             (member, match_profile(rule, matcher, member, user(member.user_id)))
             for member in members
         )
-        return [(member, violation) for member, violation in found if violation is not None]
+        return [(member, violation) for member, violation in results if violation is not None]
 
     violations = [
         (member, violation)
@@ -171,10 +171,10 @@ async def _scan_names(
         if not is_exempt(rule, member)
         and is_subject_to_automod(snapshot, member, scope.aggregate.user(member.user_id), wall_ms)
     ]
-    violations.sort(key=lambda each: -each[0].joined_at_ms)
+    violations.sort(key=lambda item: -item[0].joined_at_ms)
     result = [
-        _serialize_violation(violation, scope.aggregate.user(each.user_id))
-        for each, violation in violations[:MAX_LISTED_MATCHES]
+        _serialize_violation(violation, scope.aggregate.user(item.user_id))
+        for item, violation in violations[:MAX_LISTED_MATCHES]
     ]
     return AutomodDryRunObject(checked=len(members), caught=len(violations), catches=result)
 

@@ -192,7 +192,9 @@ def _action_problems(
     seen: set[tuple[int, int | None]] = set()
     for index, action in enumerate(rule.actions):
         if action.type not in ACTIONS_BY_TRIGGER[rule.trigger_type]:
-            types = ", ".join(str(each.value) for each in ACTIONS_BY_TRIGGER[rule.trigger_type])
+            types = ", ".join(
+                str(action_type.value) for action_type in ACTIONS_BY_TRIGGER[rule.trigger_type]
+            )
             text = f"Value must be one of ({types}) for this trigger."
             yield ("actions", index, "type"), "BASE_TYPE_CHOICES", text
         elif (action.type, action.channel_id) in seen:
@@ -216,15 +218,15 @@ async def compile_matcher(
     """Compile a rule's matcher. Raises with `problems` plus any pattern errors."""
 
     def build() -> KeywordMatcher:
-        found = list(problems)
+        all_problems = list(problems)
         path = ("trigger_metadata", "regex_patterns")
         for index, pattern in enumerate(rule.patterns):
             try:
                 compile_pattern(pattern)
             except PatternError as error:
-                found.append(((*path, index), "AUTO_MODERATION_INVALID_REGEX", str(error)))
-        if found:
-            raise invalid_form(*found)
+                all_problems.append(((*path, index), "AUTO_MODERATION_INVALID_REGEX", str(error)))
+        if all_problems:
+            raise invalid_form(*all_problems)
         try:
             return KeywordMatcher(rule)
         except load_re2().error:

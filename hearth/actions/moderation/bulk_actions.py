@@ -68,7 +68,7 @@ async def _ban(scope: GuildScope, body: MembersAction) -> MembersActionObject:
         if exc.error is not NOBODY_BANNED:
             raise
         done = list[str]()
-    failed_ids = [each for each in dict.fromkeys(body.user_ids) if str(each) not in done]
+    failed_ids = [user_id for user_id in dict.fromkeys(body.user_ids) if str(user_id) not in done]
     return MembersActionObject(
         done=done, failed=[_failure(failed_id, NOBODY_BANNED) for failed_id in failed_ids]
     )

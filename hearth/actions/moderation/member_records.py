@@ -55,8 +55,8 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
     banned = None
     if scope.has_permission(P.BAN_MEMBERS):
         banned = bool(await metadata.bans_for_users(guild_id, [user_id]))
-    user_ids = {each.author_id for each in notes or ()}
-    user_ids |= {each.user_id for each in actions or () if each.user_id is not None}
+    user_ids = {candidate.author_id for candidate in notes or ()}
+    user_ids |= {candidate.user_id for candidate in actions or () if candidate.user_id is not None}
     invite = None
     if arrival is not None and (arrival.code or arrival.inviter_id):
         lists_invites = scope.permissions & (P.MANAGE_GUILD | P.VIEW_AUDIT_LOG)
@@ -86,7 +86,11 @@ async def get_guild_person(scope: ModeratorScope, user_id: int) -> MemberRecordO
         invite=invite,
         notes=None if notes is None else [moderator_note_object(note) for note in notes],
         actions=None if actions is None else [audit_entry_object(action) for action in actions],
-        users=[user_object(one) for id in sorted(user_ids) if (one := runtime.cached_user(id))],
+        users=[
+            user_object(cached_user)
+            for id in sorted(user_ids)
+            if (cached_user := runtime.cached_user(id))
+        ],
     )
 
 
@@ -116,7 +120,10 @@ async def create_moderator_note(
 @operation("DELETE", "/guilds/{guild_id}/people/{user_id}/notes/{note_id}", commits=True)
 async def delete_moderator_note(scope: ModeratorScope, user_id: int, note_id: int) -> None:
     """Delete your own note. The guild owner can delete any note."""
-    note = next((each for each in await _load_notes(scope, user_id) if each.id == note_id), None)
+    note = next(
+        (candidate for candidate in await _load_notes(scope, user_id) if candidate.id == note_id),
+        None,
+    )
     if note is None:
         raise ApiError(UNKNOWN_MODERATOR_NOTE)
     if scope.caller.user_id not in (note.author_id, scope.guild.owner_id):
@@ -150,14 +157,18 @@ async def export_moderation_data(runtime: Runtime, user_id: int) -> dict[str, ob
     return {
         "last_active": None if day is None else day_to_date(day),
         "former_names": [
-            {"guild_id": str(each.guild_id), "name": each.name, "until": timestamp(each.until_ms)}
-            for each in await metadata.list_former_names(user_id)
+            {
+                "guild_id": str(entry.guild_id),
+                "name": entry.name,
+                "until": timestamp(entry.until_ms),
+            }
+            for entry in await metadata.list_former_names(user_id)
         ],
         "invites": [
-            {"guild_id": str(each.guild_id), "code": each.code}
-            for each in await metadata.list_join_sources(user_id)
+            {"guild_id": str(entry.guild_id), "code": entry.code}
+            for entry in await metadata.list_join_sources(user_id)
         ],
         "notes": [
-            moderator_note_object(each) for each in await metadata.list_notes_by_author(user_id)
+            moderator_note_object(entry) for entry in await metadata.list_notes_by_author(user_id)
         ],
     }

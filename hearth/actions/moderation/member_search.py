@@ -60,13 +60,13 @@ def _attribute_filters(scope: GuildScope, query: RosterQuery) -> Iterable[Member
     """Yield the filters that read only the members themselves."""
     role_id = query.role_id
     if role_id is not None and scope.get_role(role_id, UNKNOWN_ROLE).id != scope.guild.id:
-        yield lambda batch: [each for each in batch if role_id in each.roles]
+        yield lambda batch: [member for member in batch if role_id in member.roles]
     if query.without_role:
-        yield lambda batch: [each for each in batch if not each.roles]
+        yield lambda batch: [member for member in batch if not member.roles]
     if (after_ms := parse_timestamp(query.joined_after or "")) is not None:
-        yield lambda batch: [each for each in batch if each.joined_at_ms >= after_ms]
+        yield lambda batch: [member for member in batch if member.joined_at_ms >= after_ms]
     if (before_ms := parse_timestamp(query.joined_before or "")) is not None:
-        yield lambda batch: [each for each in batch if each.joined_at_ms < before_ms]
+        yield lambda batch: [member for member in batch if member.joined_at_ms < before_ms]
 
 
 async def _search_user_names(users: Sequence[User], text: str) -> set[int]:
@@ -74,21 +74,23 @@ async def _search_user_names(users: Sequence[User], text: str) -> set[int]:
 
     Scanning all users is faster than looking up each member's user.
     """
-    found: set[int] = set()
+    matching_ids: set[int] = set()
     for start in range(0, len(users), SEARCH_BATCH_SIZE):
-        found |= {
-            each.id
-            for each in users[start : start + SEARCH_BATCH_SIZE]
-            if text in fold(each.username) or (each.global_name and text in fold(each.global_name))
+        matching_ids |= {
+            user.id
+            for user in users[start : start + SEARCH_BATCH_SIZE]
+            if text in fold(user.username) or (user.global_name and text in fold(user.global_name))
         }
         await asyncio.sleep(0)
-    return found
+    return matching_ids
 
 
 def _name_filter(text: str, also: set[int]) -> MemberFilter:
     """Return the filter for members with `text` in their nickname, and for those in `also`."""
     return lambda batch: [
-        each for each in batch if each.user_id in also or (each.nick and text in fold(each.nick))
+        member
+        for member in batch
+        if member.user_id in also or (member.nick and text in fold(member.nick))
     ]
 
 
@@ -104,19 +106,19 @@ async def inactivity_filter(scope: GuildScope, days: int) -> MemberFilter:
     saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
     since_ms = since_day * DAY_MS
     return lambda batch: [
-        each
-        for each in batch
-        if each.joined_at_ms < since_ms
-        and each.user_id not in saved
-        and each.user_id not in unsaved
-        and not is_recently_active(runtime, each.user_id)
+        member
+        for member in batch
+        if member.joined_at_ms < since_ms
+        and member.user_id not in saved
+        and member.user_id not in unsaved
+        and not is_recently_active(runtime, member.user_id)
     ]
 
 
 def _negate(member_filter: MemberFilter) -> MemberFilter:
     def others(batch: Sequence[Member]) -> list[Member]:
-        matched = {each.user_id for each in member_filter(batch)}
-        return [each for each in batch if each.user_id not in matched]
+        matched = {member.user_id for member in member_filter(batch)}
+        return [member for member in batch if member.user_id not in matched]
 
     return others
 
@@ -156,26 +158,26 @@ async def build_member_page(
     """Return one page of matching members. `text` is the normalized search query."""
     page, total = await _select_page(scope, filters, query)
     has_more, page = len(page) > query.limit, page[: query.limit]
-    ids = [each.user_id for each in page]
+    ids = [member.user_id for member in page]
     active = await get_last_active(scope, ids)
     former_matches: dict[int, str] = {}
     if text:
         current_matches = await _search_user_names(
-            [scope.aggregate.user(each) for each in ids], text
+            [scope.aggregate.user(member) for member in ids], text
         )
-        named = {each.user_id for each in _name_filter(text, current_matches)(page)}
-        others = set(ids) - named
+        name_matches = {member.user_id for member in _name_filter(text, current_matches)(page)}
+        others = set(ids) - name_matches
         former_matches = await scope.runtime.metadata.get_matching_former_names(
             scope.guild.id, others, text
         )
     entries = [
         RosterEntry(
-            member=member_object(each, scope.aggregate.user(each.user_id)),
-            last_active=active.get(each.user_id),
-            signals=signals.for_user(each.user_id, each),
-            former_name=former_matches.get(each.user_id),
+            member=member_object(member, scope.aggregate.user(member.user_id)),
+            last_active=active.get(member.user_id),
+            signals=signals.for_user(member.user_id, member),
+            former_name=former_matches.get(member.user_id),
         )
-        for each in page
+        for member in page
     ]
     cursor = "-".join(map(str, _sort_key(page[-1]))) if has_more else None
     return RosterObject(members=entries, total=total, next=cursor)
@@ -196,9 +198,9 @@ async def _select_page(
         if len(page) > query.limit:
             edge_ms = page[-1].joined_at_ms
             if newest:
-                batch = [each for each in batch if each.joined_at_ms >= edge_ms]
+                batch = [member for member in batch if member.joined_at_ms >= edge_ms]
             else:
-                batch = [each for each in batch if each.joined_at_ms <= edge_ms]
+                batch = [member for member in batch if member.joined_at_ms <= edge_ms]
         if after is not None:
             batch = [m for m in batch if (_sort_key(m) < after if newest else _sort_key(m) > after)]
         page = sorted(page + batch, key=_sort_key, reverse=newest)[: query.limit + 1]

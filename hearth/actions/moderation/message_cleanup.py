@@ -22,9 +22,9 @@ async def delete_recent_messages(scope: GuildScope, body: RecentMessagesDelete) 
     ids = await channels_active_since(scope, oldest)
     scope.snapshot = await runtime.archived_threads.extend_snapshot(scope.snapshot, ids)
     channel_ids = [
-        each.id
-        for each in filter(None, map(scope.snapshot.channel, ids))
-        if scope.permissions_in(each) & P.MANAGE_MESSAGES and scope.has_message_access(each)
+        channel.id
+        for channel in filter(None, map(scope.snapshot.channel, ids))
+        if scope.permissions_in(channel) & P.MANAGE_MESSAGES and scope.has_message_access(channel)
     ]
     if not channel_ids:
         raise missing_permissions(P.MANAGE_MESSAGES)

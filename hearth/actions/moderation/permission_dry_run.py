@@ -91,10 +91,12 @@ def _simulate_role_change(
         # Members can keep the ID: it has no effect without the role and its overwrites.
         rule = role.id, OverwriteType.ROLE
         channels = {
-            id: replace(one, overwrites=tuple(o for o in one.overwrites if (o.id, o.type) != rule))
-            for id, one in before.channels.items()
+            id: replace(
+                channel, overwrites=tuple(o for o in channel.overwrites if (o.id, o.type) != rule)
+            )
+            for id, channel in before.channels.items()
         }
-        roles = {id: each for id, each in before.roles.items() if id != role.id}
+        roles = {id: other for id, other in before.roles.items() if id != role.id}
         return replace(before, roles=roles, channels=channels)
     for member in filter(None, map(before.members.get, body.user_ids or ())):
         role_ids = (
@@ -114,10 +116,10 @@ def _simulate_overwrites(
     if body.change == "sync":
         overwrites = _get_visible_channel(scope, body.parent_id).overwrites
     else:
-        wanted = {each.id: each.to_overwrite() for each in body.permission_overwrites or ()}
+        wanted = {other.id: other.to_overwrite() for other in body.permission_overwrites or ()}
         overwrites = tuple(wanted.values())
     changed = [channel, *synced_channels(before, channel)]
-    channels = {each.id: replace(each, overwrites=overwrites) for each in changed}
+    channels = {other.id: replace(other, overwrites=overwrites) for other in changed}
     return replace(before, channels=before.channels | channels)
 
 
@@ -146,13 +148,15 @@ async def _diff_visibility(
 
     def groups_of(member: Member) -> list[_Group]:
         user_id = member.user_id
-        had = visible_channels(before, member.roles, user_id) & visible
-        has = visible_channels(after, changed.get(user_id, member).roles, user_id) & visible
-        moved = (gains, has & ~had), (losses, had & ~has)
-        found = [groups.setdefault(bits, _Group()) for groups, bits in moved if bits]
-        for group in found:
+        visible_before = visible_channels(before, member.roles, user_id) & visible
+        visible_after = (
+            visible_channels(after, changed.get(user_id, member).roles, user_id) & visible
+        )
+        moved = (gains, visible_after & ~visible_before), (losses, visible_before & ~visible_after)
+        matching_groups = [groups.setdefault(bits, _Group()) for groups, bits in moved if bits]
+        for group in matching_groups:
             group.has_caller |= user_id == scope.caller.user_id
-        return found
+        return matching_groups
 
     async for batch in filter_members(scope, ()):
         for member in batch:
@@ -182,7 +186,7 @@ async def _build_effects(
         if affected := tuple(bits for bits in groups if bits >> index & 1):
             channels.setdefault(affected, []).append(str(channel_id))
             await asyncio.sleep(0)
-    found: list[VisibilityChangeObject] = []
+    effects: list[VisibilityChangeObject] = []
     for affected, channel_ids in channels.items():
         batch = [groups[bits] for bits in affected]
         first = [member for group in batch[:MAX_SAMPLE_MEMBERS] for member in group.sample][
@@ -191,9 +195,9 @@ async def _build_effects(
         effect = VisibilityChangeObject(
             channel_ids=channel_ids,
             count=sum(group.count for group in batch),
-            members=[member_object(each, scope.aggregate.user(each.user_id)) for each in first],
+            members=[member_object(item, scope.aggregate.user(item.user_id)) for item in first],
             includes_you=any(group.has_caller for group in batch),
         )
-        found.append(effect)
+        effects.append(effect)
         await asyncio.sleep(0)
-    return sorted(found, key=lambda effect: -effect.count)
+    return sorted(effects, key=lambda effect: -effect.count)

@@ -117,7 +117,8 @@ async def update_raid_protection(
 async def list_raid_queue(scope: GuildScope) -> list[MemberObject]:
     """List the members in the raid queue, earliest first."""
     return [
-        member_object(each, scope.aggregate.user(each.user_id)) for each in queued_members(scope)
+        member_object(member, scope.aggregate.user(member.user_id))
+        for member in queued_members(scope)
     ]
 
 
@@ -131,15 +132,19 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
         scope.require(P.BAN_MEMBERS)
     queue, now = queued_members(scope), scope.runtime.wall_ms()
     user_ids = None if body.user_ids is None else set(body.user_ids)
-    selected = [each for each in queue if user_ids is None or each.user_id in user_ids]
+    selected = [member for member in queue if user_ids is None or member.user_id in user_ids]
     if body.action == "admit":
         await _admit(scope, selected)
     else:
-        me = scope.member
-        selected = [each for each in selected if me is None or outranks(scope.snapshot, me, each)]
+        actor = scope.member
+        selected = [
+            member
+            for member in selected
+            if actor is None or outranks(scope.snapshot, actor, member)
+        ]
         await remove_with_messages(scope, selected, ban=body.action == "ban")
-    for each in selected:
-        get_join_meter(scope).newcomers.pop(each.user_id, None)
+    for member in selected:
+        get_join_meter(scope).newcomers.pop(member.user_id, None)
     guild = scope.guild
     if user_ids is None and body.action == "admit" and is_raid_active(guild, now):
         guild = replace(_without_alarm(scope, guild), raid_counts_from_ms=now + ALARM_COOLDOWN_MS)
@@ -150,7 +155,7 @@ async def decide_raid_queue(scope: GuildScope, body: QueueDecision) -> QueueOutc
         false_alarm = MessageType.GUILD_INCIDENT_REPORT_FALSE_ALARM
         raid = MessageType.GUILD_INCIDENT_REPORT_RAID
         await _post_safety_notice(scope, false_alarm if body.action == "admit" else raid)
-    done = [str(each.user_id) for each in selected]
+    done = [str(member.user_id) for member in selected]
     return QueueOutcome(user_ids=done, waiting=len(queue) - len(selected))
 
 
@@ -161,9 +166,10 @@ async def _admit(scope: GuildScope, members: Sequence[Member]) -> None:
         await scope.commit(
             save=admitted,
             audit=[
-                AuditDraft(AuditAction.MEMBER_UPDATE, each.user_id, left_queue) for each in admitted
+                AuditDraft(AuditAction.MEMBER_UPDATE, candidate.user_id, left_queue)
+                for candidate in admitted
             ],
-            events=[GuildMemberUpdate(each) for each in admitted],
+            events=[GuildMemberUpdate(candidate) for candidate in admitted],
         )
 
 
@@ -185,7 +191,7 @@ async def _save(scope: GuildScope, after: Guild) -> bool:
     for key, name in _TIMESTAMP_FIELDS.items():
         old, new = getattr(before, name), getattr(after, name)
         diff.append(FieldChange(key, old and timestamp(old), new and timestamp(new)))
-    changed = any(each.is_changed for each in diff)
+    changed = any(entry.is_changed for entry in diff)
     audit = [AuditDraft(AuditAction.GUILD_UPDATE, after.id, diff)] if changed else []
     await scope.commit(save=[after], audit=audit, events=[GuildUpdate()])
     scope.snapshot = scope.aggregate.snapshot or scope.snapshot

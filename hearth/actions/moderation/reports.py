@@ -67,10 +67,10 @@ async def report_message(
     message, log, channel = require_message(scope, message_id), scope.runtime.log, scope.channel
     older = decode_messages(await log.page(channel.id, CONTEXT_BEFORE, before=message_id))
     newer = decode_messages(await log.page(channel.id, CONTEXT_AFTER, after=message_id))
-    around = [each for each in (*older, *newer) if each.type in USER_MESSAGE_TYPES]
-    context = sorted([*around, message], key=lambda each: each.id)
+    around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
+    context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
-    quotes = tuple(_quote_message(scope, each) for each in context)
+    quotes = tuple(_quote_message(scope, other) for other in context)
     report = replace(
         report,
         user_id=None if message.by_webhook else message.author_id,
@@ -91,7 +91,7 @@ async def report_member(scope: GuildScope, user_id: int, body: ReportCreate) -> 
     report = _build_report(scope, body)
     member, user = scope.get_member(user_id), scope.aggregate.user(user_id)
     account = await scope.runtime.metadata.account(user_id)
-    names = dict.fromkeys(each for each in (member.nick, user.global_name, user.username) if each)
+    names = dict.fromkeys(name for name in (member.nick, user.global_name, user.username) if name)
     bio = member.bio or (account.bio if account else "")
     return await _submit(scope, replace(report, user_id=user_id, names=tuple(names), bio=bio))
 
@@ -128,14 +128,16 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
     """Queue a report. A duplicate only updates the reason."""
     if report.user_id == report.reporter_id:
         raise invalid_form((("category",), "REPORT_OF_SELF", "You cannot report yourself."))
-    own = await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id)
-    own = [each for each in own if each.guild_id == report.guild_id and each.state == OPEN]
+    user_reports = await scope.runtime.metadata.list_reports_by_user(scope.caller.user_id)
+    user_reports = [
+        other for other in user_reports if other.guild_id == report.guild_id and other.state == OPEN
+    ]
     duplicates = [
-        e for e in own if (e.user_id, e.message_id) == (report.user_id, report.message_id)
+        e for e in user_reports if (e.user_id, e.message_id) == (report.user_id, report.message_id)
     ]
     if duplicates:
         report = replace(duplicates[0], category=report.category, comment=report.comment)
-    elif len(own) >= MAX_OPEN_REPORTS:
+    elif len(user_reports) >= MAX_OPEN_REPORTS:
         text = (
             f"You have {MAX_OPEN_REPORTS} open reports here. Wait for a moderator to review them."
         )
@@ -202,11 +204,11 @@ async def list_reports(scope: GuildScope, query: QueueQuery) -> list[ReportObjec
 )
 async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision) -> ReportObject:
     """Close a report and all others about the same message, and notify the reporters."""
-    me = None if scope.caller.kind == "operator" else _require_human_moderator(scope)
+    actor = None if scope.caller.kind == "operator" else _require_human_moderator(scope)
     report = await scope.runtime.metadata.get_report(report_id)
     if report is None or report.guild_id != scope.guild.id:
         raise ApiError(UNKNOWN_CASE)
-    if me is not None and not _can_view(scope, me, report):
+    if actor is not None and not _can_view(scope, actor, report):
         raise ApiError(UNKNOWN_CASE)
     decided = await apply_report_decision(scope.runtime, report, body, scope.caller.user_id or None)
     # Omit the channel and the reporter, because the audit log has a wider audience.
@@ -221,7 +223,9 @@ async def decide_report(scope: GuildScope, report_id: int, body: ReportDecision)
             *(CasesUpdate(e.reporter_id) for e in decided if e.reporter_id),
         ],
     )
-    await scope.runtime.load_users({each for each in (report.reporter_id, report.user_id) if each})
+    await scope.runtime.load_users(
+        {user_id for user_id in (report.reporter_id, report.user_id) if user_id}
+    )
     return report_object(scope.runtime, decided[0])
 
 
@@ -236,13 +240,13 @@ async def apply_report_decision(
         others = await runtime.metadata.list_open_reports(report.guild_id, report.message_id)
     return [
         replace(
-            each,
+            related,
             state=decision.state,
             answer=decision.answer.strip(),
             moderator_id=moderator_id,
             decided_at_ms=runtime.wall_ms(),
         )
-        for each in (report, *(other for other in others if other.id != report.id))
+        for related in (report, *(other for other in others if other.id != report.id))
     ]
 
 
@@ -260,7 +264,7 @@ async def _list_visible(scope: GuildScope, me: Member, query: QueueQuery) -> lis
         page = await scope.runtime.metadata.list_reports(
             scope.guild.id, _PAGE_SIZE, before, query.decided
         )
-        reports += [each for each in page if _can_view(scope, me, each)]
+        reports += [report for report in page if _can_view(scope, me, report)]
         if len(page) < _PAGE_SIZE:
             break
         before = page[-1].id
@@ -295,13 +299,13 @@ def report_object(runtime: Runtime, report: Report) -> ReportObject:
         message_id=_optional_id(report.message_id),
         context=[
             QuoteObject(
-                id=str(each.id),
-                author_id=str(each.author_id),
-                author_name=each.author_name,
-                content=each.content,
-                files=each.files,
+                id=str(message.id),
+                author_id=str(message.author_id),
+                author_name=message.author_name,
+                content=message.content,
+                files=message.files,
             )
-            for each in report.context
+            for message in report.context
         ],
     )
 

@@ -51,19 +51,19 @@ class MemberSignals(Struct, frozen=True):
         """Return the signals of a user, member or not."""
         holds = 0 if member is None else member.holds
         until_ms = None if member is None else member.communication_disabled_until_ms
-        found: dict[Signal, object] = {
+        values: dict[Signal, object] = {
             "flagged": user_id in self.flagged,
             "reported": user_id in self.reported,
             "timed_out": (until_ms or 0) > self.wall_ms,
             "queued": holds & Hold.QUEUE,
             "automod": holds & Hold.AUTOMOD,
         }
-        return [signal for signal, holds_now in found.items() if holds_now]
+        return [signal for signal, holds_now in values.items() if holds_now]
 
 
 async def load_signals(scope: GuildScope) -> MemberSignals:
     """Load a guild's signals. Moderators never see flags or reports about themselves."""
-    metadata, me = scope.runtime.metadata, scope.caller.user_id
+    metadata, caller_id = scope.runtime.metadata, scope.caller.user_id
     flagged = await metadata.get_flagged_user_ids(scope.guild.id)
     member, wall_ms = scope.member, scope.runtime.wall_ms()
     reported = {
@@ -72,5 +72,5 @@ async def load_signals(scope: GuildScope) -> MemberSignals:
         if subject.user_id
         and (not member or subject.is_visible_to(scope.snapshot, member, wall_ms))
     }
-    flagged.discard(me)
+    flagged.discard(caller_id)
     return MemberSignals(flagged, reported, wall_ms)

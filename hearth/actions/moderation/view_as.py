@@ -29,7 +29,7 @@ async def view_guild_as(scope: GuildScope, query: ViewQuery) -> ViewObject:
     if query.user_id is not None:
         member = scope.get_member(query.user_id)
     else:
-        roles = {scope.get_role(each, UNKNOWN_ROLE).id for each in query.role_id or ()}
+        roles = {scope.get_role(role_id, UNKNOWN_ROLE).id for role_id in query.role_id or ()}
         role_ids = tuple(sorted(roles - {scope.guild.id}))
         member = Member(guild_id=scope.guild.id, user_id=0, joined_at_ms=now, roles=role_ids)
     channels: dict[str, str] = {}

@@ -118,8 +118,8 @@ class DelayQueue:
         if len(queue.posts) > keep:
             # Mentions must not get lost among many other messages.
             old = list(queue.posts.values())[:-keep]
-            plain = [each.id for _, each in old if not each.has_mentions]
-            for id in plain or [each.id for _, each in old[:-MAX_MENTION_POSTS]]:
+            plain = [batch.id for _, batch in old if not batch.has_mentions]
+            for id in plain or [batch.id for _, batch in old[:-MAX_MENTION_POSTS]]:
                 queue.move_to_overflow(id)
         return queue.number
 
@@ -151,14 +151,14 @@ class DelayQueue:
         user_ids: set[int],
         attempts: int = 0,
     ) -> None:
-        for each in queue.batches:
-            if each.due_ms == due_ms and not each.is_due:
-                each.user_ids |= user_ids
-                each.attempts = max(each.attempts, attempts)
-                each.journal_row = (
-                    min(each.journal_row, journal_row)
-                    if each.journal_row and journal_row
-                    else each.journal_row or journal_row
+        for other in queue.batches:
+            if other.due_ms == due_ms and not other.is_due:
+                other.user_ids |= user_ids
+                other.attempts = max(other.attempts, attempts)
+                other.journal_row = (
+                    min(other.journal_row, journal_row)
+                    if other.journal_row and journal_row
+                    else other.journal_row or journal_row
                 )
                 return
         batch = DelayedBatch(channel_id, due_ms, journal_row, user_ids, attempts=attempts)
@@ -208,7 +208,7 @@ class DelayQueue:
     def drop(self, batch: DelayedBatch, user_ids: set[int]) -> None:
         """Dequeue users who cannot be notified, unless they are in another batch."""
         batches = self._channels[batch.channel_id].batches
-        others = {user_id for each in batches if each is not batch for user_id in each.user_ids}
+        others = {user_id for other in batches if other is not batch for user_id in other.user_ids}
         for user_id in user_ids - others:
             self.collect(batch.channel_id, user_id, 0)
 

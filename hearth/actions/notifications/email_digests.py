@@ -174,7 +174,7 @@ class DigestSender:
         to = await confirmed_address(runtime, user_id)
         last = self._last.get(user_id) or await runtime.metadata.get_last_digest(user_id)
         if last is not None:
-            for message_id in [each for each in missed.messages if each <= last.message_id]:
+            for message_id in [item for item in missed.messages if item <= last.message_id]:
                 del missed.messages[message_id]
         account = await runtime.metadata.account(user_id)
         locked = account is not None and account.disabled != ACTIVE

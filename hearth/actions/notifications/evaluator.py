@@ -132,11 +132,11 @@ class NotificationEvaluator:
         now = self._runtime.clock.now()
         if now - self._exists_at > EXISTS_CACHE_TTL_S:
             self._exists, self._exists_at = {}, now
-        found = self._exists.get(post.id)
-        if found is None:
-            found = self._runtime.log.get(post.channel_id, post.id) is not None
-            self._exists[post.id] = found
-        return found
+        cached = self._exists.get(post.id)
+        if cached is None:
+            cached = self._runtime.log.get(post.channel_id, post.id) is not None
+            self._exists[post.id] = cached
+        return cached
 
     def mark_deleted(self, post: NotifiablePost) -> None:
         """Record that a message was deleted."""

@@ -239,13 +239,13 @@ class NotificationFanout:
 
     def _reachable_members(self, aggregate_id: int, members: Iterable[int]) -> set[int]:
         """Return the members who can be notified. The result may be a few seconds stale."""
-        found = self._reachable.get(aggregate_id)
-        if found is None:
-            found = self._push_users.intersection(members)
+        cached = self._reachable.get(aggregate_id)
+        if cached is None:
+            cached = self._push_users.intersection(members)
             if self._email_users:
-                found |= self._email_users.intersection(members)
-            self._reachable[aggregate_id] = found
-        return found
+                cached |= self._email_users.intersection(members)
+            self._reachable[aggregate_id] = cached
+        return cached
 
     def _should_log_decisions(self, post: NotifiablePost, now_ms: int) -> bool:
         """Return whether to log persistent-rule decisions for this message in a large channel."""
@@ -298,7 +298,9 @@ class NotificationFanout:
             if now_ms < candidates.until_ms
         }
         recent = self._logged_at.items()
-        self._logged_at = {i: at for i, at in recent if now_ms - at < DECISION_LOG_INTERVAL_MS}
+        self._logged_at = {
+            i: logged_at for i, logged_at in recent if now_ms - logged_at < DECISION_LOG_INTERVAL_MS
+        }
 
     async def _evaluate_users(
         self, aggregate: Aggregate, item: FanoutItem, user_ids: Iterable[int]

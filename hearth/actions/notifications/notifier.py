@@ -209,7 +209,7 @@ class Notifier:
         self.grouper.prune(self.runtime.wall_ms() - UNREAD_TTL_MS)
         for user_id, suppressed in list(self._suppressed.items()):
             self._suppressed[user_id] = [
-                each for each in suppressed if each.at >= now - SUPPRESSED_TTL_S
+                entry for entry in suppressed if entry.at >= now - SUPPRESSED_TTL_S
             ]
             if not self._suppressed[user_id]:
                 del self._suppressed[user_id]
@@ -231,10 +231,10 @@ class Notifier:
 
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
         """Requeue messages that were suppressed after the client was last seen alive."""
-        for each in self._suppressed.pop(user_id, ()):
-            if each.at >= last_seen:
-                number = self.delay_queue.add(each.post, RECHECKED_POSTS)
-                self.delay_queue.schedule(each.post, number, 0, self.runtime.wall_ms(), {user_id})
+        for entry in self._suppressed.pop(user_id, ()):
+            if entry.at >= last_seen:
+                number = self.delay_queue.add(entry.post, RECHECKED_POSTS)
+                self.delay_queue.schedule(entry.post, number, 0, self.runtime.wall_ms(), {user_id})
 
     # Sending
 
@@ -357,7 +357,7 @@ class Notifier:
             if wait_ms > 0 and self.recipients.is_offline(user_id):
                 self._defer(batch, user_id, due, wait_ms)
                 return False
-        wanted: list[tuple[NotifiablePost, NotificationVerdict]] = []
+        to_notify: list[tuple[NotifiablePost, NotificationVerdict]] = []
         verdicts: dict[int, NotificationVerdict] = {}
         delay_ms = self.recipients.get_settings(user_id).preferences.delay_s * 1000
         oldest_ms = self.runtime.wall_ms() - delay_ms - MAX_NOTIFY_AGE_MS
@@ -379,27 +379,27 @@ class Notifier:
                     "digest" if verdict.rule in URGENT_RULES else "never", "too_old"
                 )
             if verdict.when in ("now", "later"):
-                wanted.append((post, verdict))
+                to_notify.append((post, verdict))
             else:
                 self._record_decision(user_id, post, verdict)
-        if not wanted:
+        if not to_notify:
             return False
         now_ms, at_ms = self.runtime.wall_ms(), 0
-        if all(verdict.when == "later" for _, verdict in wanted):
-            at_ms = min(verdict.until_ms or 0 for _, verdict in wanted)
+        if all(verdict.when == "later" for _, verdict in to_notify):
+            at_ms = min(verdict.until_ms or 0 for _, verdict in to_notify)
             if due.earlier_id:
                 # In a busy channel, the reevaluated messages are always recent.
-                at_ms -= max(wanted[0][0].at_ms - created_ms(due.earlier_id), 0)
+                at_ms -= max(to_notify[0][0].at_ms - created_ms(due.earlier_id), 0)
         if at_ms <= now_ms:
-            kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in wanted]
-            location = wanted[0][0].guild_id, channel_id
+            kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in to_notify]
+            location = to_notify[0][0].guild_id, channel_id
             at_ms = self.grouper.next_allowed_ms(user_id, location, kinds)
         return_ms = int(self.runtime.activity.remaining_grace_s(user_id) * 1000)
         wait_ms = max(at_ms - now_ms, return_ms)
         if wait_ms > 0:
             self._defer(batch, user_id, due, wait_ms)
             return False
-        self._enqueue(aggregate, user_id, wanted, batch.journal_row, due.earlier)
+        self._enqueue(aggregate, user_id, to_notify, batch.journal_row, due.earlier)
         return True
 
     def _defer(self, batch: DelayedBatch, user_id: int, due: DueMessages, wait_ms: int) -> None:
@@ -428,7 +428,7 @@ class Notifier:
         location = get_channel_location(aggregate, newest.channel_id)
         if message is None or location is None:
             return
-        kinds: list[NotificationKind] = [KIND_BY_RULE[each.rule] for _, each in posts]
+        kinds: list[NotificationKind] = [KIND_BY_RULE[post.rule] for _, post in posts]
         kind = min(kinds, key=KINDS_BY_URGENCY.index)
         text, count = self._can_show_text(user_id), len(posts) + earlier
         texts = self.recipients.get_translations(user_id)

@@ -41,13 +41,13 @@ async def update_notification_preferences(
     scope: HumanScope, body: PreferencesPatch
 ) -> PreferencesObject:
     """Update the caller's notification preferences."""
-    runtime, me = scope.runtime, scope.caller.user_id
-    before = await load_preferences(runtime, me)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    before = await load_preferences(runtime, caller_id)
     after = replace(before, **_changed_fields(body))
     result = preferences_object(after)
     if after != before:
-        event = NotificationPreferencesUpdate(me, result)
-        await runtime.commit(scope.aggregate, [], [], [event], [preferences_row(me, after)])
+        event = NotificationPreferencesUpdate(caller_id, result)
+        await runtime.commit(scope.aggregate, [], [], [event], [preferences_row(caller_id, after)])
     return result
 
 
@@ -68,8 +68,9 @@ def _changed_fields(body: PreferencesPatch) -> dict[str, Any]:
 @operation("GET", "/users/@me/notification-decisions")
 async def list_notification_decisions(scope: HumanScope) -> list[DecisionObject]:
     """Return why the caller was or was not notified of the last 50 messages, newest first."""
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     last = merge_decisions(
-        await runtime.metadata.list_decisions(me), runtime.notifications.unsaved_decisions(me)
+        await runtime.metadata.list_decisions(caller_id),
+        runtime.notifications.unsaved_decisions(caller_id),
     )
-    return [decision_object(each) for each in reversed(last[-MAX_DECISIONS:])]
+    return [decision_object(decision) for decision in reversed(last[-MAX_DECISIONS:])]

@@ -60,14 +60,16 @@ class RecipientCache:
             batch, missing = missing[:BATCH_SIZE], missing[BATCH_SIZE:]
             self._loading += 1
             try:
-                found = await self._runtime.metadata.get_recipient_settings(batch)
+                loaded = await self._runtime.metadata.get_recipient_settings(batch)
             finally:
                 self._loading -= 1
             self._settings.update(
-                (user_id, found.get(user_id, DEFAULT_SETTINGS)) for user_id in batch
+                (user_id, loaded.get(user_id, DEFAULT_SETTINGS)) for user_id in batch
             )
             self.keyword_users.difference_update(batch)
-            self.keyword_users.update(i for i, each in found.items() if each.preferences.keywords)
+            self.keyword_users.update(
+                i for i, settings in loaded.items() if settings.preferences.keywords
+            )
             stale = self._changed.intersection(batch)
             for user_id in stale:
                 del self._settings[user_id]

@@ -76,23 +76,33 @@ async def save_message(
     scope: HumanScope, channel_id: int, message_id: int, body: SavePut
 ) -> SavedMessageObject:
     """Save a message for later, or set or remove the reminder of a saved message."""
-    runtime, me = scope.runtime, scope.caller.user_id
-    before = {each.message_id: each for each in await runtime.metadata.saved_messages(me)}
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    before = {
+        saved_message.message_id: saved_message
+        for saved_message in await runtime.metadata.saved_messages(caller_id)
+    }
     old = before.get(message_id)
     if old is None and len(before) >= MAX_SAVED_MESSAGES:
         message = f"Must be {MAX_SAVED_MESSAGES} or fewer saved messages."
         raise invalid_form((("message_id",), "BASE_TYPE_MAX_LENGTH", message))
     saved = old or SavedMessage(
-        user_id=me, message_id=message_id, channel_id=channel_id, saved_at_ms=runtime.wall_ms()
+        user_id=caller_id,
+        message_id=message_id,
+        channel_id=channel_id,
+        saved_at_ms=runtime.wall_ms(),
     )
     if body.due_at is not UNSET:
         saved = replace(saved, due_at_ms=body.due_at_ms, told=False, pushed=True)
     # This call rejects channels that the caller cannot read.
-    found = await _load_summaries(runtime, scope.caller, channel_id, [message_id])
-    if not found:
+    summaries = await _load_summaries(runtime, scope.caller, channel_id, [message_id])
+    if not summaries:
         raise ApiError(UNKNOWN_MESSAGE)
-    result = saved_message_object(saved, await runtime.aggregate_id_of(channel_id) or 0, found[0])
-    await runtime.commit(scope.aggregate, [], [], [SavedMessageCreate(me, encode(result))], [saved])
+    result = saved_message_object(
+        saved, await runtime.aggregate_id_of(channel_id) or 0, summaries[0]
+    )
+    await runtime.commit(
+        scope.aggregate, [], [], [SavedMessageCreate(caller_id, encode(result))], [saved]
+    )
     return result
 
 
@@ -104,11 +114,11 @@ async def save_message(
 )
 async def delete_saved_message(scope: HumanScope, channel_id: int, message_id: int) -> None:
     """Remove a saved message and its reminder."""
-    me = scope.caller.user_id
-    for each in await scope.runtime.metadata.saved_messages(me):
-        if each.message_id == message_id and each.channel_id == channel_id:
-            events = [SavedMessageDelete(me, channel_id, message_id)]
-            await scope.runtime.commit(scope.aggregate, [], [each], events)
+    caller_id = scope.caller.user_id
+    for saved_message in await scope.runtime.metadata.saved_messages(caller_id):
+        if saved_message.message_id == message_id and saved_message.channel_id == channel_id:
+            events = [SavedMessageDelete(caller_id, channel_id, message_id)]
+            await scope.runtime.commit(scope.aggregate, [], [saved_message], events)
             return
     raise ApiError(UNKNOWN_MESSAGE)
 
@@ -118,23 +128,27 @@ async def summarize_saved_messages(
     scope: MessageScope, body: SavedMessageIds
 ) -> list[SavedMessageSummary]:
     """Return those of the caller's saved messages that still exist."""
-    found = get_messages(scope, body.message_ids)
-    result = await render_messages(scope, found, cold=True)
+    messages = get_messages(scope, body.message_ids)
+    result = await render_messages(scope, messages, cold=True)
     texts = await texts_for(scope.runtime, scope.caller.user_id)
     settings = (await scope.runtime.metadata.get_recipient_settings([scope.caller.user_id])).get(
         scope.caller.user_id
     )
     zone = settings.preferences.time_zone if settings else "UTC"
     summaries = [
-        summarize_message(scope.aggregate, each, lambda id: _can_see(scope, id), texts, zone)
-        for each in found
+        summarize_message(scope.aggregate, other, lambda id: _can_see(scope, id), texts, zone)
+        for other in messages
     ]
     channel = scope.channel.name or ""
     return [
         SavedMessageSummary(
-            each.message_id, message, each.author, channel, truncate(each.text, MAX_SUMMARY_LENGTH)
+            other.message_id,
+            message,
+            other.author,
+            channel,
+            truncate(other.text, MAX_SUMMARY_LENGTH),
         )
-        for each, message in zip(summaries, result, strict=True)
+        for other, message in zip(summaries, result, strict=True)
     ]
 
 
@@ -158,12 +172,12 @@ async def _serialize_saved(
     runtime: Runtime, caller: Principal, saved: list[SavedMessage]
 ) -> list[SavedMessageObject]:
     """Return saved messages in JSON. Messages that the user cannot read have no text."""
-    wanted: dict[int, list[int]] = {}
-    for each in saved:
-        wanted.setdefault(each.channel_id, []).append(each.message_id)
-    found: dict[int, SavedMessageSummary] = {}
+    ids_by_channel: dict[int, list[int]] = {}
+    for saved_message in saved:
+        ids_by_channel.setdefault(saved_message.channel_id, []).append(saved_message.message_id)
+    result: dict[int, SavedMessageSummary] = {}
     aggregates: dict[int, int] = {}
-    for channel_id, message_ids in wanted.items():
+    for channel_id, message_ids in ids_by_channel.items():
         aggregates[channel_id] = await runtime.aggregate_id_of(channel_id) or 0
         try:
             summaries = await _load_summaries(runtime, caller, channel_id, message_ids)
@@ -171,10 +185,14 @@ async def _serialize_saved(
             if exc.error.status == 429:
                 raise
             continue  # The channel is gone, or the user cannot read it anymore.
-        found |= {summary.id: summary for summary in summaries}
+        result |= {summary.id: summary for summary in summaries}
     return [
-        saved_message_object(each, aggregates[each.channel_id], found.get(each.message_id))
-        for each in saved
+        saved_message_object(
+            saved_message,
+            aggregates[saved_message.channel_id],
+            result.get(saved_message.message_id),
+        )
+        for saved_message in saved
     ]
 
 
@@ -211,7 +229,7 @@ async def send_due_reminders(runtime: Runtime) -> bool:
     """Send due reminders. Return whether there may be more."""
     due = await runtime.metadata.due_reminders(runtime.wall_ms(), BATCH_SIZE)
     failed = False
-    for user_id in dict.fromkeys(each.user_id for each in due):
+    for user_id in dict.fromkeys(saved_message.user_id for saved_message in due):
         try:
             await dispatch(runtime, OPERATIONS["tell_reminders"], SYSTEM, {"user_id": user_id})
         except ApiError:
@@ -229,9 +247,11 @@ async def publish_reminders(scope: SystemUserScope) -> None:
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     now = runtime.wall_ms()
     due = [
-        each
-        for each in await runtime.metadata.saved_messages(user_id)
-        if not each.told and each.due_at_ms is not None and each.due_at_ms <= now
+        saved_message
+        for saved_message in await runtime.metadata.saved_messages(user_id)
+        if not saved_message.told
+        and saved_message.due_at_ms is not None
+        and saved_message.due_at_ms <= now
     ]
     result = await _serialize_saved(runtime, Principal(kind="user", user_id=user_id), due)
     text = (await load_preferences(runtime, user_id)).show_text
@@ -239,11 +259,13 @@ async def publish_reminders(scope: SystemUserScope) -> None:
     has_device = bool(runtime.notifications.push_transports) and bool(
         await runtime.metadata.list_devices(user_id)
     )
-    updated = [replace(each, told=True, pushed=not has_device) for each in due]
+    updated = [replace(saved_message, told=True, pushed=not has_device) for saved_message in due]
     # The notifier receives this commit and pushes the notifications.
     events = [
-        MessageReminderDue(user_id, encode(each), _build_notification(each, now, texts, text))
-        for each in result
+        MessageReminderDue(
+            user_id, encode(saved_message), _build_notification(saved_message, now, texts, text)
+        )
+        for saved_message in result
     ]
     await runtime.commit(scope.aggregate, [], [], events, updated)
 
@@ -251,18 +273,26 @@ async def publish_reminders(scope: SystemUserScope) -> None:
 @operation(name="settle_reminders", commits=True)
 async def mark_reminders_delivered(scope: SystemUserScope, body: DeliveredReminders) -> None:
     """Mark reminders as pushed, or as not needing a push."""
-    wanted = {*body.message_ids}
+    message_ids = {*body.message_ids}
     saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
-    done = [replace(each, pushed=True) for each in saved if each.message_id in wanted]
-    await scope.runtime.write([each for each in done if each.told])
+    done = [
+        replace(saved_message, pushed=True)
+        for saved_message in saved
+        if saved_message.message_id in message_ids
+    ]
+    await scope.runtime.write([saved_message for saved_message in done if saved_message.told])
 
 
 @operation(name="repeat_reminders", commits=True)
 async def requeue_reminders(scope: SystemUserScope) -> None:
     """Requeue a user's reminders that never reached their devices."""
     saved = await scope.runtime.metadata.saved_messages(int(scope.params["user_id"]))
-    lost = [replace(each, told=False, pushed=True) for each in saved if not each.pushed]
-    await scope.runtime.write(lost)
+    undelivered = [
+        replace(saved_message, told=False, pushed=True)
+        for saved_message in saved
+        if not saved_message.pushed
+    ]
+    await scope.runtime.write(undelivered)
 
 
 def _build_notification(

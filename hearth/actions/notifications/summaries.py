@@ -61,8 +61,8 @@ def summarize_message(
             return get_display_name(aggregate, id)
         if snapshot is None or (kind == "channel" and not can_see(id)):
             return strings.unknown
-        found = snapshot.roles.get(id) if kind == "role" else snapshot.channel(id)
-        return (found and found.name) or strings.unknown
+        entity = snapshot.roles.get(id) if kind == "role" else snapshot.channel(id)
+        return (entity and entity.name) or strings.unknown
 
     author = display_author(message, aggregate.user(message.author_id))
     return MessageExcerpt(

@@ -41,14 +41,14 @@ async def get_my_oauth2_authorization(scope: BearerScope) -> BearerObject:
 
 async def list_user_authorizations(runtime: Runtime, user_id: int) -> list[AuthorizationObject]:
     """Return the applications that a user has authorized."""
-    found: list[AuthorizationObject] = []
+    authorizations: list[AuthorizationObject] = []
     for authorization in await runtime.metadata.list_authorizations(user_id):
         application = await runtime.applications.find(authorization.application_id)
         if application is not None:
             await runtime.load_users([application.bot_id])
             result = public_application_object(application, runtime.user(application.bot_id))
             created_at = timestamp(authorization.created_at_ms)
-            found.append(
+            authorizations.append(
                 AuthorizationObject(
                     id=result.id,
                     application=result,
@@ -56,7 +56,7 @@ async def list_user_authorizations(runtime: Runtime, user_id: int) -> list[Autho
                     created_at=created_at,
                 )
             )
-    return found
+    return authorizations
 
 
 @operation("GET", "/oauth2/tokens")
@@ -80,7 +80,7 @@ async def revoke_authorization(scope: SystemUserScope, application_id: int) -> N
 
 async def _delete_authorization(runtime: Runtime, user_id: int, application_id: int) -> bool:
     """Delete an authorization; return whether there was one."""
-    found = await runtime.metadata.get_authorization(user_id, application_id)
-    if found is not None:
-        await runtime.write([], [found])
-    return found is not None
+    authorization = await runtime.metadata.get_authorization(user_id, application_id)
+    if authorization is not None:
+        await runtime.write([], [authorization])
+    return authorization is not None

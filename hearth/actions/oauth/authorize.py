@@ -35,24 +35,24 @@ CODE_TTL_MS = 600_000
 @operation("GET", "/oauth2/authorize")
 async def get_oauth2_request(scope: HumanScope, query: AuthorizeQuery) -> AuthorizeObject:
     """Describe an authorization request, including the guilds that the caller can choose."""
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     request = await validate_authorization_request(runtime, query)
     application = request.application
     if request.install_scopes:
-        require_installable(application, me)
-    await runtime.load_users([me, application.bot_id, application.owner_id])
-    before = await runtime.metadata.get_authorization(me, application.id)
+        require_installable(application, caller_id)
+    await runtime.load_users([caller_id, application.bot_id, application.owner_id])
+    before = await runtime.metadata.get_authorization(caller_id, application.id)
     bot = runtime.user(application.bot_id)
     return AuthorizeObject(
         application=public_application_object(application, bot),
         bot=user_object(bot),
         owner=user_object(runtime.user(application.owner_id)),
-        user=user_object(runtime.user(me)),
+        user=user_object(runtime.user(caller_id)),
         scopes=request.scopes,
         permissions=str(request.permissions or 0),
         redirect_uri=request.redirect_uri,
         authorized=before is not None and {*request.scopes} <= {*before.scopes},
-        guilds=await _list_guild_choices(runtime, me, request),
+        guilds=await _list_guild_choices(runtime, caller_id, request),
     )
 
 
@@ -90,7 +90,7 @@ async def _list_guild_choices(
                 channels=channels,
             )
         )
-    return sorted(choices, key=lambda each: each.name.casefold())
+    return sorted(choices, key=lambda item: item.name.casefold())
 
 
 @operation("POST", "/oauth2/authorize", commits=True, rate=Rate(30, per=60))
@@ -156,7 +156,7 @@ async def _store_code(runtime: Runtime, code: AuthorizationCode) -> None:
     """Store a code with its authorization, and delete the expired codes."""
     key, now = (code.user_id, code.application_id), runtime.wall_ms()
     known = await runtime.metadata.list_authorization_codes(*key)
-    expired = [each for each in known if each.expires_at_ms <= now]
+    expired = [stored_code for stored_code in known if stored_code.expires_at_ms <= now]
     await runtime.write([await extend_authorization(runtime, *key, code.scopes), code], expired)
 
 

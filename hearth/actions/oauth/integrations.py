@@ -48,7 +48,7 @@ async def _serialize_bots(
     await runtime.load_users(
         {
             *(application.bot_id for application in applications),
-            *(each.user_id for each in stored.values()),
+            *(integration.user_id for integration in stored.values()),
         }
     )
     roles = {role.bot_id: str(role.id) for role in snapshot.roles.values() if role.managed}
@@ -89,8 +89,8 @@ async def list_guild_integrations(scope: GuildScope) -> list[IntegrationObject]:
     """Return up to 50 applications of a guild."""
     applications = await scope.runtime.metadata.list_guild_applications(scope.guild.id)
     return [
-        each.integration
-        for each in await _serialize_bots(scope, applications[:MAX_LISTED_INTEGRATIONS])
+        integration.integration
+        for integration in await _serialize_bots(scope, applications[:MAX_LISTED_INTEGRATIONS])
     ]
 
 

@@ -222,13 +222,19 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
     existing = await runtime.metadata.list_access_tokens(token.user_id, token.application_id)
     now = runtime.wall_ms()
     obsolete = [
-        each for each in existing if each.refresh_hash is None and each.expires_at_ms <= now
+        stored_token
+        for stored_token in existing
+        if stored_token.refresh_hash is None and stored_token.expires_at_ms <= now
     ]
     save: list[Entity] = [token]
     if body.for_code is not None:
         save.append(await _consume_code(runtime, body.for_code, existing))
     elif body.for_refresh is not None:
-        replaced = [each for each in existing if each.refresh_hash == body.for_refresh]
+        replaced = [
+            stored_token
+            for stored_token in existing
+            if stored_token.refresh_hash == body.for_refresh
+        ]
         if not replaced:
             raise oauth_error("invalid_grant", _BAD_REFRESH)
         obsolete += replaced

@@ -281,10 +281,12 @@ async def _anonymize(runtime: Runtime, aggregate: Aggregate, user_id: int) -> No
     deleted: list[Entity] = [before] if application is None else [before, application]
     dms = await runtime.metadata.open_dms_with(user_id)
     events: list[Event] = [DmChannelUpdate(dm, other_id, (user_id,)) for other_id, dm in dms]
-    for mine in await runtime.metadata.relationships(user_id):
-        theirs = await runtime.metadata.relationship(mine.other_id, user_id)
-        deleted.append(mine)
-        if theirs is not None:
-            deleted.append(theirs)
-            events.append(RelationshipRemove(theirs.user_id, user_id, theirs.type, theirs.nickname))
+    for outgoing in await runtime.metadata.relationships(user_id):
+        incoming = await runtime.metadata.relationship(outgoing.other_id, user_id)
+        deleted.append(outgoing)
+        if incoming is not None:
+            deleted.append(incoming)
+            events.append(
+                RelationshipRemove(incoming.user_id, user_id, incoming.type, incoming.nickname)
+            )
     await runtime.commit(aggregate, [after], deleted, events, retained)

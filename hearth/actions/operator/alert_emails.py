@@ -58,7 +58,7 @@ async def _build_email(
 ) -> OutgoingEmail:
     texts, server = await texts_for(runtime, user_id), runtime.email.name
     template = texts.alert
-    blocks: list[EmailBlock] = [each.format(server=server) for each in template.text]
+    blocks: list[EmailBlock] = [paragraph.format(server=server) for paragraph in template.text]
     for alert in alerts:
         blocks += [alert.text, f"→ {alert.remedy}"]
     blocks.append(EmailButton(template.button, f"{runtime.settings.origin}/"))

@@ -115,9 +115,9 @@ async def list_alerts(scope: OperatorScope) -> AlertList:
 async def delete_alert(scope: OperatorScope, body: AlertSelector) -> AlertDeleteResult:
     """Clear an alert. If its problem lasts, the alert returns."""
     await flush_alerts(scope.runtime)
-    found = any(alert.key == body.key for alert in scope.runtime.alerts.active())
+    exists = any(alert.key == body.key for alert in scope.runtime.alerts.active())
     await clear_alert(scope.runtime, body.key)
-    return AlertDeleteResult(found)
+    return AlertDeleteResult(exists)
 
 
 async def flush_alerts(runtime: Runtime) -> None:

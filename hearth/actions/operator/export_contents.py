@@ -106,15 +106,15 @@ def _format_json(value: Any) -> bytes:
 async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any]:
     """Return all of a user's data except messages, keyed by file name."""
     metadata = runtime.metadata
-    own = await metadata.user_state(user_id)
-    await runtime.load_users(relationship.other_id for relationship in own.relationships)
+    user_state = await metadata.user_state(user_id)
+    await runtime.load_users(relationship.other_id for relationship in user_state.relationships)
     uses = await metadata.token_uses(user_id)
     sent = await metadata.get_device_uses(user_id)
     settings = {
         str(setting.kind): msgspec.Raw(setting.data)
         if setting.kind in (JSON_SETTINGS, PREFERENCES_SETTING_KIND, NONCES_SETTING, GIF_LIBRARY)
         else setting.data
-        for setting in own.settings
+        for setting in user_state.settings
     }
     return {
         "account": {
@@ -122,71 +122,70 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
             "created_at": timestamp(created_ms(user_id)),
             "ways_in": await load_login_methods(runtime, user_id),
             "operator_log": [
-                {"timestamp": timestamp(each.at_ms), "action": each.action}
-                for each in await metadata.operator_entries_by(user_id)
+                {"timestamp": timestamp(row.at_ms), "action": row.action}
+                for row in await metadata.operator_entries_by(user_id)
             ],
             "sessions": [
                 {
-                    "os": each.os,
-                    "platform": each.platform,
-                    "created_at": timestamp(each.created_at_ms),
-                    "last_used_at": timestamp(uses.get(each.hash, each.created_at_ms)),
+                    "os": row.os,
+                    "platform": row.platform,
+                    "created_at": timestamp(row.created_at_ms),
+                    "last_used_at": timestamp(uses.get(row.hash, row.created_at_ms)),
                 }
-                for each in await metadata.user_tokens(user_id)
+                for row in await metadata.user_tokens(user_id)
             ],
             "devices": [
-                device_object(each, sent.get(each.id))
-                for each in await metadata.list_devices(user_id)
+                device_object(row, sent.get(row.id)) for row in await metadata.list_devices(user_id)
             ],
             "applications": [
-                await _collect_application(runtime, each)
-                for each in await metadata.owned_applications(user_id)
+                await _collect_application(runtime, row)
+                for row in await metadata.owned_applications(user_id)
             ],
             "webhooks": [
-                webhook_object(each) for each in await metadata.list_webhooks_by_user(user_id)
+                webhook_object(row) for row in await metadata.list_webhooks_by_user(user_id)
             ],
         },
         "relationships": [
             relationship_object(relationship, runtime.user(relationship.other_id))
-            for relationship in own.relationships
+            for relationship in user_state.relationships
         ],
         "authorizations": await list_user_authorizations(runtime, user_id),
-        "notes": [note_object(note) for note in own.notes],
+        "notes": [note_object(note) for note in user_state.notes],
         "moderation": await export_moderation_data(runtime, user_id),
         "settings": settings,
-        "notifications": own.notification_settings,
-        "decisions": [decision_object(each) for each in await metadata.list_decisions(user_id)],
+        "notifications": user_state.notification_settings,
+        "decisions": [decision_object(row) for row in await metadata.list_decisions(user_id)],
         "read_states": [
             {"channel_id": str(state.channel_id), "last_message_id": str(state.last_message_id)}
-            for state in own.read_states
+            for state in user_state.read_states
         ],
         "saved": [
             saved_message_object(
-                each, await runtime.aggregate_id_of(each.channel_id) or 0, None
+                row, await runtime.aggregate_id_of(row.channel_id) or 0, None
             ).save_data
-            for each in await metadata.saved_messages(user_id)
+            for row in await metadata.saved_messages(user_id)
         ],
         "scheduled": [
-            render_scheduled_message(runtime, each)
-            for each in await metadata.scheduled_messages(user_id)
+            render_scheduled_message(runtime, row)
+            for row in await metadata.scheduled_messages(user_id)
         ],
         "cases": {
             **to_builtins(await get_user_cases(runtime, user_id)),
             "appeals": [
-                my_appeal_object(each) for each in await metadata.list_appeals_by_user(user_id)
+                my_appeal_object(row) for row in await metadata.list_appeals_by_user(user_id)
             ],
         },
         "guilds": [
-            found
+            membership
             for guild_id in await metadata.user_guild_ids(user_id)
-            if (found := await _collect_membership(runtime, guild_id, user_id)) is not None
+            if (membership := await _collect_membership(runtime, guild_id, user_id)) is not None
         ],
         "join_requests": [
-            join_request_object(each, runtime.user(user_id))
-            for each in await metadata.user_join_requests(user_id)
+            join_request_object(row, runtime.user(user_id))
+            for row in await metadata.user_join_requests(user_id)
         ],
         "threads": [
-            thread_member_object(each) for each in await metadata.thread_memberships(user_id)
+            thread_member_object(row) for row in await metadata.thread_memberships(user_id)
         ],
         "claims": await _collect_claims(runtime, user_id),
         "dms": await _collect_dms(runtime, user_id),
@@ -197,13 +196,13 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
 async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]]:
     """Return the imported authors whom a user has claimed or asked for."""
     metadata = runtime.metadata
-    found: list[dict[str, Any]] = []
+    claims: list[dict[str, Any]] = []
     for row in [
         *await metadata.list_user_claims(user_id),
         *await metadata.list_user_claim_requests(user_id),
     ]:
         await runtime.load_users([row.author_id])
-        found += [
+        claims += [
             {
                 "guild_id": str(row.guild_id),
                 "author": user_object(runtime.user(row.author_id)),
@@ -216,22 +215,22 @@ async def _collect_claims(runtime: Runtime, user_id: int) -> list[dict[str, Any]
             }
             for author in await metadata.get_authors(row.guild_id, [row.author_id])
         ]
-    return found
+    return claims
 
 
 async def _collect_deleted_messages(runtime: Runtime, user_id: int) -> list[dict[str, str]]:
     """Return a user's messages that are kept for an undo. Their content stays hidden."""
-    found: list[dict[str, str]] = []
+    messages: list[dict[str, str]] = []
     after = 0
     while page := await runtime.metadata.list_retained_messages_by_author(
         user_id, after, PAGE_SIZE
     ):
         after = page[-1].id
-        for each in page:
-            erased_ms = created_ms(each.action_id) + runtime.settings.keep_deleted_s * 1000
-            ids = {"id": str(each.id), "channel_id": str(each.channel_id)}
-            found.append({**ids, "erased_at": timestamp(erased_ms)})
-    return found
+        for row in page:
+            erased_ms = created_ms(row.action_id) + runtime.settings.keep_deleted_s * 1000
+            ids = {"id": str(row.id), "channel_id": str(row.channel_id)}
+            messages.append({**ids, "erased_at": timestamp(erased_ms)})
+    return messages
 
 
 async def _collect_membership(
@@ -256,22 +255,22 @@ async def _collect_membership(
         else [],
         "roles": [role.name for i in member.roles if (role := snapshot.roles.get(i)) is not None],
         "event_answers": [
-            attendance_object(each)
-            for each in await runtime.metadata.member_attendances(guild_id, user_id)
+            attendance_object(row)
+            for row in await runtime.metadata.member_attendances(guild_id, user_id)
         ],
     }
 
 
 async def _collect_dms(runtime: Runtime, user_id: int) -> list[DmChannelObject]:
     """Return a user's DMs, also those hidden from their list."""
-    found: list[DmChannelObject] = []
+    dms: list[DmChannelObject] = []
     for channel_id in await runtime.metadata.dm_channel_ids(user_id):
         snapshot = (await runtime.load_aggregate(channel_id)).snapshot
         if snapshot is not None:
             channel = snapshot.channels[channel_id]
-            each = DmChannel(channel, tuple(snapshot.recipients.values()))
-            found += render_dms(runtime, user_id, [each])
-    return found
+            dm = DmChannel(channel, tuple(snapshot.recipients.values()))
+            dms += render_dms(runtime, user_id, [dm])
+    return dms
 
 
 async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> None:
@@ -323,19 +322,21 @@ def _filter_own_messages(
 
     Return their JSON lines, the IDs of those with attachments, and the cursor of the next page.
     """
-    messages = [each for each in map(try_decode_message, reversed(page)) if each is not None]
+    messages = [
+        message for message in map(try_decode_message, reversed(page)) if message is not None
+    ]
     # An automod alert names the offender as its author, but belongs to the moderators.
     alert = MessageType.AUTO_MODERATION_ACTION
-    own = [
+    authored = [
         message for message in messages if message.author_id == user.id and message.type != alert
     ]
     lines = [
         encode(message_object(m, user, files=runtime.sign_attachments(m.channel_id, m.attachments)))
         + b"\n"
-        for m in own
+        for m in authored
     ]
     after = messages[-1].id if len(page) == PAGE_SIZE and messages else None
-    return b"".join(lines), [each.id for each in own if each.attachments], after
+    return b"".join(lines), [message.id for message in authored if message.attachments], after
 
 
 async def _write_attachments(
@@ -376,7 +377,7 @@ async def _collect_channels(
     runtime: Runtime, user_id: int, ids: Sequence[int]
 ) -> list[dict[str, Any]]:
     """Return channels, with name and guild only where the user can see them."""
-    found: list[dict[str, Any]] = []
+    results: list[dict[str, Any]] = []
     for channel_id in ids:
         key = await runtime.aggregate_id_of(channel_id)
         snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
@@ -390,14 +391,14 @@ async def _collect_channels(
             resolve_permissions(snapshot, member, channel, runtime.wall_ms()) & P.VIEW_CHANNEL
         )
         guild_id = None if snapshot.guild is None else str(snapshot.guild.id)
-        found.append(
+        results.append(
             {
                 "id": str(channel_id),
                 "guild_id": guild_id if can_view else None,
                 "name": channel.name or None if can_view else None,
             }
         )
-    return found
+    return results
 
 
 async def _collect_application(runtime: Runtime, application: Application) -> dict[str, object]:
@@ -408,11 +409,13 @@ async def _collect_application(runtime: Runtime, application: Application) -> di
     log = await runtime.metadata.get_request_log(application.id)
     guild_ids = [None, *await runtime.metadata.list_installed_guild_ids(application)]
     commands = [
-        one for at in guild_ids for one in await runtime.metadata.list_commands(application.id, at)
+        command
+        for at in guild_ids
+        for command in await runtime.metadata.list_commands(application.id, at)
     ]
     return {
         **to_builtins(application_object(application, bot, owner)),
-        "emojis": [{"id": str(each.id), "name": each.name} for each in emojis],
+        "emojis": [{"id": str(emoji.id), "name": emoji.name} for emoji in emojis],
         "commands": [command_object(command) for command in commands],
         "request_log": () if log is None else log.refusals,
     }

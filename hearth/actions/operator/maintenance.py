@@ -145,8 +145,8 @@ def summarize_task(body: TaskForm) -> str:
 
 def summarize_recovery(body: RecoveryForm) -> str:
     """Return the operator log summary for a recovery step, without keys or passwords."""
-    place = body.place.get("backups.place")
-    at = f" at {place.rpartition('@')[2]}" if isinstance(place, str) else ""
+    destination = body.place.get("backups.place")
+    at = f" at {destination.rpartition('@')[2]}" if isinstance(destination, str) else ""
     return _STEP_SUMMARIES[body.step].format(body.backup) + at
 
 
@@ -159,7 +159,7 @@ async def show_server(scope: OperatorScope) -> ServerOverview:
     return ServerOverview(
         version=__version__,
         machine=machine,
-        alerts=[alert_object(each) for each in runtime.alerts.active()],
+        alerts=[alert_object(alert) for alert in runtime.alerts.active()],
         tasks=runtime.operator.tasks,
         rooms=_list_rooms(runtime),
         search_ready=runtime.search.ready,
@@ -273,8 +273,8 @@ async def _execute_task(
             return [
                 *(TaskFinding("data", "trouble", failure) for failure in done.failures),
                 *(
-                    TaskFinding("data", "warning", f"Deleted data can remain in {place}.")
-                    for place in done.copies
+                    TaskFinding("data", "warning", f"Deleted data can remain in {location}.")
+                    for location in done.copies
                 ),
             ]
         case "search":
@@ -320,7 +320,7 @@ def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
             guild, channel = snapshot.guild, snapshot.channel(channel_id or 0)
             names = (guild.name, channel.name) if guild and channel else (None, None)
             rooms.append(RoomSummary(*names, participants))
-    return sorted(rooms, key=lambda each: -each.people)[:MAX_ROOMS]
+    return sorted(rooms, key=lambda room: -room.people)[:MAX_ROOMS]
 
 
 def _require_maintenance(runtime: Runtime) -> Maintenance:

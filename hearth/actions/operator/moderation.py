@@ -265,10 +265,10 @@ async def list_members_as_operator(scope: OperatorScope, body: MemberPageForm) -
     guild_id = await find_guild_id(scope.runtime, body.guild)
     if body.query:
         search = MemberSearchQuery(query=body.query, limit=body.limit)
-        found = await _call_as_operator(
+        result = await _call_as_operator(
             scope, "search_guild_members", {"guild_id": guild_id}, query=search
         )
-        return AdminMemberList([] if body.after else found)
+        return AdminMemberList([] if body.after else result)
     query = MembersQuery(limit=body.limit, after=body.after)
     return AdminMemberList(
         await _call_as_operator(scope, "list_guild_members", {"guild_id": guild_id}, query=query)
@@ -373,13 +373,13 @@ def _resolve_name(
     entities: Iterable[Role | Emoji | Sticker], field: str, text: str, unknown: ErrorSpec
 ) -> int:
     """Return the ID of the one entity with this name or ID. Raises `ApiError` otherwise."""
-    found = [entity.id for entity in entities if text in (entity.name, str(entity.id))]
-    if not found:
+    matches = [entity.id for entity in entities if text in (entity.name, str(entity.id))]
+    if not matches:
         raise ApiError(unknown)
-    if len(found) > 1:
-        message = f"Several {field}s have it: {', '.join(map(str, found))}."
+    if len(matches) > 1:
+        message = f"Several {field}s have it: {', '.join(map(str, matches))}."
         raise invalid_form(((field,), f"{field.upper()}_AMBIGUOUS", message))
-    return found[0]
+    return matches[0]
 
 
 # Emojis and stickers

@@ -146,18 +146,18 @@ async def read_operator_log(scope: OperatorScope, body: OperatorLogForm) -> Oper
     """List what operators have done, newest first."""
     runtime, text = scope.runtime, body.query.strip()
     user_id, before = await resolve_user_id(runtime, text), body.before or MAX_ID
-    found = await runtime.metadata.find_operator_entries(text, user_id, before, body.limit)
-    return OperatorLogPage(await format_log_entries(runtime, found))
+    entries = await runtime.metadata.find_operator_entries(text, user_id, before, body.limit)
+    return OperatorLogPage(await format_log_entries(runtime, entries))
 
 
 async def format_log_entries(
     runtime: Runtime, entries: Sequence[OperatorLogEntry]
 ) -> list[OperatorLogItem]:
     """Format entries for display, with current usernames."""
-    ids = {int(found) for entry in entries for found in _USER_MENTION.findall(entry.summary)}
+    ids = {int(match) for entry in entries for match in _USER_MENTION.findall(entry.summary)}
     ids |= {id for entry in entries for id in (entry.person_id, entry.target_id)}
-    known = await runtime.metadata.users([each for each in ids if 0 < each <= MAX_ID])
-    names = {each.id: each.username for each in known}
+    known = await runtime.metadata.users([user for user in ids if 0 < user <= MAX_ID])
+    names = {user.id: user.username for user in known}
     return [
         OperatorLogItem(
             timestamp(entry.at_ms),

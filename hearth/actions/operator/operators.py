@@ -45,9 +45,12 @@ async def list_operators(scope: OperatorScope) -> OperatorList:
     return OperatorList(
         [
             OperatorSummary(
-                str(each.id), each.username, ACCOUNT_STATES[each.disabled], each.verified
+                str(operator.id),
+                operator.username,
+                ACCOUNT_STATES[operator.disabled],
+                operator.verified,
             )
-            for each in await scope.runtime.metadata.operators()
+            for operator in await scope.runtime.metadata.operators()
         ]
     )
 
@@ -89,8 +92,8 @@ async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
         revoked = [] if body.operator else await links_created_by(runtime, user_id)
         await runtime.write([replace(account, operator=body.operator)], revoked)
         me = await render_own_user(runtime, user_id)
-        shown = replace(me, operator=body.operator and runtime.settings.console)
-        scope.publish([UserUpdate(user_id, shown)])
+        updated = replace(me, operator=body.operator and runtime.settings.console)
+        scope.publish([UserUpdate(user_id, updated)])
         others = [operator_id for operator_id in alerts.operator_ids if operator_id != user_id]
         alerts.operator_ids = [*others, user_id] if body.operator else others
         publish_alerts(runtime, user_id, alerts.active() if body.operator else [])

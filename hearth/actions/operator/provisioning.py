@@ -177,10 +177,10 @@ async def find_user(runtime: Runtime, text: str) -> User:
 
     IDs take precedence, because anyone can choose another account's ID as their username.
     """
-    found = await runtime.metadata.users([int(text)]) if _is_id(text) else []
+    matches = await runtime.metadata.users([int(text)]) if _is_id(text) else []
     user = (
-        found[0]
-        if found
+        matches[0]
+        if matches
         else await runtime.metadata.user_by_name(usernames.normalize_username(text))
     )
     if user is None or user.imported_in is not None:
@@ -407,7 +407,7 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
         keys = [] if key is None else [key]
     else:
         keys = await runtime.metadata.user_guild_ids(user.id)
-    wanted = text.removeprefix("#")
+    channel_name = text.removeprefix("#")
     aggregates = [await runtime.load_aggregate(key) for key in keys]
     ids = [int(text)] if _is_id(text) else []
     snapshots = [
@@ -415,21 +415,21 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
         for h in aggregates
         if h.snapshot
     ]
-    found = [
+    matches = [
         (snapshot, channel)
         for snapshot in snapshots
         for channel in (
             *snapshot.channels.values(),
             *(t.channel for t in map(snapshot.thread, ids) if t),
         )
-        if wanted in (channel.name, str(channel.id))
+        if channel_name in (channel.name, str(channel.id))
     ]
-    if not found:
+    if not matches:
         raise ApiError(UNKNOWN_CHANNEL)
-    if len(found) > 1:
-        ids = ", ".join(str(channel.id) for _, channel in found)
+    if len(matches) > 1:
+        ids = ", ".join(str(channel.id) for _, channel in matches)
         raise invalid_form((("channel",), "CHANNEL_AMBIGUOUS", f"Several have it: {ids}."))
-    return found[0]
+    return matches[0]
 
 
 @operation(name="check_storage")

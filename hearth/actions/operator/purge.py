@@ -29,8 +29,8 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
         await dispatch(
             runtime, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": user_id, "purge": 1}
         )
-        while kept := await metadata.list_retained_messages_by_author(user_id, 0, PAGE_SIZE):
-            await runtime.write([], kept)
+        while retained := await metadata.list_retained_messages_by_author(user_id, 0, PAGE_SIZE):
+            await runtime.write([], retained)
     for channel_id in await runtime.log.channels():
         key = await runtime.aggregate_id_of(channel_id) or channel_id
         name, params = "delete_messages_of", {"channel_id": channel_id}
@@ -64,7 +64,7 @@ async def adopt_legacy_purges(runtime: Runtime, user_ids: list[int]) -> None:
         before = (runtime.log.last_id(channel_id) or 0) + 1
         while purged and before:
             page = decode_messages(await runtime.log.page(channel_id, PAGE_SIZE, before=before))
-            purged -= {each.author_id for each in page}
+            purged -= {row.author_id for row in page}
             before = page[-1].id if page else 0
     if purged:
         marks = (hash_author_id(runtime.settings.key, PURGED, id) for id in purged)
@@ -93,5 +93,5 @@ async def _delete_messages(scope: GuildScope, channel_id: int, authors: set[int]
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     await sweep_channel(
-        scope, channel_id, 0, lambda each: each.author_id in authors, lambda _: None
+        scope, channel_id, 0, lambda message: message.author_id in authors, lambda _: None
     )

@@ -30,7 +30,7 @@ async def report_push(scope: OperatorScope, body: UserSelector) -> PushReport:
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
     # Read before the test, which forgets devices that are gone.
-    known = {str(each.id): each for each in await runtime.metadata.list_devices(user.id)}
+    known = {str(device.id): device for device in await runtime.metadata.list_devices(user.id)}
     results = await send_test_notification(runtime, user.id)
     return PushReport(
         contact=runtime.settings.push_contact,

@@ -215,11 +215,11 @@ class ServerStats(Struct):
 @operation(name="list_users")
 async def list_users(scope: OperatorScope, body: PageForm) -> AdminUserList:
     """List users, by ID."""
-    found = await scope.runtime.metadata.accounts_after(body.after, body.limit, bots=False)
+    rows = await scope.runtime.metadata.accounts_after(body.after, body.limit, bots=False)
     return AdminUserList(
-        [AccountSummary(str(each.id), each.username, ACCOUNT_STATES[each.disabled],
-                        _created_at(each.id))
-         for each in found]
+        [AccountSummary(str(row.id), row.username, ACCOUNT_STATES[row.disabled],
+                        _created_at(row.id))
+         for row in rows]
     )  # fmt: skip
 
 
@@ -228,10 +228,10 @@ async def list_bots(scope: OperatorScope, body: PageForm) -> AdminBotList:
     """List bots and their owners, by ID."""
     runtime = scope.runtime
     bots: list[BotSummary] = []
-    for each in await runtime.metadata.accounts_after(body.after, body.limit, bots=True):
-        owner = await _get_owner_name(runtime, each.id)
-        state = ACCOUNT_STATES[each.disabled]
-        bots.append(BotSummary(str(each.id), each.username, state, _created_at(each.id), owner))
+    for row in await runtime.metadata.accounts_after(body.after, body.limit, bots=True):
+        owner = await _get_owner_name(runtime, row.id)
+        state = ACCOUNT_STATES[row.disabled]
+        bots.append(BotSummary(str(row.id), row.username, state, _created_at(row.id), owner))
     return AdminBotList(bots)
 
 
@@ -243,7 +243,7 @@ async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetai
     user = await find_user(runtime, body.user)
     account = await metadata.account(user.id)
     address = await metadata.get_email_address(user.id)
-    bots = [each.bot_id for each in await metadata.owned_applications(user.id)]
+    bots = [application.bot_id for application in await metadata.owned_applications(user.id)]
     await runtime.load_users(bots)
     guilds: list[MembershipSummary] = []
     for guild_id in await metadata.user_guild_ids(user.id):
@@ -279,17 +279,17 @@ async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessio
     return AdminSessionList(
         [
             SessionSummary(
-                session_id_hash(each.hash),
-                each.os,
-                each.platform,
-                timestamp(each.created_at_ms),
+                session_id_hash(token.hash),
+                token.os,
+                token.platform,
+                timestamp(token.created_at_ms),
                 timestamp(
                     now
-                    if each.hash in runtime.tokens.used
-                    else uses.get(each.hash, each.created_at_ms)
+                    if token.hash in runtime.tokens.used
+                    else uses.get(token.hash, token.created_at_ms)
                 ),
             )
-            for each in await runtime.metadata.user_tokens(user.id)
+            for token in await runtime.metadata.user_tokens(user.id)
         ]
     )
 
@@ -297,8 +297,8 @@ async def list_sessions(scope: OperatorScope, body: UserSelector) -> AdminSessio
 @operation(name="list_guilds")
 async def list_guilds(scope: OperatorScope, body: PageForm) -> AdminGuildList:
     """List guilds, by ID."""
-    found = await scope.runtime.metadata.guilds_after(body.after, body.limit)
-    return AdminGuildList([summarize_guild(each) for each in found])
+    rows = await scope.runtime.metadata.guilds_after(body.after, body.limit)
+    return AdminGuildList([summarize_guild(row) for row in rows])
 
 
 @operation(name="show_guild")
@@ -310,7 +310,9 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     if snapshot is None or snapshot.guild is None:
         raise ApiError(UNKNOWN_GUILD)
     await runtime.load_users([row.owner_id])
-    channels = sorted(snapshot.channels.values(), key=lambda each: (each.position, each.id))
+    channels = sorted(
+        snapshot.channels.values(), key=lambda channel: (channel.position, channel.id)
+    )
     summary = summarize_guild(row)
     return GuildDetails(
         **{name: getattr(summary, name) for name in GuildSummary.__struct_fields__},
@@ -390,10 +392,10 @@ def summarize_guild(row: GuildListRow) -> GuildSummary:
 
 async def _get_guild_row(runtime: Runtime, text: str) -> GuildListRow:
     guild_id = await find_guild_id(runtime, text)
-    found = await runtime.metadata.guilds_after(guild_id - 1, 1)
-    if not found or found[0].id != guild_id:
+    rows = await runtime.metadata.guilds_after(guild_id - 1, 1)
+    if not rows or rows[0].id != guild_id:
         raise ApiError(UNKNOWN_GUILD)
-    return found[0]
+    return rows[0]
 
 
 def _measure_page(page: Sequence[bytes]) -> tuple[int, int | None]:
@@ -403,7 +405,7 @@ def _measure_page(page: Sequence[bytes]) -> tuple[int, int | None]:
         return size, None
     # The newest record is first. Damaged ones have no ID, so the next page can contain them again.
     known = (
-        message for each in reversed(page) if (message := try_decode_message(each)) is not None
+        message for record in reversed(page) if (message := try_decode_message(record)) is not None
     )
     last = next(known, None)
     return size, None if last is None else last.id
@@ -420,5 +422,5 @@ def _measure_disk(data: Path) -> tuple[dict[str, int], int]:
                 sizes[part] += os.lstat(os.path.join(folder, name)).st_blocks * BLOCK_BYTES
             except FileNotFoundError:
                 continue
-    found = os.statvfs(data)
-    return sizes, found.f_bavail * found.f_frsize
+    stat = os.statvfs(data)
+    return sizes, stat.f_bavail * stat.f_frsize

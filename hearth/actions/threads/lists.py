@@ -108,14 +108,14 @@ async def thread_search(scope: ChannelScope, query: ThreadSearchQuery) -> FoundP
     total = query.offset + len(page.threads)
     if page.has_more or (query.offset and not page.threads):
         total = await scope.runtime.metadata.count_threads(criteria)
-    found = FoundPostsObject(
+    result = FoundPostsObject(
         threads=page.threads, members=page.members, has_more=page.has_more, total_results=total
     )
     if in_forum:
-        found.first_messages = await first_messages(
+        result.first_messages = await first_messages(
             scope, [int(thread.id) for thread in page.threads]
         )
-    return found
+    return result
 
 
 def _limiting_sponsor(scope: ChannelScope) -> int | None:
@@ -147,9 +147,9 @@ async def _load_page(
     scope: ChannelScope, criteria: ThreadFilter, limit: int, offset: int = 0
 ) -> ThreadsObject:
     await update_thread_counters(scope.runtime)
-    found = await scope.runtime.metadata.find_threads(criteria, limit + 1, offset)
+    threads = await scope.runtime.metadata.find_threads(criteria, limit + 1, offset)
     return _render_threads(
-        scope, _filter_visible(scope, found[:limit]), has_more=len(found) > limit
+        scope, _filter_visible(scope, threads[:limit]), has_more=len(threads) > limit
     )
 
 

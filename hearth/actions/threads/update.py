@@ -131,8 +131,10 @@ def _require_edit_permission(scope: ChannelScope, thread: Channel, values: dict[
     ):
         if thread.locked:
             raise ApiError(THREAD_LOCKED)
-        own = thread.owner_id == scope.caller.user_id
-        if values == {"archived": False} or (own and values.keys() <= _OWNER_EDITABLE_FIELDS):
+        is_creator = thread.owner_id == scope.caller.user_id
+        if values == {"archived": False} or (
+            is_creator and values.keys() <= _OWNER_EDITABLE_FIELDS
+        ):
             return
     if values:
         scope.require(P.MANAGE_THREADS)

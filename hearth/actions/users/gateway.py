@@ -124,7 +124,7 @@ async def request_guild_members(
     not_found: list[int] = []
     if body.user_ids is not None:
         requested = body.user_ids if isinstance(body.user_ids, list) else [body.user_ids]
-        found = [
+        matches = [
             user_id
             for user_id in dict.fromkeys(requested[:MAX_REQUESTED_MEMBERS])
             if user_id in members
@@ -134,15 +134,15 @@ async def request_guild_members(
         ]
     elif body.query:
         limit = min(body.limit or MAX_REQUESTED_MEMBERS, MAX_REQUESTED_MEMBERS)
-        found = [
+        matches = [
             member.user_id for member in await find_members_by_prefix(scope, body.query, limit)
         ]
     else:
         scope.rate_limit("request_guild_members whole", FULL_LIST_RATE)
-        found = sorted(members)
+        matches = sorted(members)
         if body.limit:
-            found = found[: body.limit]
-    return MemberRequestResult(scope.guild.id, found, not_found, body.presences, nonce)
+            matches = matches[: body.limit]
+    return MemberRequestResult(scope.guild.id, matches, not_found, body.presences, nonce)
 
 
 class RequestSoundboardSounds(Struct, kw_only=True):
@@ -202,19 +202,19 @@ async def request_channel_info(scope: GuildScope, body: RequestChannelInfo) -> C
 
 
 def _channel_info(scope: GuildScope, fields: set[str]) -> ChannelInfo:
-    found: list[ChannelInfoObject] = []
-    for each in scope.snapshot.voice_channels.values():
-        channel = scope.snapshot.channels.get(each.channel_id)
+    infos: list[ChannelInfoObject] = []
+    for voice_channel in scope.snapshot.voice_channels.values():
+        channel = scope.snapshot.channels.get(voice_channel.channel_id)
         if channel is None or not scope.permissions_in(channel) & P.VIEW_CHANNEL:
             continue
-        rendered = ChannelInfoObject(id=str(each.channel_id))
-        if "status" in fields and each.status is not None:
-            rendered.status = each.status
-        if "voice_start_time" in fields and each.started_s is not None:
-            rendered.voice_start_time = each.started_s
+        rendered = ChannelInfoObject(id=str(voice_channel.channel_id))
+        if "status" in fields and voice_channel.status is not None:
+            rendered.status = voice_channel.status
+        if "voice_start_time" in fields and voice_channel.started_s is not None:
+            rendered.voice_start_time = voice_channel.started_s
         if rendered.status is not UNSET or rendered.voice_start_time is not UNSET:
-            found.append(rendered)
-    return ChannelInfo(guild_id=str(scope.guild.id), channels=found)
+            infos.append(rendered)
+    return ChannelInfo(guild_id=str(scope.guild.id), channels=infos)
 
 
 class RequestLastMessages(Struct, kw_only=True):

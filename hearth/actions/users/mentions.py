@@ -56,15 +56,15 @@ async def list_recent_mentions(
     scope: HumanScope, query: RecentMentionsQuery
 ) -> list[MessageObject]:
     """Return recent messages that mention the caller, a role of the caller or everyone."""
-    found: list[MentionedMessage] = []
+    results: list[MentionedMessage] = []
     before = MAX_ID if query.before is None else query.before
     for _ in range(MAX_PAGES):
         rows = await _load_mentions(scope, query, before)
-        found += await _render_mentions(scope, query, rows)
-        if len(rows) < PAGE_SIZE or len(found) >= query.limit:
+        results += await _render_mentions(scope, query, rows)
+        if len(rows) < PAGE_SIZE or len(results) >= query.limit:
             break
         before = rows[-1].message_id
-    return [mention.message for mention in found[: query.limit]]
+    return [mention.message for mention in results[: query.limit]]
 
 
 @operation("DELETE", "/users/@me/mentions/{message_id}", rate=Rate(20, per=10), commits=True)
@@ -111,7 +111,7 @@ async def _load_mentions(
             targets.add(guild_id)
     # `show_mentions` checks the access to each thread.
     joined = await runtime.metadata.thread_memberships(caller_id)
-    channel_ids += [each.thread_id for each in joined if each.guild_id in guild_ids]
+    channel_ids += [item.thread_id for item in joined if item.guild_id in guild_ids]
     oldest = first_id(runtime.wall_ms() - RECENT_DAYS * DAY_MS)
     return await runtime.metadata.recent_mentions(
         caller_id, targets, channel_ids, PAGE_SIZE, before=before, after=max(oldest - 1, after)
@@ -146,15 +146,15 @@ async def _render_mentions(
 @operation(name="show_mentions", needs=P.READ_MESSAGE_HISTORY, rate=Rate(200, per=10))
 async def show_mentions(scope: MessageScope, body: MentionLookup) -> list[MentionedMessage]:
     """Return the messages that exist and still mention the caller."""
-    found = [
+    results = [
         stored
         for stored in get_messages(scope, body.message_ids)
         if _mentions_caller(scope, body, stored)
     ]
-    rendered = await render_messages(scope, found)
+    rendered = await render_messages(scope, results)
     return [
         MentionedMessage(stored.id, message)
-        for stored, message in zip(found, rendered, strict=True)
+        for stored, message in zip(results, rendered, strict=True)
     ]
 
 

@@ -214,7 +214,7 @@ async def announce_presence(scope: GuildScope, body: PresenceBatch) -> None:
         user_id: presences[user_id].for_user(user_id) for user_id in ids if user_id in presences
     }
     newest: dict[int, Presence | None] = {}
-    former: dict[int, Presence] = {}
+    previous: dict[int, Presence] = {}
     events: list[Event] = []
     for change in body.changes:
         user_id, member = change.user_id, members.get(change.user_id)
@@ -230,14 +230,14 @@ async def announce_presence(scope: GuildScope, body: PresenceBatch) -> None:
         if change.presence != old:
             newest[user_id] = change.presence
             if old is not None:
-                former[user_id] = old
+                previous[user_id] = old
             if not change.quiet:
                 events.append(PresenceUpdate(user_id, change.presence))
     # Replicas drop the events for a presence that they already have: see `Runtime.receive`.
     save = [
         change for i, change in newest.items() if change is not None and change != stored.get(i)
     ]
-    delete = [change for i, change in former.items() if newest[i] is None]
+    delete = [change for i, change in previous.items() if newest[i] is None]
     if events or save or delete:
         scope.publish(events, save=save, delete=delete)
 
@@ -261,8 +261,8 @@ async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, 
     """Return presences by user ID. RPCs to another process are batched."""
     if runtime.is_leader or len(user_ids) < 2:
         return {user_id: await get_presence(runtime, user_id) for user_id in user_ids}
-    found = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))
-    return dict(zip(user_ids, found, strict=True))
+    presences = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))
+    return dict(zip(user_ids, presences, strict=True))
 
 
 @operation(name="is_connected")

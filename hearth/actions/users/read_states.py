@@ -185,9 +185,9 @@ def _with_children(snapshot: Snapshot, muted: set[int]) -> set[int]:
     if not muted:
         return muted
     channels = snapshot.channels
-    found = set(muted)
+    channel_ids = set(muted)
     for channel in (*channels.values(), *(thread.channel for thread in snapshot.threads.values())):
         parent = channels.get(channel.parent_id or 0)
         if parent is not None and not muted.isdisjoint((parent.id, parent.parent_id)):
-            found.add(channel.id)
-    return found
+            channel_ids.add(channel.id)
+    return channel_ids

@@ -139,7 +139,7 @@ async def _validate_friend_request(
 
 async def _count_relationships(runtime: Runtime, user_id: int, *types: RelationshipType) -> int:
     counts = Counter(row.type for row in await runtime.metadata.relationships(user_id))
-    return sum(counts[each] for each in types)
+    return sum(counts[kind] for kind in types)
 
 
 async def _accept_request(

@@ -60,12 +60,14 @@ async def check_voice(scope: PublicScope) -> VoiceCheckObject:
     if runtime.voice.check is None:
         raise ApiError(FEATURE_DISABLED)
     try:
-        found = await runtime.voice.check()
+        result = await runtime.voice.check()
     except OSError:
         raise ApiError(FEATURE_DISABLED) from None
     # Do not reveal private addresses to external callers.
     is_external = _is_public(request_info(scope, "address"))
-    routes = [route for route in _render_routes(found) if not is_external or _is_public(route.host)]
+    routes = [
+        route for route in _render_routes(result) if not is_external or _is_public(route.host)
+    ]
     relays = runtime.voice.relays(scope.caller.user_id if is_authenticated else 0)
     return VoiceCheckObject(PROBE_CREDENTIAL_TTL_S, routes, list(relays))
 

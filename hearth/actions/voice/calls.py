@@ -74,10 +74,14 @@ async def _start_call(scope: ChannelScope) -> None:
     closed = [recipient for recipient in scope.snapshot.recipients.values() if not recipient.open]
     if closed:
         events = [
-            DmChannelCreate(scope.channel, each.user_id, other_recipient_ids(scope, each.user_id))
-            for each in closed
+            DmChannelCreate(
+                scope.channel, recipient.user_id, other_recipient_ids(scope, recipient.user_id)
+            )
+            for recipient in closed
         ]
-        await scope.commit(save=[replace(each, open=True) for each in closed], events=events)
+        await scope.commit(
+            save=[replace(recipient, open=True) for recipient in closed], events=events
+        )
     record = CallRecord(participants=(scope.caller.user_id,))
     message_id = await write_system_message(scope, MessageType.CALL, call=record)
     dm_call = Call(channel_id=scope.channel.id, message_id=message_id)

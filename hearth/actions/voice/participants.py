@@ -182,11 +182,11 @@ async def restore_voice(scope: SystemAggregateScope, body: RestoreVoiceRequest) 
         for state in states
         if state.user_id in body.user_ids and can_stay(snapshot, state, runtime.wall_ms())
     }
-    gone: list[VoiceStateChange] = [
+    departures: list[VoiceStateChange] = [
         (state, None) for state in states if state.user_id not in remaining
     ]
-    if gone:
-        apply_voice_changes(runtime, aggregate, gone)
+    if departures:
+        apply_voice_changes(runtime, aggregate, departures)
     staying = [state for state in states if state.user_id in remaining]
     runtime.publish(
         aggregate,

@@ -76,7 +76,7 @@ async def commit_event(
 
 def event_changes(before: ScheduledEvent | None, after: ScheduledEvent | None) -> list[FieldChange]:
     """Return the changes of an event for the audit log."""
-    old, new = (_audit_fields(each) if each else {} for each in (before, after))
+    old, new = (_audit_fields(version) if version else {} for version in (before, after))
     return [FieldChange(key, old.get(key), new.get(key)) for key in old or new]
 
 

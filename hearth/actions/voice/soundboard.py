@@ -197,11 +197,13 @@ async def _store_file(runtime: Runtime, sound: Sound, data_uri: str) -> Asset:
 
 
 def _audit(action: AuditAction, before: Sound | None, after: Sound | None) -> AuditDraft:
-    found = diff_fields(before, after, ["name", "volume", "emoji_name"])
-    for each in diff_fields(before, after, ["emoji_id", "user_id"]):
-        found.append(FieldChange(each.key, each.old and str(each.old), each.new and str(each.new)))
+    changes = diff_fields(before, after, ["name", "volume", "emoji_name"])
+    for change in diff_fields(before, after, ["emoji_id", "user_id"]):
+        changes.append(
+            FieldChange(change.key, change.old and str(change.old), change.new and str(change.new))
+        )
     sound = after or before
-    return AuditDraft(action, sound and sound.id, found)
+    return AuditDraft(action, sound and sound.id, changes)
 
 
 async def _render_sounds(scope: GuildScope, *sounds: Sound) -> list[SoundObject]:

@@ -43,7 +43,7 @@ async def _delete_since(scope: WebhookScope, oldest_ms: int) -> int | ApiError:
     action_of = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, channel_id)
     try:
         count = await sweep_channel(
-            scope, channel_id, oldest, lambda each: each.author_id == scope.webhook.id, action_of
+            scope, channel_id, oldest, lambda item: item.author_id == scope.webhook.id, action_of
         )
         if count:
             options = {"count": str(count)}

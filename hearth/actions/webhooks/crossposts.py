@@ -78,11 +78,11 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     """Bring the copies of all changed messages up to date. Each delivery stores its own row."""
     changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED_KINDS}
     copies = await runtime.metadata.list_crossposts(sorted(changed))
-    for source, group in groupby(copies, lambda each: (each.source_channel_id, each.message_id)):
+    for source, group in groupby(copies, lambda item: (item.source_channel_id, item.message_id)):
         record = runtime.log.get(*source)
         original = try_decode_message(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
-            deliveries = [CrosspostDelivery(each, original) for each in group]
+            deliveries = [CrosspostDelivery(item, original) for item in group]
             for start in range(0, len(deliveries), DELIVERY_BATCH_SIZE):
                 await _deliver(runtime, deliveries[start : start + DELIVERY_BATCH_SIZE])
     await follow_journal(runtime, rows)

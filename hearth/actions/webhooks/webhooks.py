@@ -279,9 +279,9 @@ def webhook_audit(before: Webhook | None, after: Webhook | None) -> AuditDraft:
     assert webhook is not None
     results = diff_fields(before, after, ["name"])
     results.append(FieldChange("avatar_hash", before and before.avatar, after and after.avatar))
-    for each in diff_fields(before, after, ["channel_id", "application_id"]):
+    for entry in diff_fields(before, after, ["channel_id", "application_id"]):
         results.append(
-            FieldChange(each.key, each.old and str(each.old), each.new and str(each.new))
+            FieldChange(entry.key, entry.old and str(entry.old), entry.new and str(entry.new))
         )
     results.append(FieldChange("type", before and before.type, after and after.type))
     action = AuditAction.WEBHOOK_UPDATE

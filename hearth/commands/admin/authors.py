@@ -27,14 +27,14 @@ def list_authors(operator: AdminClient, guild: str, search: str, after: int, lim
 
 
 def _format_authors(value: dict[str, Any]) -> Iterator[str]:
-    for each in value["authors"]:
-        claimer = each["claimed_by"]
-        state = f"claimed by {claimer['username']} ({each['proof']})" if claimer else "unclaimed"
-        yield f"{each['id']} {each['user']['username']}: {state}{', banned' * each['banned']}"
-    for each in value["requests"]:
-        requested = each["author"]
+    for entry in value["authors"]:
+        claimer = entry["claimed_by"]
+        state = f"claimed by {claimer['username']} ({entry['proof']})" if claimer else "unclaimed"
+        yield f"{entry['id']} {entry['user']['username']}: {state}{', banned' * entry['banned']}"
+    for entry in value["requests"]:
+        requested = entry["author"]
         name = f"{requested['user']['username']}{' (banned)' * requested['banned']}"
-        yield f"request: {each['user']['username']} asks for {name}"
+        yield f"request: {entry['user']['username']} asks for {name}"
 
 
 def _run_step(
@@ -82,7 +82,7 @@ def release_author(operator: AdminClient, guild: str, name: str) -> None:
 def restore_rights(operator: AdminClient, guild: str, name: str) -> None:
     """Give the member who claimed an author the old roles, overwrites and private threads."""
     value = _run_step(operator, "restore", guild, name)
-    lines = [f"{kind}: {each}" for kind in ("given", "skipped") for each in value[kind]]
+    lines = [f"{kind}: {entry}" for kind in ("given", "skipped") for entry in value[kind]]
     operator.show_list(value, lines or ["Nothing was left to give."])
 
 
@@ -118,10 +118,10 @@ def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: b
     ID is a numeric user ID, or a Slack member ID such as U012AB3CD.
     """
     try:
-        named: dict[str, int | str] = {"id": int(foreign_id)}
+        identity: dict[str, int | str] = {"id": int(foreign_id)}
     except ValueError:
-        named = {"slack_id": foreign_id}
+        identity = {"slack_id": foreign_id}
     confirm(f"Delete all imported messages of {foreign_id} permanently?", yes or lift)
-    value = operator.call("record_objection", {**named, "lift": lift})
+    value = operator.call("record_objection", {**identity, "lift": lift})
     done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
     operator.show(value, "The objection is lifted." if lift else done)

@@ -45,10 +45,10 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
         f"{directory} contains {pluralize(counts['messages'], 'message')},"
         f" {pluralize(counts['users'], 'user')} and {pluralize(counts['blobs'], 'file')}"
         f" ({format_size(counts['blob_bytes'])}).",
-        *(f"File {each} is damaged or gone, and not in the backup." for each in result["lost"]),
+        *(f"File {entry} is damaged or gone, and not in the backup." for entry in result["lost"]),
         *(
-            f"File {each} is damaged or gone. The backup has its copy from {previous}."
-            for each in result["replaced"]
+            f"File {entry} is damaged or gone. The backup has its copy from {previous}."
+            for entry in result["replaced"]
         ),
         *(
             f"Message {message} is damaged, also in the backup."
@@ -112,8 +112,8 @@ def print_restore_result(
         f"{target} contains {pluralize(counts.messages, 'message')},"
         f" {pluralize(counts.users, 'user')} and"
         f" {pluralize(counts.blobs - len(result.left_out), 'file')}.",
-        *(f"File {each} is damaged or missing in the backup." for each in result.left_out),
-        *(f"File {each} was lost before the backup was made." for each in result.lost),
+        *(f"File {entry} is damaged or missing in the backup." for entry in result.left_out),
+        *(f"File {entry} was lost before the backup was made." for entry in result.lost),
         *_describe_file_location(config, result.bucket),
         *(f"Message {message} is damaged in the backup." for message in result.damaged_messages),
     ]

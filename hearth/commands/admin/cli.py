@@ -99,10 +99,10 @@ def stats(operator: AdminClient) -> None:
     if search is not None:
         lines.append(f"search {search['documents']} messages, {search['behind_s']} s behind")
     lines += [
-        f"voice process {each['process']} pid {each['pid']} UDP port {each['port']}"
-        f" rooms {each['rooms']} people {each['peers']} late {each['lag_s'] * 1000:.0f} ms"
-        f" memory {format_size(each['resident_bytes'])} restarts {each['restarts']}"
-        for each in value["voice"]
+        f"voice process {process['process']} pid {process['pid']} UDP port {process['port']}"
+        f" rooms {process['rooms']} people {process['peers']} late {process['lag_s'] * 1000:.0f} ms"
+        f" memory {format_size(process['resident_bytes'])} restarts {process['restarts']}"
+        for process in value["voice"]
     ]
     if any(value["damage"].values()):
         damage = value["damage"]

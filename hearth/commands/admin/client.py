@@ -142,10 +142,12 @@ class AdminClient:
 
     def list_guild_ids(self) -> list[str]:
         """Return the IDs of all guilds."""
-        found: list[str] = []
-        while page := self.call("list_guilds", {"after": int(found[-1]) if found else 0})["guilds"]:
-            found += [each["id"] for each in page]
-        return found
+        guild_ids: list[str] = []
+        while page := self.call("list_guilds", {"after": int(guild_ids[-1]) if guild_ids else 0})[
+            "guilds"
+        ]:
+            guild_ids += [guild["id"] for guild in page]
+        return guild_ids
 
     def show(self, value: dict[str, Any], *records: str) -> None:
         """Print `value` as JSON, or `records` as text.

@@ -79,7 +79,10 @@ def _serve(config: Config, started: Future[Callable[[], object]]) -> None:
             await listener.open()
             runtime.imports.has_indexer = True
             start = runtime.tasks.start
-            consumers = [start(each.run(runtime), name=each.__name__) for each in (unread, search)]
+            consumers = [
+                start(consumer.run(runtime), name=consumer.__name__)
+                for consumer in (unread, search)
+            ]
             started.set_result(partial(asyncio.get_running_loop().call_soon_threadsafe, stop.set))
             await stop.wait()
             await listener.close()

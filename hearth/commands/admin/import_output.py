@@ -69,7 +69,7 @@ def format_check(run: dict[str, Any]) -> list[str]:
         short = " That is too little: the import will stop halfway." if free < needed else ""
         lines.append(f"The disk has room for {format_size(free)}.{short}")
     if closed := check["closed_channels"]:
-        names = ", ".join(each["name"] for each in closed)
+        names = ", ".join(channel["name"] for channel in closed)
         notice = "The source does not say who could see these channels, so they stay hidden."
         lines.append(f"{notice}\n{names}\nAdd --open-channels to show them to all members.")
     owner = "" if check["again"] else " --owner USER"

@@ -180,8 +180,8 @@ def list_imports(operator: AdminClient) -> None:
     """List all imports, newest first."""
     value = operator.call("list_imports")
     lines = (
-        f"{each['id']} {each['state']} {each['percent']}% {each['kind']} {each['name']}"
-        for each in value["imports"]
+        f"{job['id']} {job['state']} {job['percent']}% {job['kind']} {job['name']}"
+        for job in value["imports"]
     )
     operator.show_list(value, lines)
 

@@ -16,7 +16,7 @@ def role() -> None:
 def list_roles(operator: AdminClient, guild_name: str) -> None:
     """List a guild's roles."""
     value = operator.call("list_roles_as_operator", {"guild": guild_name})
-    roles = sorted(value["roles"], key=lambda each: -each["position"])
+    roles = sorted(value["roles"], key=lambda role: -role["position"])
     operator.show_list(value, (f"{r['id']} {r['name']} {r['permissions']}" for r in roles))
 
 

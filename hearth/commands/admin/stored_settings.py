@@ -22,7 +22,7 @@ def load_stored_settings(config: Config) -> Config:
     from hearth.core.operator.stored_settings import decrypt_settings
     from hearth.store.upgrades.metadata import StoredMetadata
 
-    data, found = config.server.data, [config]
+    data, configs = config.server.data, [config]
 
     def read() -> None:
         # Each engine has errors of its own, and other checks report them.
@@ -34,12 +34,12 @@ def load_stored_settings(config: Config) -> Config:
             with metadata.connect() as connection:
                 row = connection.one("SELECT content FROM stored_settings")
             if row is not None:
-                found.append(apply_stored(config, decrypt_settings(key, bytes(row[0])) or {})[0])
+                configs.append(apply_stored(config, decrypt_settings(key, bytes(row[0])) or {})[0])
 
     reader = Thread(target=read, daemon=True)  # A driver that hangs cannot be interrupted.
     reader.start()
     reader.join(READ_TIMEOUT_S)
-    return found[-1]
+    return configs[-1]
 
 
 @click.group("settings")
@@ -51,16 +51,24 @@ def stored_settings() -> None:
 @admin_command
 def list_settings(operator: AdminClient) -> None:
     """List the stored settings. Secrets are not shown."""
-    found = operator.call("show_server_settings")["settings"]
-    stored = {name: each for name, each in found.items() if each["stored"] or each["fault"]}
+    all_settings = operator.call("show_server_settings")["settings"]
+    stored = {
+        name: setting
+        for name, setting in all_settings.items()
+        if setting["stored"] or setting["fault"]
+    }
     lines: list[str] = []
-    for name, each in stored.items():
-        if each["fixed"]:
+    for name, setting in stored.items():
+        if setting["fixed"]:
             lines.append(f"{name} is not used: the config file or the environment decides it")
-        elif each["fault"]:
-            lines.append(f"{name} is not used: {each['fault']}")
+        elif setting["fault"]:
+            lines.append(f"{name} is not used: {setting['fault']}")
         else:
-            value = "(secret)" if each["secret"] else json.dumps(each["value"], ensure_ascii=False)
+            value = (
+                "(secret)"
+                if setting["secret"]
+                else json.dumps(setting["value"], ensure_ascii=False)
+            )
             lines.append(f"{name} = {value}")
     operator.show({"settings": stored}, *(lines or ["The console has changed no setting."]))
 
@@ -76,11 +84,15 @@ def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bo
     known = operator.call("show_server_settings")["settings"]
     chosen: list[str] = [*known] if everything else []
     for name in names:
-        if not (found := [each for each in known if name in (each, each.partition(".")[0])]):
+        if not (
+            matches := [
+                setting for setting in known if name in (setting, setting.partition(".")[0])
+            ]
+        ):
             raise click.ClickException(
                 f"The console has no setting {name}; `hearth admin settings list` lists them."
             )
-        chosen += found
+        chosen += matches
     operator.call("change_server_settings", {"values": dict.fromkeys(chosen)})
     reset = [name for name in dict.fromkeys(chosen) if known[name]["stored"]]
     lines = [f"{name} is reset." for name in reset]

@@ -195,12 +195,12 @@ def _format_login_methods(methods: dict[str, Any] | None) -> Iterator[str]:
         return
     if not methods["password"]:
         yield "no password"
-    for each in methods["passkeys"]:
-        note = "" if each["usable"] else f", only for {each['domain']}"
-        yield f"passkey {each['name']}, last used {each['last_used'] or 'never'}{note}"
-    for each in methods["identities"]:
-        note = "" if each["provider"] else ", no longer a provider"
-        yield f"linked to {each['subject']} at {each['issuer']}{note}"
+    for method in methods["passkeys"]:
+        note = "" if method["usable"] else f", only for {method['domain']}"
+        yield f"passkey {method['name']}, last used {method['last_used'] or 'never'}{note}"
+    for method in methods["identities"]:
+        note = "" if method["provider"] else ", no longer a provider"
+        yield f"linked to {method['subject']} at {method['issuer']}{note}"
 
 
 @user.command("sessions")

@@ -44,19 +44,19 @@ def doctor(
     email or notification.
     """
     if context.invoked_subcommand is not None:
-        given = {"config": config, "data": data, "as_json": as_json}
-        context.default_map = {context.invoked_subcommand: {k: v for k, v in given.items() if v}}
+        options = {"config": config, "data": data, "as_json": as_json}
+        context.default_map = {context.invoked_subcommand: {k: v for k, v in options.items() if v}}
         return
     from hearth.commands.doctor.registry import check_all
 
     settings = load_config(config, data)
     require_data(settings)
-    found = check_all(settings, timeout)
+    results = check_all(settings, timeout)
     if as_json:
-        named = {"findings": [{"check": name, **each._asdict()} for name, each in found]}
-        _report([each for _, each in found], as_json, named)
+        document = {"findings": [{"check": name, **finding._asdict()} for name, finding in results]}
+        _report([finding for _, finding in results], as_json, document)
     else:
-        _report([each._replace(subject=name) for name, each in found], as_json)
+        _report([finding._replace(subject=name) for name, finding in results], as_json)
 
 
 @doctor.command()
@@ -68,10 +68,10 @@ def voice(config: Path | None, data: str | None, as_json: bool) -> None:
     settings = load_config(config, data)
     require_data(settings)
     findings, routes = _diagnose_voice(load_stored_settings(settings))
-    shown = [
+    rows = [
         {"protocol": route.protocol, "host": route.host, "port": route.port} for route in routes
     ]
-    _report(findings, as_json, {"routes": shown})
+    _report(findings, as_json, {"routes": rows})
 
 
 @doctor.command()
@@ -85,14 +85,14 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
 
     settings = load_config(config, data)
     require_data(settings)
-    own = [*push.check_https(settings), *push.check_account(settings)]
+    local_findings = [*push.check_https(settings), *push.check_account(settings)]
     call: dict[str, Any] = {"operation": "report_push", "params": {}, "body": {"user": user}}
     try:
         response = send_admin_request(settings.server.data / "admin.sock", call)
     except OSError:
         text = f"No server is running with the data in {settings.server.data}, so nothing was sent."
         remedy = "Start the server, or point to it with --data or --config."
-        _report([Finding("server", "trouble", text, remedy), *own], as_json)
+        _report([Finding("server", "trouble", text, remedy), *local_findings], as_json)
         return
     if "error" in response:
         raise click.ClickException(
@@ -100,7 +100,7 @@ def push(user: str, config: Path | None, data: str | None, as_json: bool) -> Non
         )
     report = response["value"]
     contact = push.check_contact(report["contact"])
-    _report([*contact, *own, *push.check_devices(user, report["devices"])], as_json)
+    _report([*contact, *local_findings, *push.check_devices(user, report["devices"])], as_json)
 
 
 def _report(

@@ -98,11 +98,11 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         Finding(
             "nodes",
             "warning",
-            f"This node gets no answer from {each}.",
+            f"This node gets no answer from {item}.",
             "Start Hearth there, and allow UDP and TCP with this port between all nodes.",
         )
-        for each in dict.fromkeys((*expected, *status.lost_voters))
-        if each not in names
+        for item in dict.fromkeys((*expected, *status.lost_voters))
+        if item not in names
     ]
     findings.append(_check_quorum(status))
     if status.database:
@@ -120,7 +120,7 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         remedy = "It can take over later than others. If this lasts, run `hearth doctor messages`."
         findings.append(Finding("messages", "warning", text, remedy))
     checks = _check_eligibility, _check_connections, _check_roles, _check_counters, _check_jobs
-    return findings + [each for check in checks for each in check(status)]
+    return findings + [item for check in checks for item in check(status)]
 
 
 def _check_jobs(status: ClusterStatus) -> list[Finding]:
@@ -137,10 +137,10 @@ def _check_jobs(status: ClusterStatus) -> list[Finding]:
             f"Set the same {settings} on all nodes with the role jobs, and restart them.",
         )
         for node, node_rules in rules.items()
-        for (effect, settings), one, other in zip(
+        for (effect, settings), actual, other in zip(
             _MISMATCH_EFFECTS, node_rules, rules[leader], strict=True
         )
-        if one != other
+        if actual != other
     ]
 
 
@@ -148,11 +148,11 @@ def _check_counters(status: ClusterStatus) -> list[Finding]:
     """Report nodes that would lose the shared counters if they became the leader."""
     works = {node.name: node.work for node in status.nodes if node.work is not None}
     candidates = {name: work.counters for name, work in works.items() if "jobs" in work.roles}
-    lacking = [name for name, has in candidates.items() if not has and any(candidates.values())]
+    missing = [name for name, has in candidates.items() if not has and any(candidates.values())]
     remedy = "Set counters in section [storage] there, as on the other nodes."
     return [
         Finding("counters", "warning", f"{name} would forget failed logins and quotas.", remedy)
-        for name in lacking
+        for name in missing
     ]
 
 

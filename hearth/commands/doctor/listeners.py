@@ -17,9 +17,11 @@ def check_listening(config: Config) -> list[Finding]:
     """Connect to each address of the running server. Without one, check that they are free."""
     report = query_server(config, "report_health")
     if report is None:
-        return [found for each in config.http.listen for found in check_free(each)]
+        return [finding for address in config.http.listen for finding in check_free(address)]
     # The server's `--listen` can override the configuration.
-    addresses = [each.rpartition("://")[2] for each in report["listening"]] or config.http.listen
+    addresses = [
+        address.rpartition("://")[2] for address in report["listening"]
+    ] or config.http.listen
     return [
         _check_connection(address)
         for address in addresses
@@ -61,8 +63,8 @@ def _program_at(host: str, port: int) -> str:
 def _bind(host: str, port: int, kind: socket.SocketKind) -> None:
     """Bind each address of a host. As at startup, one available address is enough."""
     errors: list[OSError] = []
-    found = socket.getaddrinfo(host, port, type=kind, flags=socket.AI_PASSIVE)
-    for family, _, _, _, name in found:
+    infos = socket.getaddrinfo(host, port, type=kind, flags=socket.AI_PASSIVE)
+    for family, _, _, _, name in infos:
         try:
             with socket.socket(family, kind) as probe:
                 if kind == socket.SOCK_STREAM:
@@ -72,7 +74,7 @@ def _bind(host: str, port: int, kind: socket.SocketKind) -> None:
             if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
                 raise
             errors.append(error)
-    if len(errors) == len(found):
+    if len(errors) == len(infos):
         raise errors[0]
 
 

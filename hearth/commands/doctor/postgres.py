@@ -65,8 +65,8 @@ def check_database(address: str | None) -> list[Finding]:
         text = f"Hearth reaches {database} ({elapsed_s * 1000:.1f} ms)."
         findings = [Finding("connection", "ok", text)]
         problems = [
-            Finding("database", "trouble", *each)
-            for each in find_database_problems(connection, parameters)
+            Finding("database", "trouble", *problem)
+            for problem in find_database_problems(connection, parameters)
         ]
         if denied := ", ".join(name for (name,) in connection.execute(_DENIED_TABLES_SQL)):
             text = f"The user may not read and write some tables, such as {denied}."

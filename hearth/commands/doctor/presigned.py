@@ -116,8 +116,8 @@ def _check_cors(location: BucketLocation, url: str, page: str | None) -> Finding
         return response.headers.get("Access-Control-Allow-Origin") in ("*", origin)
 
     def lists(header: str, wanted: str) -> bool:
-        named = ",".join(preflight.headers.get_all(f"Access-Control-Allow-{header}") or ())
-        return bool({"*", wanted} & {each.strip().lower() for each in named.split(",")})
+        header_value = ",".join(preflight.headers.get_all(f"Access-Control-Allow-{header}") or ())
+        return bool({"*", wanted} & {item.strip().lower() for item in header_value.split(",")})
 
     pages = page or "any address"
     if (

@@ -76,6 +76,6 @@ def _run_check(name: str, check: Check, config: Config) -> list[Finding]:
 def _redact(finding: Finding, config: Config) -> Finding:
     """Remove secrets. Findings quote other servers, which can repeat a password."""
     text, todo = finding.text, finding.todo
-    for each in collect_secrets(config):
-        text, todo = text.replace(each, "…"), todo.replace(each, "…")
+    for secret in collect_secrets(config):
+        text, todo = text.replace(secret, "…"), todo.replace(secret, "…")
     return finding._replace(text=text, todo=todo)

@@ -27,7 +27,7 @@ def check_disk(config: Config) -> list[Finding]:
     """Check the free space on the data disk and in the message log."""
     data, storage = config.server.data.absolute(), config.storage
     # A node of a cluster has no directory before its first start.
-    disk = os.statvfs(next(each for each in (data, *data.parents) if each.exists()))
+    disk = os.statvfs(next(ancestor for ancestor in (data, *data.parents) if ancestor.exists()))
     findings = evaluate_disk(data, disk, storage.reserve_bytes)
     if (share := detect_network_share(data)) is not None:
         text = f"{data} is on a network share ({share}), where data can be lost."
@@ -119,8 +119,8 @@ def _find_cgroups(root: Path, pid: int) -> list[Path]:
     """Return a process's cgroup v2 directory, followed by its ancestors."""
     for line in _read_text(root / f"proc/{pid}/cgroup").splitlines():
         if line.startswith("0::/"):
-            own = Path(line.removeprefix("0::/"))
-            return [root / "sys/fs/cgroup" / each for each in (own, *own.parents)]
+            cgroup = Path(line.removeprefix("0::/"))
+            return [root / "sys/fs/cgroup" / ancestor for ancestor in (cgroup, *cgroup.parents)]
     return []
 
 

@@ -57,7 +57,7 @@ def _run_in_child(
     # If the command is killed, a check that hangs must still end.
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.alarm(int(timeout_s) + 60)
-    writer.send([_with_remedy(each) for each in _collect_findings(name, check, config)])
+    writer.send([_with_remedy(finding) for finding in _collect_findings(name, check, config)])
 
 
 def _collect_findings(name: str, check: Check, config: Config) -> list[Finding]:

@@ -40,7 +40,9 @@ def query_server(config: Config, operation: str) -> dict[str, Any] | None:
 
 def check_server(config: Config) -> list[Finding]:
     """Check the state of the server, and the permissions of its secrets."""
-    secrets = [Finding("secrets", "warning", *each) for each in find_permission_problems(config)]
+    secrets = [
+        Finding("secrets", "warning", *problem) for problem in find_permission_problems(config)
+    ]
     return [*_check_state(config), *secrets]
 
 
@@ -73,7 +75,9 @@ def check_alerts(config: Config) -> list[Finding]:
     if report is not None:
         alerts = report["alerts"]
     elif (stored := _read_offline(config, lambda metadata: metadata.alerts())) is not None:
-        alerts = msgspec.to_builtins([alert_object(each) for each in stored if each.raised_at_ms])
+        alerts = msgspec.to_builtins(
+            [alert_object(alert) for alert in stored if alert.raised_at_ms]
+        )
     else:
         text = "The stored alerts cannot be read now."
         return [Finding("alerts", "warning", text, "Start Hearth, and run this command again.")]
@@ -88,9 +92,13 @@ def check_operators(config: Config) -> list[Finding]:
     report = query_server(config, "list_operators")
     if report is not None:
         active = [operator for operator in report["operators"] if operator["state"] == "active"]
-        verified = {each["username"]: each["verified"] for each in active}
+        verified = {operator["username"]: operator["verified"] for operator in active}
     elif (stored := _read_offline(config, lambda metadata: metadata.operators())) is not None:
-        verified = {each.username: each.verified for each in stored if each.disabled == ACTIVE}
+        verified = {
+            operator.username: operator.verified
+            for operator in stored
+            if operator.disabled == ACTIVE
+        }
     else:
         return []
     if not verified:

@@ -90,7 +90,7 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
         if public is not None and public.startswith("https://"):
             text = f"A proxy provides HTTPS for {public}. Its certificate was not checked."
             return [Finding("certificate", "ok", text)]
-        local = all(is_local_host(_listen_host(each)) for each in config.http.listen)
+        local = all(is_local_host(_listen_host(address)) for address in config.http.listen)
         return [
             Finding(
                 "certificate",

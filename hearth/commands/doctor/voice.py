@@ -21,9 +21,9 @@ def check_voice(config: Config) -> list[Finding]:
     report = query_server(config, "report_voice")
     if report is not None:
         return [*check_connectivity(config, report), *check_endpoint(config)]
-    tcp = [each for each in config.http.listen if each.rpartition(":")[2].isdecimal()]
+    tcp = [listener for listener in config.http.listen if listener.rpartition(":")[2].isdecimal()]
     addresses = [config.voice.udp] if config.voice.udp else tcp[:1]
-    free = [found for address in addresses for found in check_free(address, socket.SOCK_DGRAM)]
+    free = [finding for address in addresses for finding in check_free(address, socket.SOCK_DGRAM)]
     return [*free, *check_endpoint(config)]
 
 
@@ -35,13 +35,13 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         )
         return [Finding("ports", "trouble", report["fault"], remedy)]
     routes = [MediaRoute(**route) for route in report["routes"]]
-    own = get_local_addresses()
-    results = check_routes(probe_routes(routes), own)
+    local_addresses = get_local_addresses()
+    results = check_routes(probe_routes(routes), local_addresses)
     if config.voice.turn:
         from hearth.commands.doctor import turn
 
         relayed = turn.probe_relays(config, routes, time.time())
-        results += turn.check_relays(relayed, routes, own)
+        results += turn.check_relays(relayed, routes, local_addresses)
     return [
         *check_ports(config, routes),
         *check_addresses(config, routes),
@@ -73,10 +73,10 @@ def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
 def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
     """Check that users outside of this machine can reach the addresses of the media server."""
     hosts = list(dict.fromkeys(route.host for route in routes))
-    known = [each for host in hosts if (each := parse_ip(host)) is not None]
+    known = [ip for host in hosts if (ip := parse_ip(host)) is not None]
     listed = ", ".join(hosts)
     public = url_host(config.http.public_url)
-    if config.voice.stun is None and all(each.is_loopback for each in known):
+    if config.voice.stun is None and all(ip.is_loopback for ip in known):
         behind = public is not None or bool(config.http.trusted_proxies)
         return [
             Finding(
@@ -90,11 +90,11 @@ def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Findin
                 advice="" if behind else "listen",
             )
         ]
-    if config.voice.stun is not None and not any(each.is_global for each in known):
+    if config.voice.stun is not None and not any(ip.is_global for ip in known):
         text = f"Clients connect to {listed}: {config.voice.stun} returned no public address."
         remedy = "Check that UDP reaches this STUN server, or set addresses in [voice]."
         return [Finding("addresses", "trouble", text, remedy)]
-    if not any(each.is_global for each in known):
+    if not any(ip.is_global for ip in known):
         if _is_lan_host(public):
             text = f"Clients connect to {listed}. Like {public}, this works in this network only."
             return [Finding("addresses", "ok", text)]

@@ -117,19 +117,19 @@ class StorageTransfer:
                 database_lock = stack.enter_context(
                     closing(DatabaseLock(self._data, self._source.metadata))
                 )
-            found: list[TransferComparison] = []
+            comparisons: list[TransferComparison] = []
             if "messages" in self._parts:
-                found.append(self._complete_messages())
+                comparisons.append(self._complete_messages())
             if "files" in self._parts:
                 asyncio.run(self._copy_files())
-                found.append(asyncio.run(self._compare_files()))
+                comparisons.append(asyncio.run(self._compare_files()))
             if "metadata" in self._parts:
-                found = [*self._complete_metadata(), *found]
+                comparisons = [*self._complete_metadata(), *comparisons]
             if database_lock is not None:
                 database_lock.require_held()
                 if self._target.metadata is not None and "metadata" not in self._parts:
                     database_lock.clear_cluster_state()
-        return found
+        return comparisons
 
     def _prepare(self) -> None:
         """Compare the settings with the data, and claim the new backends."""
@@ -268,16 +268,16 @@ class StorageTransfer:
 
         bucket = S3Bucket(get_bucket_location(self._target, self._target.files))
         folders = self._data, self._staging_dir, self._data / PRE_TRANSFER_DIR
-        ours = {
+        own_claims = {
             known.owner for folder in folders if (known := read_bucket_claim(folder)) is not None
         }
-        ours.add(
+        own_claims.add(
             get_inactive_claim(self._data, self._target.files).owner
         )  # After `hearth files copy`.
         try:
-            found = await bucket.get(CLAIM_KEY)
-            owner = None if found is None else msgspec.json.decode(found, type=BucketClaim).owner
-            if owner is not None and owner not in ours:
+            stored = await bucket.get(CLAIM_KEY)
+            owner = None if stored is None else msgspec.json.decode(stored, type=BucketClaim).owner
+            if owner is not None and owner not in own_claims:
                 raise StorageOpenError(
                     f"The files of another server are in {self._target.files}. Name another bucket"
                     " or prefix in files in section [storage] of the new settings. If that server"

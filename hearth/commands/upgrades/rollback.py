@@ -135,7 +135,7 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
     """Say what was written since the upgrade, and where it is now."""
     from hearth.store.upgrades.changes import EXPORT_FILE
 
-    kept = data / plan.kept
+    backup_dir = data / plan.kept
     lines = [f"The data are as they were on {format_time(plan.upgrade.wall)}, before the upgrade."]
     if plan.changes is None:
         lines.append("The newer data are damaged, so it is unknown what was written since.")
@@ -160,7 +160,7 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
         lines.append("Deleted accounts may be back. Delete them again.")
     elif any(change.subject == "accounts" and change.changed for change in plan.changes or ()):
         lines.append("Accounts that were deleted since stay deleted.")
-    lines.append(f"The newer data are kept as a backup in {kept}, until you delete it.")
+    lines.append(f"The newer data are kept as a backup in {backup_dir}, until you delete it.")
     if any(
         change.subject == "messages" and (change.new or change.changed)
         for change in plan.changes or ()

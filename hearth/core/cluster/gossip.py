@@ -180,12 +180,12 @@ class Gossip:
         if packet.kind is PacketKind.ALL:
             return []
         if packet.kind is PacketKind.ASK:
-            about = self.reports.get(packet.about)
-            if about is None:
+            subject = self.reports.get(packet.about)
+            if subject is None:
                 return []
             if len(self._relayed) >= MAX_RELAYED_PINGS:
                 del self._relayed[next(iter(self._relayed))]
-            ping = self._ping(about.node)
+            ping = self._ping(subject.node)
             self._relayed[self._sequence] = source, packet.number
             return [ping]
         out: OutgoingPackets = []
@@ -211,15 +211,15 @@ class Gossip:
         out: OutgoingPackets = []
         if self._pending_ping and not self._probed_indirectly and self._pending_ping[2] <= now:
             self._probed_indirectly = True
-            about = self._pending_ping[1]
+            subject = self._pending_ping[1]
             others = [
                 entry.node.address
                 for entry in self.reports.values()
-                if entry.state is NodeState.ALIVE and entry.node.id != about
+                if entry.state is NodeState.ALIVE and entry.node.id != subject
             ]
             for helper in self._rng.sample(others, min(INDIRECT_PROBES, len(others))):
                 out.append(
-                    (helper, self._build_packet(PacketKind.ASK, self._pending_ping[0], 0, about))
+                    (helper, self._build_packet(PacketKind.ASK, self._pending_ping[0], 0, subject))
                 )
         if self._next_probe_at <= now:
             if self._pending_ping and not late:
@@ -247,10 +247,10 @@ class Gossip:
         for report in (own_report, *self.reports.values()):
             other = report.node
             if other.address == joining.address:
-                taken = source != joining.address  # Otherwise it has restarted.
+                id_in_use = source != joining.address  # Otherwise it has restarted.
             else:
-                taken = other.name == joining.name
-            if report.state.is_running and (taken or not other.is_compatible(joining)):
+                id_in_use = other.name == joining.name
+            if report.state.is_running and (id_in_use or not other.is_compatible(joining)):
                 return [(source, GossipPacket(PacketKind.REFUSED, 0, [own_report, report]))]
         return self._full_sync(source)
 
@@ -277,7 +277,9 @@ class Gossip:
     def _own_report(self) -> NodeReport:
         return NodeReport(self.me, self._state, self._incarnation, self._eligible)
 
-    def _build_packet(self, kind: PacketKind, number: int, to: int, about: int = 0) -> GossipPacket:
+    def _build_packet(
+        self, kind: PacketKind, number: int, to: int, subject: int = 0
+    ) -> GossipPacket:
         """Return a packet for the node `to`, with piggybacked updates."""
         reports = [self._own_report()]
         known = self.reports.get(to)
@@ -293,7 +295,7 @@ class Gossip:
             self._broadcasts[id] -= 1
             if not self._broadcasts[id]:
                 del self._broadcasts[id]
-        return GossipPacket(kind, number, reports, self._digest, about)
+        return GossipPacket(kind, number, reports, self._digest, subject)
 
     def _full_sync(self, to: NodeAddress) -> OutgoingPackets:
         """Return all reports in as many packets as they need."""

@@ -118,7 +118,7 @@ def onboarding_object(
         return PromptObject(
             id=str(each.id),
             title=each.title,
-            options=[option(one) for one in each.options],
+            options=[option(choice) for choice in each.options],
             single_select=each.single_select,
             required=each.required,
             in_onboarding=each.in_onboarding,
@@ -127,7 +127,7 @@ def onboarding_object(
 
     return OnboardingObject(
         guild_id=str(welcome.guild_id),
-        prompts=[prompt(each) for each in welcome.prompts],
+        prompts=[prompt(item) for item in welcome.prompts],
         default_channel_ids=[str(i) for i in welcome.default_channel_ids if i in channels],
         enabled=welcome.onboarding_enabled,
         mode=welcome.onboarding_mode,

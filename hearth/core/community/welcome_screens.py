@@ -155,11 +155,11 @@ def guide_object(
     """Return the guide with only these `channels`."""
 
     def render(entries: tuple[RecommendedChannel, ...], *, steps: bool) -> list[GuideEntryObject]:
-        found: list[GuideEntryObject] = []
+        rendered: list[GuideEntryObject] = []
         for entry in entries:
             emoji = settings_emoji_object(snapshot, entry.emoji_id, entry.emoji_name)
             if entry.channel_id in channels:
-                found.append(
+                rendered.append(
                     GuideEntryObject(
                         channel_id=str(entry.channel_id),
                         title=entry.title,
@@ -168,7 +168,7 @@ def guide_object(
                         action_type=int(entry.talk) if steps else UNSET,
                     )
                 )
-        return found
+        return rendered
 
     authors = [str(guide_author_id) for guide_author_id in welcome.guide_author_ids]
     return GuideObject(

@@ -48,14 +48,14 @@ def subject_channel_id(entry: AuditEntry) -> int | None:
 def affected_channel_ids(entry: AuditEntry) -> set[int]:
     """Return the channels that an entry is about, such as both ends of a move."""
     moved = decode_changes(entry).get("channel_id", {})
-    found = [
+    candidates = [
         entry.channel_id or entry.private_parent_id or subject_channel_id(entry),
         moved.get("old_value"),
         moved.get("new_value"),
     ]
     if entry.action_type in _WELCOME_ACTIONS:  # Welcome screens and guides describe channels.
-        found += _NESTED_CHANNEL_ID.findall(entry.changes or b"")
-    return {int(channel_id) for channel_id in found if channel_id}
+        candidates += _NESTED_CHANNEL_ID.findall(entry.changes or b"")
+    return {int(channel_id) for channel_id in candidates if channel_id}
 
 
 def with_entry_channel(

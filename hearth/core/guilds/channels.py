@@ -401,5 +401,5 @@ class ChannelPatch(ChannelFields, kw_only=True):
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`."""
-        named = {} if self.name is UNSET else {"name": self.name}
-        return {**named, **ChannelFields.values(self)}
+        name_field = {} if self.name is UNSET else {"name": self.name}
+        return {**name_field, **ChannelFields.values(self)}

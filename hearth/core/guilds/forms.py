@@ -127,8 +127,8 @@ class GuildCreate(Form, kw_only=True):
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Guild` that contain no channel ID."""
         names = ("name", "description", *_DEFAULTS)
-        found = {name: getattr(self, name, None) for name in names}
-        return {name: value for name, value in found.items() if value is not None}
+        by_name = {name: getattr(self, name, None) for name in names}
+        return {name: value for name, value in by_name.items() if value is not None}
 
     def problems(self) -> Iterable[FormProblem]:
         """Yield validation errors for the channels and roles."""

@@ -54,28 +54,28 @@ def read_user_ids(data: bytes) -> dict[int, int]:
         raise InvalidTargetListError(_TOO_MANY)
     rows = _parse_rows(text)
     column, start = _find_id_column(rows)
-    found: dict[int, int] = {}
+    user_ids: dict[int, int] = {}
     for line, cells in rows[start:]:
         cell = cells[column] if column < len(cells) else ""
         if (user_id := _parse_user_id(cell)) is not None:
-            found.setdefault(user_id, line)
+            user_ids.setdefault(user_id, line)
         elif _ROUNDED.fullmatch(cell):
             raise InvalidTargetListError(
                 f"Line {line}: a spreadsheet rounded the ID to {cell[:_MAX_QUOTED_LENGTH]}."
                 f" {TEXT_FORMAT_HINT}"
             )
         elif _normalize_heading(cell) not in _HEADINGS:
-            what = (
+            description = (
                 f'"{cell[:_MAX_QUOTED_LENGTH]}" is not a user ID'
                 if cell
                 else "the user ID is missing"
             )
-            raise InvalidTargetListError(f"Line {line}: {what}. Correct or delete the line.")
-    if not found:
+            raise InvalidTargetListError(f"Line {line}: {description}. Correct or delete the line.")
+    if not user_ids:
         raise InvalidTargetListError("The file has no user IDs. Write one ID in each line.")
-    if len(found) > MAX_USERS:
+    if len(user_ids) > MAX_USERS:
         raise InvalidTargetListError(_TOO_MANY)
-    return found
+    return user_ids
 
 
 def _count_obvious_ids(text: str) -> int:

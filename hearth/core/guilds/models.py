@@ -123,10 +123,10 @@ class Snapshot(Struct, kw_only=True):
 
     def channel(self, channel_id: int) -> Channel | None:
         """Return a channel, an active thread, or an archived thread that is in use."""
-        found = self.channels.get(channel_id)
-        if found is None and (thread := self.thread(channel_id)) is not None:
+        channel = self.channels.get(channel_id)
+        if channel is None and (thread := self.thread(channel_id)) is not None:
             return thread.channel
-        return found
+        return channel
 
     def joined_threads(self, user_id: int) -> list[Thread]:
         """Return the active threads that a user has joined."""

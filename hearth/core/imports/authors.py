@@ -53,8 +53,8 @@ def derive_author_id(guild_id: int, id_hash: str, attempt: int) -> int:
 def clean_display_name(text: str | None) -> str | None:
     """Sanitize a foreign name for display. Return None if nothing visible remains."""
     spaced = display_names.clean_name((text or "")[: MAX_NAME_LENGTH * 4])
-    kept = (each for each in spaced if display_names.name_problem(f"a{each}", 0, 2) is None)
-    name = truncate("".join(kept).encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
+    chars = (char for char in spaced if display_names.name_problem(f"a{char}", 0, 2) is None)
+    name = truncate("".join(chars).encode(errors="replace").decode(), MAX_NAME_LENGTH).strip()
     return None if display_names.name_problem(name, 1, MAX_NAME_LENGTH) else name
 
 
@@ -89,13 +89,13 @@ def referenced_user_ids(message: Message) -> Iterator[int]:
         yield message.author_id
     yield from message.mentions
     if "<@" in message.content:
-        yield from (int(each[2]) for each in _MENTION.finditer(message.content))
-    yield from (each.author_id for each in message.moves or ())
+        yield from (int(move[2]) for move in _MENTION.finditer(message.content))
+    yield from (move.author_id for move in message.moves or ())
 
 
 def original_author_id(message: Message) -> int:
     """Return the author that a message had before any claim."""
-    return next((each.author_id for each in message.moves or () if each.wrote), message.author_id)
+    return next((move.author_id for move in message.moves or () if move.wrote), message.author_id)
 
 
 def reattribute(message: Message, claimers: Mapping[int, int | None]) -> Message:
@@ -105,7 +105,7 @@ def reattribute(message: Message, claimers: Mapping[int, int | None]) -> Message
     """
     for move in message.moves or ():
         if claimers.get(move.author_id, move.user_id) != move.user_id:
-            rest = tuple(each for each in message.moves or () if each != move)
+            rest = tuple(other for other in message.moves or () if other != move)
             message = _apply_reassignment(message, move, move.user_id, move.author_id, rest)
     for author_id in dict.fromkeys(referenced_user_ids(message)):
         user_id, moves = claimers.get(author_id), message.moves or ()

@@ -46,13 +46,13 @@ def to_export_json(value: Struct) -> Json:
 def _stringify_ids(value: object, *, as_text: bool) -> Any:
     if isinstance(value, dict):
         return {
-            key: each
+            key: item
             if key in _VERBATIM_FIELDS
             else _stringify_ids(
-                each, as_text=key in _STRING_NUMBER_FIELDS or str(key).endswith("_id")
+                item, as_text=key in _STRING_NUMBER_FIELDS or str(key).endswith("_id")
             )
-            for key, each in cast("Json", value).items()
+            for key, item in cast("Json", value).items()
         }
     if isinstance(value, list):
-        return [_stringify_ids(each, as_text=as_text) for each in cast("list[object]", value)]
+        return [_stringify_ids(item, as_text=as_text) for item in cast("list[object]", value)]
     return str(value) if as_text and value is not None else value

@@ -78,12 +78,12 @@ def serialize_guild(snapshot: Snapshot, images: ImageFiles) -> ForeignGuild:
         ],
         channels=[_serialize_channel(channel) for channel in snapshot.channels.values()],
         emojis=[
-            ForeignEmoji(**_shared_fields(each, ForeignEmoji), url=images.get(f"emojis/{id}"))
-            for id, each in snapshot.emojis.items()
+            ForeignEmoji(**_shared_fields(item, ForeignEmoji), url=images.get(f"emojis/{id}"))
+            for id, item in snapshot.emojis.items()
         ],
         stickers=[
-            ForeignSticker(**_shared_fields(each, ForeignSticker), url=images.get(f"stickers/{id}"))
-            for id, each in snapshot.stickers.items()
+            ForeignSticker(**_shared_fields(item, ForeignSticker), url=images.get(f"stickers/{id}"))
+            for id, item in snapshot.stickers.items()
         ],
     )
 
@@ -142,18 +142,18 @@ def message_user_ids(message: Message) -> list[int]:
 def message_emojis(message: Message, marks: Marks) -> list[ForeignEmoji]:
     """Return the custom emojis in the texts and reactions of a message."""
     used = (
-        emoji_from_mark(tally.name, tally.label, {})
-        for tally, _ in marks
-        if tally.name[:1] == REACTION_PREFIX
+        emoji_from_mark(mark_count.name, mark_count.label, {})
+        for mark_count, _ in marks
+        if mark_count.name[:1] == REACTION_PREFIX
     )
-    reactions = [ForeignEmoji(**_shared_fields(each, ForeignEmoji)) for each in used if each.id]
+    reactions = [ForeignEmoji(**_shared_fields(emoji, ForeignEmoji)) for emoji in used if emoji.id]
     return [*find_custom_emojis(message.text + (message.embeds or b"").decode()), *reactions]
 
 
 def message_image_paths(message: Message, marks: Marks) -> list[str]:
     """Return the asset paths that `MessageExporter.serialize` references."""
     via, paths = message.via, [f"stickers/{sticker.id}" for sticker in message.stickers]
-    paths += [f"emojis/{each.id}" for each in message_emojis(message, marks)]
+    paths += [f"emojis/{emoji.id}" for emoji in message_emojis(message, marks)]
     return [*paths, f"avatars/{via.webhook_id}/{via.avatar}"] if via and via.avatar else paths
 
 
@@ -190,9 +190,9 @@ class MessageExporter(Struct, kw_only=True):
         result.webhook_id = author.id if message.by_webhook else None
         result.application_id, result.tts = via and via.application_id, message.tts
         result.emojis = [
-            replace(each, url=url)
-            for each in message_emojis(message, marks)
-            if each.id not in self.emojis and (url := self.images.get(f"emojis/{each.id}"))
+            replace(emoji, url=url)
+            for emoji in message_emojis(message, marks)
+            if emoji.id not in self.emojis and (url := self.images.get(f"emojis/{emoji.id}"))
         ] or ()
         if reference is not None:
             result.message_reference = ForeignReference(
@@ -246,9 +246,13 @@ class MessageExporter(Struct, kw_only=True):
         fields = _shared_fields(file, ForeignAttachment)
         return ForeignAttachment(**fields, url=self.file(file), duration_secs=seconds)
 
-    def _serialize_reaction(self, tally: MarkCount, user_ids: Sequence[int]) -> ForeignReaction:
+    def _serialize_reaction(
+        self, mark_count: MarkCount, user_ids: Sequence[int]
+    ) -> ForeignReaction:
         emoji = ForeignEmoji(
-            **_shared_fields(emoji_from_mark(tally.name, tally.label, self.emojis), ForeignEmoji)
+            **_shared_fields(
+                emoji_from_mark(mark_count.name, mark_count.label, self.emojis), ForeignEmoji
+            )
         )
         users = [self.users[id] for id in user_ids]
         return ForeignReaction(emoji=emoji, count=len(users), users=users)
@@ -256,9 +260,15 @@ class MessageExporter(Struct, kw_only=True):
     def _serialize_poll(
         self, poll: Poll, marks: Marks
     ) -> tuple[Json, dict[int, list[ForeignUser]]]:
-        by_name = {tally.name: user_ids for tally, user_ids in marks}
-        chosen = {id: by_name.get(vote_mark(id), ()) for id in poll.answer_ids}
+        by_name = {mark_count.name: user_ids for mark_count, user_ids in marks}
+        voters_by_answer = {id: by_name.get(vote_mark(id), ()) for id in poll.answer_ids}
         result = poll_object(poll)
-        result.results = results_object(poll, [len(each) for each in chosen.values()], ())
-        voters = {id: [self.users[each] for each in ids] for id, ids in chosen.items() if ids}
+        result.results = results_object(
+            poll, [len(voter_ids) for voter_ids in voters_by_answer.values()], ()
+        )
+        voters = {
+            id: [self.users[voter_ids] for voter_ids in ids]
+            for id, ids in voters_by_answer.items()
+            if ids
+        }
         return msgspec.to_builtins(result), voters

@@ -144,16 +144,16 @@ def is_spoiler(file: ForeignAttachment) -> bool:
 
 def find_custom_emojis(text: str) -> list[ForeignEmoji]:
     """Return the distinct custom emojis in a text."""
-    found = dict.fromkeys(_EMOJI.findall(text))
-    return [ForeignEmoji(id=int(id), name=name, animated=bool(a)) for a, name, id in found]
+    matches = dict.fromkeys(_EMOJI.findall(text))
+    return [ForeignEmoji(id=int(id), name=name, animated=bool(a)) for a, name, id in matches]
 
 
 def referenced_users(message: ForeignMessage) -> Iterator[ForeignUser]:
     """Yield every user that a message references, except its author."""
     yield from message.mentions[:MAX_MENTIONED_USERS]
     if "<@" in message.content:
-        named = _MENTION.findall(message.content, 0, MAX_CONTENT_LENGTH)
-        yield from (ForeignUser(id=int(id)) for id in named if int(id) <= MAX_ID)
+        mentioned = _MENTION.findall(message.content, 0, MAX_CONTENT_LENGTH)
+        yield from (ForeignUser(id=int(id)) for id in mentioned if int(id) <= MAX_ID)
     for reaction in message.reactions:
         yield from reaction.users
     for voters in message.voters.values():
@@ -265,7 +265,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
 
     def _convert_mentions(self, foreign: ForeignMessage) -> tuple[int, ...]:
         return tuple(
-            dict.fromkeys(self.user_ids[each.id] for each in foreign.mentions[:MAX_MENTIONED_USERS])
+            dict.fromkeys(self.user_ids[user.id] for user in foreign.mentions[:MAX_MENTIONED_USERS])
         )
 
     def _convert_role_mentions(self, foreign: ForeignMessage) -> tuple[int, ...]:
@@ -349,10 +349,10 @@ class ImportedMessageBuilder(Struct, kw_only=True):
         return self._with_poll(message, foreign) if foreign.poll else message
 
     def _with_poll(self, message: Message, foreign: ForeignMessage) -> Message:
-        found = convert_poll(foreign.poll or {}, foreign.voters, self.wall_ms, self.losses)
-        if found is None:
+        converted = convert_poll(foreign.poll or {}, foreign.voters, self.wall_ms, self.losses)
+        if converted is None:
             return message
-        poll, counts = found
+        poll, counts = converted
         voted: set[int] = set()
         for position, (id, count) in enumerate(counts.items(), 1):
             voters = self._local_user_ids(foreign.voters.get(id, ()))

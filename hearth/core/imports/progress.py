@@ -99,15 +99,15 @@ def merge_losses(
     """
     lines = Counter({(loss.reason, loss.subject): loss.count for loss in known})
     subjects = Counter(reason for reason, _ in lines)
-    more: Counter[tuple[str, str]] = Counter()
+    overflow: Counter[tuple[str, str]] = Counter()
     for loss in new:
         key = loss.reason, sanitize_subject(loss.subject)
-        if key not in lines and key not in more:
+        if key not in lines and key not in overflow:
             subjects[loss.reason] += 1
             if subjects[loss.reason] > MAX_SUBJECTS:
                 key = loss.reason, ""
-        more[key] += loss.count
-    merged = lines | more if repeated else lines + more
+        overflow[key] += loss.count
+    merged = lines | overflow if repeated else lines + overflow
     return tuple(ImportLoss(reason=r, subject=s, count=count) for (r, s), count in merged.items())
 
 

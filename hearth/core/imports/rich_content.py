@@ -62,9 +62,9 @@ _IMAGE_KEYS = (("url", "file_url"), ("icon_url", "icon_file_url"))
 
 def _walk_objects(value: object, depth: int = _MAX_DEPTH) -> Iterator[Json]:
     """Yield all objects in a JSON value, parents first."""
-    for each in [found] if (found := as_dict(value)) else as_dicts(value):
-        yield each
-        for inner in each.values() if depth else ():
+    for item in [mapping] if (mapping := as_dict(value)) else as_dicts(value):
+        yield item
+        for inner in item.values() if depth else ():
             yield from _walk_objects(inner, depth - 1)
 
 
@@ -74,8 +74,8 @@ def find_image_urls(parts: Sequence[Json]) -> list[tuple[str, str]]:
     The source URL is empty if the source cannot read the image.
     """
     pairs = (
-        (as_text(each.get(url_key)), as_text(each.get(source_key)))
-        for each in _walk_objects(list(parts))
+        (as_text(item.get(url_key)), as_text(item.get(source_key)))
+        for item in _walk_objects(list(parts))
         for url_key, source_key in _IMAGE_KEYS
     )
     return [pair for pair in dict.fromkeys(pairs) if any(pair)]
@@ -150,11 +150,11 @@ class _EmbedConverter:
         self.truncated |= len(raw) > _MAX_FIELDS
         fields = (
             EmbedFieldObject(
-                name=self.text(each.get("name"), embeds.MAX_FIELD_NAME_LENGTH),
-                value=self.text(each.get("value"), embeds.MAX_FIELD_VALUE_LENGTH),
-                inline=each.get("inline") is True,
+                name=self.text(item.get("name"), embeds.MAX_FIELD_NAME_LENGTH),
+                value=self.text(item.get("value"), embeds.MAX_FIELD_VALUE_LENGTH),
+                inline=item.get("inline") is True,
             )
-            for each in raw[:_MAX_FIELDS]
+            for item in raw[:_MAX_FIELDS]
         )
         return [field for field in fields if field.name or field.value]
 
@@ -162,11 +162,11 @@ class _EmbedConverter:
 def convert_embeds(raw: Sequence[Json], files: FilesByUrl, losses: LossTracker) -> bytes | None:
     """Return the stored form of embeds, within Hearth's limits and without unsafe URLs."""
     converter = _EmbedConverter(files)
-    result = [converter.embed(each) for each in raw[: embeds.MAX_EMBEDS]]
+    result = [converter.embed(embed) for embed in raw[: embeds.MAX_EMBEDS]]
     if converter.truncated or len(raw) > embeds.MAX_EMBEDS:
         losses.add("embed_unfit")
     visible = ("title", "description", "author", "footer", "image", "thumbnail", "video", "fields")
-    result = [each for each in result if any(getattr(each, name) for name in visible)]
+    result = [embed for embed in result if any(getattr(embed, name) for name in visible)]
     return encode(result) if result else None
 
 
@@ -197,11 +197,11 @@ def _link_files(value: object, files: FilesByUrl, depth: int = 2 * _MAX_DEPTH) -
     if not depth:
         return None
     if isinstance(value, list):
-        return [_link_files(each, files, depth - 1) for each in cast("list[object]", value)]
+        return [_link_files(item, files, depth - 1) for item in cast("list[object]", value)]
     if raw := as_dict(value):
         if "type" not in raw and (file := _find_file(raw, files, _IMAGE_KEYS[0])) is not None:
             return {"url": f"{ATTACHMENT_SCHEME}{file.id}"}
-        return {as_text(key): _link_files(each, files, depth - 1) for key, each in raw.items()}
+        return {as_text(key): _link_files(item, files, depth - 1) for key, item in raw.items()}
     return as_text(value) if isinstance(value, str) else value
 
 
@@ -221,16 +221,16 @@ def convert_poll(
     """Return a poll, and the number of votes for each foreign ID of its answers, in their order."""
     question = as_text(as_dict(raw.get("question")).get("text")).strip()
     answers = {
-        as_number(each.get("answer_id")) or position: as_dict(each.get("poll_media"))
-        for position, each in enumerate(as_dicts(raw.get("answers")), 1)
+        as_number(item.get("answer_id")) or position: as_dict(item.get("poll_media"))
+        for position, item in enumerate(as_dicts(raw.get("answers")), 1)
     }
     if not question or not 0 < len(answers) <= MAX_ANSWERS:
         losses.add("poll_invalid")
         return None
     results = as_dict(raw.get("results"))
     counted = {
-        as_number(each.get("id")): min(as_number(each.get("count")) or 0, 1 << 31)
-        for each in as_dicts(results.get("answer_counts"))
+        as_number(item.get("id")): min(as_number(item.get("count")) or 0, 1 << 31)
+        for item in as_dicts(results.get("answer_counts"))
     }
     counts = {id: max(counted.get(id, 0), len(voters.get(id, ()))) for id in answers}
     ends_at_ms = as_timestamp_ms(raw.get("expiry")) or 0

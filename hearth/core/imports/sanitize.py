@@ -98,4 +98,4 @@ def as_dict(value: object) -> Json:
 def as_dicts(value: object) -> list[Json]:
     """Return the objects of an array."""
     items = cast("list[object]", value) if isinstance(value, list) else []
-    return [found for item in items if (found := as_dict(item))]
+    return [mapping for item in items if (mapping := as_dict(item))]

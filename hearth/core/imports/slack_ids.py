@@ -27,8 +27,8 @@ _NAME_ID_BASE = 1 << 54
 
 def parse_slack_ts(ts: str | float | None) -> int:
     """Return a timestamp such as "1614859200.000200" in microseconds, or 0 if it is invalid."""
-    found = _TS.fullmatch(ts if isinstance(ts, str) else f"{ts or 0:.6f}")
-    micros = int(found[1] + (found[2] or "").ljust(6, "0")) if found else 0
+    match = _TS.fullmatch(ts if isinstance(ts, str) else f"{ts or 0:.6f}")
+    micros = int(match[1] + (match[2] or "").ljust(6, "0")) if match else 0
     return (
         micros if micros > _SLACK_EPOCH_S * 1_000_000 and first_id(micros // 1000) < MAX_ID else 0
     )

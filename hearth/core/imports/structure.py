@@ -200,22 +200,22 @@ class StructureBuilder:
     ) -> list[Channel]:
         """Return the new channels. Unless `opened`, those with unknown access are hidden."""
         existing, losses = self._snapshot.channels, self._losses
-        kept: list[ForeignChannel] = []
+        importable: list[ForeignChannel] = []
         for channel in self._filter_new(candidates, existing):
             if channel.type not in get_args(RequestedType):
                 losses.add("channel_type_unknown", channel.name)
-            elif len(existing) + len(kept) >= MAX_GUILD_CHANNELS:
+            elif len(existing) + len(importable) >= MAX_GUILD_CHANNELS:
                 losses.add("too_many_channels", channel.name)
             else:
-                kept.append(channel)
+                importable.append(channel)
         categories = {
             channel.id
-            for channel in (*existing.values(), *kept)
+            for channel in (*existing.values(), *importable)
             if channel.type == _T.GUILD_CATEGORY
         }
         child_counts = Counter(channel.parent_id for channel in existing.values())
         result: list[Channel] = []
-        for channel in kept:
+        for channel in importable:
             parent_id = channel.parent_id or None
             if parent_id is not None and (
                 parent_id not in categories
@@ -292,14 +292,16 @@ class StructureBuilder:
     def _build_overwrites(self, channel: ForeignChannel, *, opened: bool) -> tuple[Overwrite, ...]:
         """Return a channel's overwrites. If a denial cannot be imported, hide the channel."""
         source = channel.permission_overwrites
-        kept: dict[int, Overwrite] = {}
+        overwrites: dict[int, Overwrite] = {}
         access_unknown = source is None and not opened
         for overwrite in source or ():
             if overwrite.type == OverwriteType.MEMBER:
                 continue  # Stored with the imported author until it is claimed.
             if overwrite.type != OverwriteType.ROLE or overwrite.id not in self._role_ids:
-                lost = overwrite.type != OverwriteType.ROLE or overwrite.id in self._lost_roles
-                access_unknown |= lost and bool(
+                is_dropped = (
+                    overwrite.type != OverwriteType.ROLE or overwrite.id in self._lost_roles
+                )
+                access_unknown |= is_dropped and bool(
                     overwrite.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
                 )
                 continue
@@ -307,31 +309,34 @@ class StructureBuilder:
                 _known_permissions(overwrite.allow, channel.name, self._losses),
                 overwrite.deny & ALL_PERMISSIONS,
             )
-            if (duplicate := kept.get(overwrite.id)) is not None:
+            if (duplicate := overwrites.get(overwrite.id)) is not None:
                 deny |= duplicate.deny
                 allow &= duplicate.allow & ~deny
-            kept[overwrite.id] = Overwrite(overwrite.id, overwrite.type, allow, deny)
+            overwrites[overwrite.id] = Overwrite(overwrite.id, overwrite.type, allow, deny)
         if not access_unknown:
             denied = {
                 e.id for e in source or () if e.deny & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY)
             }
-            everyone = kept.get(self._guild_id)
+            everyone = overwrites.get(self._guild_id)
             if denied - {self._guild_id} and not (everyone and everyone.deny & P.VIEW_CHANNEL):
                 self._losses.add("channel_denials", channel.name)
-            return tuple(kept.values())
+            return tuple(overwrites.values())
         self._losses.add("channel_hidden", channel.name)
         return (Overwrite(self._guild_id, OverwriteType.ROLE, deny=P.VIEW_CHANNEL),)
 
     def with_special_channels(self, foreign: ForeignGuild, new: Sequence[Channel]) -> Guild:
         """Return the guild with its unset special channels filled in from the new channels."""
-        guild, types = self._snapshot.required_guild, {each.id: each.type for each in new}
-        named = {
+        guild, types = self._snapshot.required_guild, {channel.id: channel.type for channel in new}
+        special_channels = {
             name: getattr(foreign, name)
             for name in _SPECIAL_CHANNELS
             if getattr(guild, name) is None
         }
         return replace(
-            guild, **{n: id for n, id in named.items() if types.get(id) in _SPECIAL_CHANNELS[n]}
+            guild,
+            **{
+                n: id for n, id in special_channels.items() if types.get(id) in _SPECIAL_CHANNELS[n]
+            },
         )
 
     # Emojis and stickers
@@ -419,8 +424,8 @@ class StructureBuilder:
         name = self._losses.clean_name(thread.name, 100, "thread")
         kind = thread.type
         if kind != _T.PRIVATE_THREAD:
-            news = parent.type == _T.GUILD_ANNOUNCEMENT
-            kind = int(_T.ANNOUNCEMENT_THREAD if news else _T.PUBLIC_THREAD)
+            is_announcement = parent.type == _T.GUILD_ANNOUNCEMENT
+            kind = int(_T.ANNOUNCEMENT_THREAD if is_announcement else _T.PUBLIC_THREAD)
         candidates = {tag.id for tag in parent.available_tags}
         tags = [id for id in dict.fromkeys(thread.applied_tags) if id in candidates]
         self._losses.add("too_many_tags", name, len(tags) - MAX_APPLIED_TAGS)

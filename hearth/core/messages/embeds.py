@@ -246,15 +246,15 @@ def url_problem(url: str, schemes: tuple[str, ...]) -> tuple[str, str] | None:
     malformed = "URL_TYPE_INVALID_URL", "Not a well formed URL."
     if url.startswith(ATTACHMENT_SCHEME) and "attachment" in schemes:
         return None if url != ATTACHMENT_SCHEME else malformed
-    found = _URL_PATTERN.match(url)
-    if found is None or _SPACE.search(url):
+    match = _URL_PATTERN.match(url)
+    if match is None or _SPACE.search(url):
         return malformed
-    scheme = found["scheme"].lower()
+    scheme = match["scheme"].lower()
     if scheme not in schemes:
-        known = ", ".join(f"'{scheme}'" for scheme in schemes)
-        text = f'Scheme "{scheme[:100]}" is not supported. Scheme must be one of ({known}).'
+        allowed = ", ".join(f"'{scheme}'" for scheme in schemes)
+        text = f'Scheme "{scheme[:100]}" is not supported. Scheme must be one of ({allowed}).'
         return "URL_TYPE_INVALID_SCHEME", text
-    return None if found["host"] and found.end() == len(url) else malformed
+    return None if match["host"] and match.end() == len(url) else malformed
 
 
 # Stored form
@@ -375,8 +375,8 @@ def embedded_files(embeds: bytes | None, files: Sequence[F]) -> list[F]:
         media, icons = (embed.image, embed.thumbnail, embed.video), (embed.author, embed.footer)
         urls += [item.proxy_url or item.url for item in media if item]
         urls += [icon.proxy_icon_url or icon.icon_url for icon in icons if icon]
-    found = [_find_file(url, files) for url in urls if url and url.startswith(ATTACHMENT_SCHEME)]
-    return [file for file in files if file in found]
+    matches = [_find_file(url, files) for url in urls if url and url.startswith(ATTACHMENT_SCHEME)]
+    return [file for file in files if file in matches]
 
 
 def embeds_with_files(embeds: bytes, files: Sequence[AttachmentObject]) -> Raw:

@@ -112,8 +112,8 @@ class MessageCreate(Event):
         if message.interaction is not None:
             add_interaction(rendered, message, context.user)
         if message.forward is not None:
-            named = (snapshot.users.get(i) for i in message.forward.mentions)
-            add_forwarded_mentions(rendered, [user for user in named if user is not None])
+            mentioned_users = (snapshot.users.get(i) for i in message.forward.mentions)
+            add_forwarded_mentions(rendered, [user for user in mentioned_users if user is not None])
         if guild is None:
             for channel in snapshot.channels.values():
                 rendered.channel_type = channel.type

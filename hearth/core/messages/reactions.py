@@ -45,9 +45,9 @@ def emoji_from_mark(name: bytes, label: bytes, emojis: Mapping[int, Emoji]) -> R
     text = name[1:].decode()
     if not text.isdecimal():
         return ReactionEmoji(None, text)
-    known = emojis.get(int(text))
-    if known is not None:
-        return ReactionEmoji(known.id, known.name, known.animated)
+    custom = emojis.get(int(text))
+    if custom is not None:
+        return ReactionEmoji(custom.id, custom.name, custom.animated)
     return ReactionEmoji(int(text), label[1:].decode(), label[:1] == b"a")
 
 

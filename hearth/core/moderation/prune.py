@@ -24,7 +24,7 @@ msgspec 0.22 crashes on a pattern there, so `parse_role_ids` validates it instea
 def parse_role_ids(given: Sequence[str | int] | str | None) -> frozenset[int]:
     """Parse `include_roles`. Libraries send lists or comma-separated strings."""
     parts = [given] if isinstance(given, str) else given or ()
-    texts = (each.strip() for part in parts for each in str(part).split(","))
+    texts = (item.strip() for part in parts for item in str(part).split(","))
     return frozenset(parse_path_id("include_roles", text) for text in texts if text)
 
 

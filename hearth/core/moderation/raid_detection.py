@@ -110,12 +110,12 @@ class JoinMeter:
 
     def joined_since(self, first_ms: int) -> list[int]:
         """Return the users who joined after a time, newest first."""
-        found: list[int] = []
+        user_ids: list[int] = []
         for user_id in reversed(self.newcomers):
             if self.newcomers[user_id].joined_ms <= first_ms:
                 break
-            found.append(user_id)
-        return found
+            user_ids.append(user_id)
+        return user_ids
 
     def find_suspects(self, limits: list[int], wall_ms: int) -> list[int]:
         """Return the newcomers of the longest window that has reached its limit, if there is one.
@@ -123,8 +123,16 @@ class JoinMeter:
         In the last minute, joins and messages together also must stay below twice the limit.
         """
         for (window_ms, _), limit in reversed(list(zip(WINDOWS, limits, strict=True))):
-            if len(self.newcomers) >= limit <= len(found := self.joined_since(wall_ms - window_ms)):
-                return found
-        found = self.joined_since(wall_ms - MINUTE_MS)
-        activity = sum(1 + self.newcomers[user_id].messages for user_id in found)
-        return found if len(found) >= MIN_POSTING_NEWCOMERS and activity >= 2 * limits[0] else []
+            if (
+                len(self.newcomers)
+                >= limit
+                <= len(recent_ids := self.joined_since(wall_ms - window_ms))
+            ):
+                return recent_ids
+        recent_ids = self.joined_since(wall_ms - MINUTE_MS)
+        activity = sum(1 + self.newcomers[user_id].messages for user_id in recent_ids)
+        return (
+            recent_ids
+            if len(recent_ids) >= MIN_POSTING_NEWCOMERS and activity >= 2 * limits[0]
+            else []
+        )

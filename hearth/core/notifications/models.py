@@ -143,7 +143,7 @@ def merge_decisions(old: Iterable[Decision], new: Iterable[Decision]) -> list[De
     for decision in (*old, *new):
         last.pop(decision.message_id, None)
         last[decision.message_id] = decision
-    kept: list[Decision] = []
+    merged: list[Decision] = []
     seen: set[tuple[int, str]] = set()
     done: dict[int, int] = {}
     now_ms = max((decision.at_ms for decision in last.values()), default=0)
@@ -159,10 +159,10 @@ def merge_decisions(old: Iterable[Decision], new: Iterable[Decision]) -> list[De
                 continue
             seen.add(key)
         is_waiting = is_waiting and (decision.until_ms or decision.at_ms) > now_ms - WAIT_EXPIRY_MS
-        if len(kept) < MAX_DECISIONS or is_waiting:
-            kept.append(decision)
-    kept.reverse()
-    return kept
+        if len(merged) < MAX_DECISIONS or is_waiting:
+            merged.append(decision)
+    merged.reverse()
+    return merged
 
 
 # Responses

@@ -219,7 +219,7 @@ def fold_words(text: str) -> str:
 
 def _strip_markup(text: str) -> str:
     return visible_text(
-        MarkdownToken("break") if each.kind in ("url", "emoji") else each for each in parse(text)
+        MarkdownToken("break") if node.kind in ("url", "emoji") else node for node in parse(text)
     )
 
 

@@ -96,11 +96,11 @@ _ZWJ_SEQUENCES = (
 
 
 def _parse_ranges(ranges: str) -> frozenset[int]:
-    found: set[int] = set()
+    code_points: set[int] = set()
     for span in ranges.split():
         low, _, high = span.partition("-")
-        found.update(range(int(low, 16), int(high or low, 16) + 1))
-    return frozenset(found)
+        code_points.update(range(int(low, 16), int(high or low, 16) + 1))
+    return frozenset(code_points)
 
 
 _emoji, _emoji_presentation, _modifier_bases = (

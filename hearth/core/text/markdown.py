@@ -134,23 +134,23 @@ class _Parser:
 
     def read(self, *, starts_line: bool = False, linked: bool = False) -> None:
         """Read blocks and inline markup in one pass, so that a spoiler can contain a block."""
-        source, out, start, at = self._source, self._out, 0, 0
-        while stop := _STOP.search(source, at):
-            at, index = stop.start(), len(out)
-            at_line_start = source[at - 1] == "\n" if at else starts_line
+        source, out, start, pos = self._source, self._out, 0, 0
+        while stop := _STOP.search(source, pos):
+            pos, index = stop.start(), len(out)
+            at_line_start = source[pos - 1] == "\n" if pos else starts_line
             end = (
                 0
                 if linked
-                else self._read_fence(at) or (self._read_block(at) if at_line_start else 0)
+                else self._read_fence(pos) or (self._read_block(pos) if at_line_start else 0)
             )
             if end:
                 out.insert(index, _BREAK)
                 out.append(_BREAK)
-            if end := end or self._read_inline(at, linked=linked):
-                if start < at:
-                    out.insert(index, MarkdownToken("text", source[start:at]))
+            if end := end or self._read_inline(pos, linked=linked):
+                if start < pos:
+                    out.insert(index, MarkdownToken("text", source[start:pos]))
                 start = end
-            at = end or at + 1
+            pos = end or pos + 1
         if start < len(source):
             out.append(MarkdownToken("text", source[start:]))
 
@@ -266,25 +266,25 @@ class _Parser:
         """Return the position of the closing delimiter for one that ends at `start`, or 0."""
         source, passed = self._source, list[int]()
         dead_ends, search = self._dead_ends.setdefault(mark, set()), _MARK_STOPS[mark[0]].search
-        at = start + source.startswith(mark, start)
-        while (stop := search(source, at)) and (at := stop.start()) not in dead_ends:
-            passed.append(at)
+        pos = start + source.startswith(mark, start)
+        while (stop := search(source, pos)) and (pos := stop.start()) not in dead_ends:
+            passed.append(pos)
             if stop[0] == "\\":
-                at += 1
+                pos += 1
             elif stop[0] == "`":
-                at = code[1] - 1 if (code := self._find_code_span(at)) else at
+                pos = code[1] - 1 if (code := self._find_code_span(pos)) else pos
             elif len(mark) == 2:
-                if source.startswith(mark, at):  # Of `***`, the last two close.
-                    return run.end() - 2 if (run := _RUN.match(source, at)) else at
-            elif source.startswith(mark * 2, at) and not source.startswith(mark * 3, at):
-                at += 1  # Two belong to another mark, and three close both.
+                if source.startswith(mark, pos):  # Of `***`, the last two close.
+                    return run.end() - 2 if (run := _RUN.match(source, pos)) else pos
+            elif source.startswith(mark * 2, pos) and not source.startswith(mark * 3, pos):
+                pos += 1  # Two belong to another mark, and three close both.
             else:
-                at += 2 * source.startswith(mark * 3, at)
-                if source[at - 1].isspace():
+                pos += 2 * source.startswith(mark * 3, pos)
+                if source[pos - 1].isspace():
                     break  # This mark opens the next pair.
-                if mark != "_" or not _in_word(source[at + 1 : at + 2]):
-                    return at
-            at += 1
+                if mark != "_" or not _in_word(source[pos + 1 : pos + 2]):
+                    return pos
+            pos += 1
         dead_ends.update(passed)
         return 0
 

@@ -155,8 +155,12 @@ def _separate(pieces: Sequence[tuple[str, str]]) -> Iterator[str]:
             yield ZERO_WIDTH_SPACE * (after_word and text[0] == ITALIC) + text
             yield ZERO_WIDTH_SPACE * bool(_WORD.match(following) and text[-1] == ITALIC)
         else:
-            whole = next(bare_links(text), None) == (0, len(text))
-            yield text if whole and not after_word and _ENDS_URL.match(following) else f"<{text}>"
+            is_bare_link = next(bare_links(text), None) == (0, len(text))
+            yield (
+                text
+                if is_bare_link and not after_word and _ENDS_URL.match(following)
+                else f"<{text}>"
+            )
 
 
 def _escape(text: str) -> str:

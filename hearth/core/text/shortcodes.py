@@ -46,13 +46,13 @@ _SHORTCODE = re.compile(r"(?<![0-9A-Za-z]):(?=([\w+-]{1,64}(?:::skin-tone-[2-6])
 def replace_shortcodes(text: str) -> str:
     """Replace names such as `:warning:` in a string that has no code and no URLs."""
     pieces, end = list[str](), 0
-    for found in _SHORTCODE.finditer(text) if ":" in text else ():
-        is_scope = text.endswith(":", end, found.start())  # As in `std::x::y`.
+    for match in _SHORTCODE.finditer(text) if ":" in text else ():
+        is_scope = text.endswith(":", end, match.start())  # As in `std::x::y`.
         if (
-            found.start() >= end
+            match.start() >= end
             and not is_scope
-            and (emoji := emoji_for_shortcode(found[1].lower()))
+            and (emoji := emoji_for_shortcode(match[1].lower()))
         ):
-            pieces += text[end : found.start()], emoji
-            end = found.end(1) + 1
+            pieces += text[end : match.start()], emoji
+            end = match.end(1) + 1
     return "".join(pieces) + text[end:]

@@ -73,11 +73,11 @@ class _TranslationTable(dict[int, str]):
     """A lazily filled `str.translate` table, with bounded size."""
 
     def __missing__(self, code: int) -> str:
-        found = _translate_char(code)
+        translated = _translate_char(code)
         if len(self) > 8192:
             self.clear()
-        self[code] = found
-        return found
+        self[code] = translated
+        return translated
 
 
 def _translate_char(code: int) -> str:
@@ -110,10 +110,10 @@ def tokenize(text: str) -> list[str]:
     if text.isascii():
         return text.encode().translate(_ASCII).decode().split()
     first, *others = _BETWEEN_KOREAN.split(fold(text))
-    found = first.translate(_TABLE).split()
+    tokens = first.translate(_TABLE).split()
     for other in others:
-        found += [PHRASE_BREAK, *other.translate(_TABLE).split()]
-    return found
+        tokens += [PHRASE_BREAK, *other.translate(_TABLE).split()]
+    return tokens
 
 
 def fold(text: str) -> str:
@@ -131,25 +131,25 @@ def index_terms(text: str) -> list[str]:
     These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds, and
     German words with "ue" for "ü".
     """
-    found = tokenize(text)
+    tokens = tokenize(text)
     if text.isascii():
-        return found
+        return tokens
     others: list[str] = []
     respelled, count = _RESPELLABLE.subn(
         lambda match: _RESPELLED[match[0]], normalize("NFC", text).lower()
     )
     if count:
         others += tokenize(respelled)
-    for word in found if _SEMITIC.search(text) else ():
+    for word in tokens if _SEMITIC.search(text) else ():
         if prefixes := _PROCLITICS.match(word):
             others += [word[end:] for _, end in prefixes.regs if end > 0]
-    return with_extras(found, others)
+    return with_extras(tokens, others)
 
 
 def with_extras(found: list[str], extras: Sequence[str]) -> list[str]:
     """Return words followed by those of `extras` that are not among them."""
-    known = set(found) if extras else ()
-    new = dict.fromkeys(extra for extra in extras if extra not in known)
+    seen = set(found) if extras else ()
+    new = dict.fromkeys(extra for extra in extras if extra not in seen)
     return [*found, PHRASE_BREAK, *new] if new else found
 
 

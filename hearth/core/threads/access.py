@@ -53,17 +53,17 @@ def can_view_private_threads(snapshot: Snapshot, member: Member, parent: Channel
 
 def visible_threads(snapshot: Snapshot, member: Member, threads: Iterable[Thread]) -> list[Thread]:
     """Return the snapshot's `threads` that a member sees. A deleted channel has none."""
-    found: list[Thread] = []
+    visible: list[Thread] = []
     # Threads of one channel differ only in whether they are private, and whether the member is in.
-    known: dict[tuple[int | None, bool], bool] = {}
+    access_cache: dict[tuple[int | None, bool], bool] = {}
     capped = member.user_id in snapshot.sponsors()
     for thread in threads:
         channel = thread.channel
         key = channel.parent_id, channel.type == _PRIVATE and member.user_id not in thread.members
-        if capped or key not in known:
-            known[key] = channel.parent_id in snapshot.channels and can_view_channel(
+        if capped or key not in access_cache:
+            access_cache[key] = channel.parent_id in snapshot.channels and can_view_channel(
                 snapshot, member, channel
             )
-        if known[key]:
-            found.append(thread)
-    return found
+        if access_cache[key]:
+            visible.append(thread)
+    return visible

@@ -37,9 +37,9 @@ class ThreadEvent(Event):
 
     def thread(self, context: EventContext) -> Thread:
         """Return the thread after the commit."""
-        found = None if context.snapshot is None else context.snapshot.thread(self.thread_id)
-        assert found is not None
-        return found
+        cached = None if context.snapshot is None else context.snapshot.thread(self.thread_id)
+        assert cached is not None
+        return cached
 
 
 @event("THREAD_CREATE", intent=Intent.GUILDS, to="channel")

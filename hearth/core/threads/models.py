@@ -104,7 +104,11 @@ def thread_member_object(member: ThreadMember) -> ThreadMemberObject:
 
 def own_memberships(threads: Iterable[Thread], user_id: int) -> list[ThreadMemberObject]:
     """Return a user's member object for each of these threads that the user has joined."""
-    return [thread_member_object(own) for thread in threads if (own := thread.members.get(user_id))]
+    return [
+        thread_member_object(membership)
+        for thread in threads
+        if (membership := thread.members.get(user_id))
+    ]
 
 
 class ThreadMetadataObject(Struct, gc=False, kw_only=True):
@@ -144,7 +148,7 @@ def thread_object(
     thread: Thread, last_id: int | None = None, last_pin_ms: int | None = None, reader_id: int = 0
 ) -> ThreadObject:
     """Serialize a thread. Pass the newest message ID and pin time if they are known."""
-    channel, count, own = thread.channel, thread.count, thread.members.get(reader_id)
+    channel, count, membership = thread.channel, thread.count, thread.members.get(reader_id)
     last_id = last_id or count.last_id
     created_at_ms = channel.created_at_ms or created_ms(channel.id)
     return ThreadObject(
@@ -170,7 +174,7 @@ def thread_object(
         member_count=min(len(thread.members), MAX_COUNTED_MEMBERS),
         last_pin_timestamp=UNSET if last_pin_ms is None else timestamp(last_pin_ms),
         applied_tags=[str(tag_id) for tag_id in channel.applied_tags] or UNSET,
-        member=UNSET if own is None else thread_member_object(own),
+        member=UNSET if membership is None else thread_member_object(membership),
     )
 
 

@@ -131,10 +131,10 @@ def _parse_activities(payload: Any) -> list[dict[str, Any]]:
     """Return the valid activities of a list, or none if they are too large together."""
     if not isinstance(payload, list):
         return []
-    found = [activity for activity in cast("list[Any]", payload) if _is_activity(activity)][
+    candidates = [activity for activity in cast("list[Any]", payload) if _is_activity(activity)][
         :MAX_ACTIVITIES
     ]
-    return found if len(msgspec.json.encode(found)) <= MAX_ACTIVITIES_BYTES else []
+    return candidates if len(msgspec.json.encode(candidates)) <= MAX_ACTIVITIES_BYTES else []
 
 
 def _is_activity(value: Any) -> bool:

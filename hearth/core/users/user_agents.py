@@ -39,10 +39,10 @@ def _parse_properties(text: str) -> dict[str, Any]:
     if not text or len(text) > 4096:
         return {}
     try:
-        found = msgspec.json.decode(base64.b64decode(text), type=dict[str, Any])
+        properties = msgspec.json.decode(base64.b64decode(text), type=dict[str, Any])
     except (binascii.Error, ValueError, msgspec.DecodeError, RecursionError):
         return {}
-    return found
+    return properties
 
 
 def _sanitize(value: Any) -> str | None:

@@ -160,7 +160,7 @@ def _push_embed(payload: GithubDelivery) -> Embed | None:
     if payload.forced:
         title = f"Force push to {branch}"
     listed = commits[:MAX_COMMITS] or ([payload.head_commit] if payload.head_commit else [])
-    lines = [_format_commit(each) for each in listed]
+    lines = [_format_commit(commit) for commit in listed]
     if len(commits) > MAX_COMMITS:
         lines.append(f"and {len(commits) - MAX_COMMITS} more")
     url = commits[0].url if len(commits) == 1 else payload.compare

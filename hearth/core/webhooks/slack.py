@@ -156,11 +156,12 @@ def attachment_to_embed(converter: "SlackBlockConverter", payload: SlackAttachme
         description = f"{description}\n{links}".strip()
     fields = [
         EmbedField(
-            name=converter.convert_label(each.title or each.name).strip() or _BLANK,
-            value=converter.convert_mrkdwn("" if each.value is None else str(each.value)) or _BLANK,
-            inline=each.short or each.inline,
+            name=converter.convert_label(field.title or field.name).strip() or _BLANK,
+            value=converter.convert_mrkdwn("" if field.value is None else str(field.value))
+            or _BLANK,
+            inline=field.short or field.inline,
         )
-        for each in (payload.fields or [])[:MAX_FIELDS]
+        for field in (payload.fields or [])[:MAX_FIELDS]
     ]
     author = converter.convert_label(payload.author_name)
     return Embed(

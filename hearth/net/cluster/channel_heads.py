@@ -53,7 +53,7 @@ class ChannelHeadCache:
 
     def is_pinned(self, channel_id: int, id: int) -> bool:
         """Return whether a message is pinned."""
-        return any(each == id for _, each in self._pins.get(channel_id, ()))
+        return any(pinned_id == id for _, pinned_id in self._pins.get(channel_id, ()))
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         """Return the time of a channel's newest pin."""

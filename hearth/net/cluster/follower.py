@@ -216,7 +216,7 @@ class ClusterLeaderClient(LeaderClient):
                 hook()
 
     async def _wait_for_leader(self) -> None:
-        waits = [asyncio.ensure_future(each.wait()) for each in (self._connected, self.isolated)]
+        waits = [asyncio.ensure_future(event.wait()) for event in (self._connected, self.isolated)]
         try:
             await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
         finally:

@@ -278,14 +278,14 @@ class ClusterLeader(Leader):
     async def _find(self, session_id: str, requester: RpcConnection | None) -> bytes:
         now, location = self._runtime.clock.now, self._sessions.get(session_id)
         is_early = now() < self._started_at + JOIN_GRACE_S and not self._have_all_joined()
-        found = await self._search(session_id, requester)
+        description = await self._search(session_id, requester)
         rejoin_s = (
             0.0
             if location is None
             else self._disconnected_at.get(location[1], -inf) + REJOIN_GRACE_S - now()
         )
-        if found or not (is_early or rejoin_s > 0):
-            return found
+        if description or not (is_early or rejoin_s > 0):
+            return description
         await asyncio.sleep(max(0.0, rejoin_s))
         await self._wait_until(self._have_all_joined, self._started_at + JOIN_GRACE_S - now())
         return await self._search(session_id, requester)
@@ -337,15 +337,17 @@ class ClusterLeader(Leader):
 
     def _successors(self) -> list[RpcConnection]:
         successors = [
-            each for each in super()._successors() if "gateway" in self.workers[each].roles
+            connection
+            for connection in super()._successors()
+            if "gateway" in self.workers[connection].roles
         ]
         random.shuffle(successors)
         return successors
 
     def _set_location(self, session_id: str, location: tuple[int, RpcConnection] | None) -> None:
-        for each in (self._sessions.get(session_id), location):
-            if each is not None and each[1] in self._digests:
-                self._digests[each[1]] ^= session_digest(session_id)
+        for entry in (self._sessions.get(session_id), location):
+            if entry is not None and entry[1] in self._digests:
+                self._digests[entry[1]] ^= session_digest(session_id)
         super()._set_location(session_id, location)
         self._closed.discard(session_id)
         if location is not None:
@@ -354,7 +356,11 @@ class ClusterLeader(Leader):
     def _handle_user_left(self, connection: RpcConnection, user_id: int) -> None:
         """Record that a user has left, unless another worker has a connection."""
         ids = {presence.session_id for presence in self._runtime.user_aggregate(user_id).presences}
-        self._closed |= {each for each in ids if self._sessions.get(each) == (user_id, connection)}
+        self._closed |= {
+            session_id
+            for session_id in ids
+            if self._sessions.get(session_id) == (user_id, connection)
+        }
         if ids <= self._closed:
             self._runtime.activity.on_disconnect(user_id)
 

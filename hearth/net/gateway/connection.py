@@ -197,12 +197,12 @@ class Gateway:
         """Check a batch, spreading it over several event loop iterations if necessary."""
         now = self.runtime.clock.now()
         while batch:
-            each = batch.pop()
-            if isinstance(each, GatewayConnection):
-                if each in self.connections:
-                    each.check(now)
-            elif each in self.hub.detached and not each.trim():
-                self.drop(each)
+            connection = batch.pop()
+            if isinstance(connection, GatewayConnection):
+                if connection in self.connections:
+                    connection.check(now)
+            elif connection in self.hub.detached and not connection.trim():
+                self.drop(connection)
             if self.runtime.clock.now() - now > SWEEP_SLICE_S:
                 asyncio.get_running_loop().call_soon(self._check, batch)
                 return

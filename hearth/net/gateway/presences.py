@@ -48,7 +48,7 @@ class PresenceAnnouncer:
         return self._batches.add(_PendingPresence(session, gone, quiet, was_seen), self._send)
 
     async def _send(self, pending: list[_PendingPresence]) -> None:
-        body = SessionPresences([each.current() for each in pending])
+        body = SessionPresences([update.current() for update in pending])
         try:
             await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
         except ApiError:  # Older leaders don't support batches.

@@ -45,7 +45,7 @@ def shared_guild_fields(aggregate: Aggregate, visible: Sequence[int]) -> dict[st
     if (
         cached is not None
         and cached.newest == newest
-        and all(one is other for one, other in zip(cached.sources, sources, strict=True))
+        and all(old is new for old, new in zip(cached.sources, sources, strict=True))
     ):
         cached.is_fresh = True
         return cached.parts

@@ -79,12 +79,12 @@ async def load_user_data(
 ) -> ReadyUserData:
     """Read the data for a user's READY that is not in `login_data`."""
     personal = login_data.personal
-    ids = {recipient.user_id for each in login_data.private for recipient in each.recipients}
+    ids = {recipient.user_id for dm in login_data.private for recipient in dm.recipients}
     await runtime.load_users(
         ids.union(relationship.other_id for relationship in personal.relationships)
     )
     guild_ids = {aggregate.id for aggregate in aggregates}
-    channel_ids = [each.channel.id for each in login_data.private]
+    channel_ids = [dm.channel.id for dm in login_data.private]
     return ReadyUserData(
         personal=personal,
         settings=settings_from_state(personal),
@@ -118,7 +118,7 @@ def add_live_state(
     aggregate = runtime.aggregates.get(session.user_id)
     own = ClientPresence(session.id, session.client, presence)
     others = () if aggregate is None else aggregate.presences
-    user_data.sessions = [session_object(each) for each in (*others, own)]
+    user_data.sessions = [session_object(presence) for presence in (*others, own)]
 
 
 def fill_ready(
@@ -185,7 +185,7 @@ def _visible_read_states(
     A mention of everyone also counts for members who cannot read it. In a thread, mentions count
     for its members only. Archived threads have no markers here.
     """
-    visible_ids = {each.id for each in dms}
+    visible_ids = {dm.id for dm in dms}
     for aggregate in aggregates:
         cohort = session.cohort(aggregate.id)
         if aggregate.visibility is not None and cohort is not None:
@@ -226,8 +226,8 @@ def _dedupe(
     for relationship in user_data.personal.relationships:
         user = user_object(runtime.user(relationship.other_id))
         users[user.id] = user
-        named = msgspec.to_builtins(relationship_object(relationship, None))
-        relationships.append({**named, "user_id": user.id})
+        rendered = msgspec.to_builtins(relationship_object(relationship, None))
+        relationships.append({**rendered, "user_id": user.id})
     d["relationships"] = relationships
     d["private_channels"] = msgspec.json.decode(_encode(dms))
     for channel in d["private_channels"]:

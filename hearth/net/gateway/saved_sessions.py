@@ -104,15 +104,15 @@ class PayloadTable:
 
     def add_events(self, session: Session) -> list[int]:
         """Add a session's events, and return their indexes."""
-        found: list[int] = []
+        indexes: list[int] = []
         for event in session.events:
             payload = event if isinstance(event, Payload) else event.payload
             index = self._indexes.get(id(payload))
             if index is None:
                 index = self._indexes[id(payload)] = len(self.rows)
                 self.rows.append((payload.t, payload.d))
-            found.append(index)
-        return found
+            indexes.append(index)
+        return indexes
 
 
 def dump_session(gateway: Gateway, session: Session, indexes: list[int]) -> SavedSession:
@@ -204,7 +204,7 @@ def path(data: Path, worker: int) -> Path:
 
 def paths(data: Path) -> list[Path]:
     """Return the files of all workers that have saved sessions, the leader's first."""
-    return sorted(found for found in data.glob("sessions*") if found.suffix != ".new")
+    return sorted(path for path in data.glob("sessions*") if path.suffix != ".new")
 
 
 def _read_once(path: Path) -> bytes | None:
@@ -234,8 +234,8 @@ async def restore(
     find: SessionFinder | None = None,
 ) -> None:
     """Restore the sessions in these files, and remove the files."""
-    found = [await asyncio.to_thread(_read_once, file) for file in files]
-    await unpack(gateway, [each for each in found if each is not None], cache, find)
+    contents = [await asyncio.to_thread(_read_once, file) for file in files]
+    await unpack(gateway, [content for content in contents if content is not None], cache, find)
 
 
 async def unpack(
@@ -307,14 +307,14 @@ async def _find_live_sessions(
     gateway: Gateway, session_ids: set[str], find: SessionFinder | None
 ) -> set[str]:
     """Return the session IDs that exist in any process."""
-    found = session_ids & gateway.sessions.keys()
+    live = session_ids & gateway.sessions.keys()
 
     async def look_up(find: SessionFinder, session_id: str) -> None:
         with suppress(TimeoutError):
             async with asyncio.timeout(FIND_TIMEOUT_S):
                 if await find(session_id):
-                    found.add(session_id)
+                    live.add(session_id)
 
     if find is not None:
-        await asyncio.gather(*[look_up(find, each) for each in session_ids - found])
-    return found
+        await asyncio.gather(*[look_up(find, missing_id) for missing_id in session_ids - live])
+    return live

@@ -21,8 +21,16 @@ def visibility_events(
     """Return the gateway events for sessions that gain and lose these channels."""
     scheduled = snapshot.scheduled_events.values()
     return [
-        *(ScheduledEventDelete(each) for each in scheduled if each.channel_id in lost),
-        *(ScheduledEventCreate(each) for each in scheduled if each.channel_id in gained),
+        *(
+            ScheduledEventDelete(scheduled_event)
+            for scheduled_event in scheduled
+            if scheduled_event.channel_id in lost
+        ),
+        *(
+            ScheduledEventCreate(scheduled_event)
+            for scheduled_event in scheduled
+            if scheduled_event.channel_id in gained
+        ),
     ]
 
 

@@ -48,8 +48,10 @@ def initial_threads(session: Session, aggregate: Aggregate) -> list[ThreadObject
     if not threads:
         return []
     return [
-        render_thread(aggregate, each, user_id) if user_id in each.members else _thread_json(each)
-        for each in visible_threads(snapshot, snapshot.members[user_id], threads)
+        render_thread(aggregate, thread, user_id)
+        if user_id in thread.members
+        else _thread_json(thread)
+        for thread in visible_threads(snapshot, snapshot.members[user_id], threads)
     ]
 
 
@@ -68,10 +70,10 @@ def diff_private_thread_access(
     members change in place, so only the cohorts still know the previous roles.
     """
     private = (thread.channel for thread in after.threads.values())
-    ids = {each.parent_id or 0 for each in private if each.type == ChannelType.PRIVATE_THREAD}
+    ids = {thread.parent_id or 0 for thread in private if thread.type == ChannelType.PRIVATE_THREAD}
     ids = sorted(i for i in ids if i in before.channels and i in after.channels)
     cache: dict[Hashable, tuple[list[int], list[int]]] = {}
-    found: list[tuple[Session, list[int], list[int]]] = []
+    changes: list[tuple[Session, list[int], list[int]]] = []
     for session in sessions if ids else ():
         cohort, member = session.cohort(visibility.guild_id), after.members.get(session.user_id)
         if cohort is None or member is None:
@@ -91,8 +93,8 @@ def diff_private_thread_access(
                 ):
                     (gained if now else lost).append(i)
         if any(cache[key]):
-            found.append((session, *cache[key]))
-    return found
+            changes.append((session, *cache[key]))
+    return changes
 
 
 class ThreadEventRouter:
@@ -115,23 +117,23 @@ class ThreadEventRouter:
         if channel.type != ChannelType.PRIVATE_THREAD or not cohorts:
             return cohorts
         parent = snapshot.channels[channel.parent_id or 0]
-        found: list[Cohort] = []
+        viewers: list[Cohort] = []
         parts: dict[Cohort, Cohort] = {}
         for cohort in cohorts:
             # All members of a cohort have the same permissions as this one.
             sample = snapshot.members[next(iter(cohort.sessions)).user_id]
             if sample.user_id in guild.visibility.sponsors:
                 if can_view_channel(snapshot.with_threads([thread]), sample, channel):
-                    found.append(cohort)
+                    viewers.append(cohort)
             elif can_view_private_threads(snapshot, sample, parent):
-                found.append(cohort)
+                viewers.append(cohort)
             else:
                 parts[cohort] = cohort.empty_copy()
         for session in self._sessions_of(thread.members, guild):
             own = session.cohort(guild.guild_id)
             if own is not None and (part := parts.get(own)) is not None:
                 part.add(session)
-        return found + [part for part in parts.values() if part.sessions]
+        return viewers + [part for part in parts.values() if part.sessions]
 
     def _sessions_of(self, user_ids: Iterable[int], guild: GuildSessions) -> list[Session]:
         """Return the sessions of some users that are in a guild."""
@@ -229,7 +231,7 @@ class ThreadEventRouter:
         if not session.is_user:
             self._send([session], ThreadListSync(user_id, visible, parent_ids), aggregate)
             return
-        still_visible = {each.channel.id for each in visible}
+        still_visible = {thread.channel.id for thread in visible}
         for channel in (
             thread.channel for thread in threads if thread.channel.id not in still_visible
         ):

@@ -113,8 +113,8 @@ class VoiceSessionTracker:
 
     def adopt(self, session: Session, aggregate_ids: Iterable[int]) -> None:
         """Adopt a transferred session, with the aggregates where it is in voice."""
-        if found := dict.fromkeys(aggregate_ids):
-            self._joined[session.id] = found
+        if unique_ids := dict.fromkeys(aggregate_ids):
+            self._joined[session.id] = unique_ids
 
     def send_to_session(self, event: VoiceServerUpdate) -> None:
         """Send the voice endpoint and token to the session that requested them."""
@@ -155,9 +155,9 @@ def voice_state_events(
     snapshot: Snapshot, channel_ids: Iterable[int], *, gone: bool
 ) -> list[VoiceStateUpdate]:
     """Return the voice states of channels that a session gains or loses."""
-    wanted = set(channel_ids)
+    selected_ids = set(channel_ids)
     return [
         VoiceStateUpdate(state, None, gone=gone)
         for state in snapshot.voice_states.values()
-        if state.channel_id in wanted
+        if state.channel_id in selected_ids
     ]

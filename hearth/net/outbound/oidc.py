@@ -216,13 +216,13 @@ class OidcClient:
             )
         if discovery.issuer.rstrip("/") != self.issuer:
             raise SsoProviderError(f"The provider calls itself {discovery.issuer[:200]!r}.")
-        for each in (
+        for item in (
             discovery.authorization_endpoint,
             discovery.token_endpoint,
             discovery.jwks_uri,
         ):
-            if not is_secure_url(each):
-                raise SsoProviderError(f"The provider's URL {each[:200]!r} has no HTTPS.")
+            if not is_secure_url(item):
+                raise SsoProviderError(f"The provider's URL {item[:200]!r} has no HTTPS.")
         self._discovery = now + DISCOVERY_TTL_S, discovery
         return discovery
 
@@ -263,7 +263,7 @@ class OidcClient:
             "client_secret_post"
         ]
         # Authelia lists both methods, but allows each client only one.
-        first, *others = sorted(methods, key=lambda each: each != self._auth_method)
+        first, *others = sorted(methods, key=lambda item: item != self._auth_method)
         status, response = await self._request("POST", url, *requests[first])
         if others and response.get("error") in ("invalid_client", "unauthorized_client"):
             status, response = await self._request("POST", url, *requests[others[0]])
@@ -340,9 +340,9 @@ def _verify_signature(token: str, keys: Mapping[str, Any]) -> IdTokenClaims:
 
     registry = jws.JWSRegistry(algorithms=ALGORITHMS, strict_check_header=False)
     registry.max_header_length = MAX_RESPONSE_BYTES  # Some providers put their certificates there.
-    for each in filter_signing_keys(keys):
+    for item in filter_signing_keys(keys):
         try:
-            signed = jws.deserialize_compact(token, jwk.import_key(each), registry=registry)
+            signed = jws.deserialize_compact(token, jwk.import_key(item), registry=registry)
         except Exception:  # noqa: BLE001, S112  (another key may fit, whatever is wrong with this one)
             continue
         try:
@@ -362,11 +362,11 @@ def filter_signing_keys(keys: Mapping[str, Any]) -> list[dict[str, Any]]:
     except msgspec.ValidationError:
         return []
     return [
-        each
-        for each in listed
-        if each.get("kty") in ("RSA", "EC")
-        and each.get("use", "sig") == "sig"
-        and each.get("alg", ALGORITHMS[0]) in ALGORITHMS
+        jwk
+        for jwk in listed
+        if jwk.get("kty") in ("RSA", "EC")
+        and jwk.get("use", "sig") == "sig"
+        and jwk.get("alg", ALGORITHMS[0]) in ALGORITHMS
     ]
 
 

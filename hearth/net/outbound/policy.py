@@ -50,7 +50,7 @@ def is_public_address(address: str) -> bool:
         ip = ip_address(address)
     except ValueError:
         return False
-    return all(_is_global_unicast(each) for each in _effective_addresses(ip))
+    return all(_is_global_unicast(effective) for effective in _effective_addresses(ip))
 
 
 def _effective_addresses(ip: IPv4Address | IPv6Address) -> tuple[IPv4Address | IPv6Address, ...]:
@@ -100,12 +100,12 @@ class OutboundPolicy:
         proxy: str | None = None,
     ) -> None:
         self._allowed: set[tuple[str | None, int]] = set()
-        for url in (URL(f"http://{each}") for each in allowed):
+        for url in (URL(f"http://{entry}") for entry in allowed):
             ports = DEFAULT_PORTS if url.explicit_port is None else (url.explicit_port,)
             self._allowed.update((url.raw_host, port) for port in ports)
         self._resolve_host = resolve_host
         self._lookups = 0
-        self._blocked = tuple(f".{URL(f'http://{each}').raw_host}" for each in blocked)
+        self._blocked = tuple(f".{URL(f'http://{entry}').raw_host}" for entry in blocked)
         self._proxy = None if proxy is None else URL(proxy)
 
     def create_session(

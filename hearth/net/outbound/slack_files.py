@@ -43,9 +43,9 @@ class SlackFileHost:
         pauses_s: Iterable[float] = RETRY_DELAYS_S,
     ) -> None:
         self._override_url = override_url
-        named = [URL(override_url)] if override_url else []
+        override_urls = [URL(override_url)] if override_url else []
         self._policy = OutboundPolicy(
-            (f"{url.host_subcomponent}:{url.port}" for url in named), proxy=proxy
+            (f"{url.host_subcomponent}:{url.port}" for url in override_urls), proxy=proxy
         )
         self._delays_s = tuple(pauses_s)
         self._session: ClientSession | None = None

@@ -208,8 +208,8 @@ class SmtpMailer:
         """Handle the rejection of one email, without delaying the others."""
         at_recipient, now = isinstance(reply, SMTPRecipientRefused), self._now()
         rejection = classify_smtp_reply(reply.code, reply.message, at_recipient=at_recipient)
-        what = "recipient" if at_recipient else "mail"
-        reason = f"{self.endpoint} does not accept the {what}: {_format_reply(reply.message)}"
+        subject = "recipient" if at_recipient else "mail"
+        reason = f"{self.endpoint} does not accept the {subject}: {_format_reply(reply.message)}"
         problem = AlertText(f"Email is not delivered. {redact_addresses(reason)}", rejection.remedy)
         logger.warning("email rejected kind=%s reason=%s", rejection.kind, redact_addresses(reason))
         self._backoff_s = INITIAL_BACKOFF_S
@@ -311,10 +311,10 @@ def _is_message_error(reply: SMTPResponseException) -> bool:
 
 def _classify_connection_error(error: Exception) -> FailureKind:
     """Classify a failure of the connection, the login or the sender."""
-    for each in _exception_chain(error):
-        if isinstance(each, SMTPResponseException):
-            return FailureKind.OPERATOR if each.code >= 500 else FailureKind.TEMPORARY
-        if isinstance(each, ssl.SSLError) and not isinstance(each, ssl.SSLEOFError):
+    for cause in _exception_chain(error):
+        if isinstance(cause, SMTPResponseException):
+            return FailureKind.OPERATOR if cause.code >= 500 else FailureKind.TEMPORARY
+        if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLEOFError):
             return FailureKind.OPERATOR
     return FailureKind.TEMPORARY if isinstance(error, OSError) else FailureKind.OPERATOR
 
@@ -351,11 +351,11 @@ async def _disconnect(client: SMTP) -> None:
 
 
 def _exception_chain(error: BaseException | None) -> list[BaseException]:
-    found: list[BaseException] = []
-    while error is not None and len(found) < 10:
-        found.append(error)
+    chain: list[BaseException] = []
+    while error is not None and len(chain) < 10:
+        chain.append(error)
         error = error.__cause__ or error.__context__
-    return found
+    return chain
 
 
 def _format_reply(text: str) -> str:

@@ -370,7 +370,9 @@ def _parse_size(text: str | None) -> int | None:
 def _is_cached(request: web.BaseRequest, etag: str) -> bool:
     """Return whether the client already has this version."""
     client_etags = request.headers.get("If-None-Match", "")
-    return any(each.strip().removeprefix("W/") in ("*", etag) for each in client_etags.split(","))
+    return any(
+        candidate.strip().removeprefix("W/") in ("*", etag) for candidate in client_etags.split(",")
+    )
 
 
 def requested_range(request: web.BaseRequest, etag: str, size: int) -> tuple[int, int] | None:

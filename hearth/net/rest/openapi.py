@@ -160,11 +160,11 @@ def _operation(operation: Operation, schemas: SchemaBuilder) -> Json:
         spec["parameters"].append({"$ref": "#/components/parameters/Reason"})
     if operation.body is not None:
         schema = schemas.request_schema(operation.body)
-        named = schemas.named.get(schema.get("$ref", "").rpartition("/")[2], {})
+        resolved = schemas.named.get(schema.get("$ref", "").rpartition("/")[2], {})
         content: dict[str, object] = {"application/json": {"schema": schema}}
         if operation.body in RawBody.__subclasses__():
             content["application/octet-stream"] = {}
-        required = not named or bool(named["required"])
+        required = not resolved or bool(resolved["required"])
         spec["requestBody"] = {"required": required, "content": content}
     return spec
 
@@ -349,5 +349,5 @@ def _commands() -> list[Json]:
     commands = [operation for operation in OPERATIONS.values() if operation.op is not None]
     return [
         {"op": command.op, "name": command.name, "summary": command.summary}
-        for command in sorted(commands, key=lambda each: cast("int", each.op))
+        for command in sorted(commands, key=lambda command: cast("int", command.op))
     ]

@@ -40,10 +40,10 @@ class Router:
     def find(self, method: str, path: str) -> tuple[Operation, Mapping[str, str]]:
         """Return the operation and the raw path parameters; raise 404 or 405."""
         segments = path.strip("/").split("/")
-        found = self._walk(self._root, segments, 0, [])
-        if found is None:
+        matched = self._walk(self._root, segments, 0, [])
+        if matched is None:
             raise ApiError(ROUTE_NOT_FOUND)
-        node, values = found
+        node, values = matched
         operation = node.methods.get(method)
         if operation is None:
             raise ApiError(METHOD_NOT_ALLOWED, headers={"Allow": ", ".join(sorted(node.methods))})
@@ -57,9 +57,9 @@ class Router:
         segment = segments[index]
         literal = node.literal.get(segment)
         if literal is not None:
-            found = self._walk(literal, segments, index + 1, values)
-            if found is not None:
-                return found
+            matched = self._walk(literal, segments, index + 1, values)
+            if matched is not None:
+                return matched
         if node.parameter is not None and segment:
             return self._walk(node.parameter[1], segments, index + 1, [*values, segment])
         return None

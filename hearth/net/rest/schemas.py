@@ -48,7 +48,7 @@ class SchemaBuilder:
 
     def properties(self, struct: type[Struct], *, form: bool) -> Json:
         """Return the schemas of a Struct's keys."""
-        return {each.encode_name: self._field(each, form) for each in fields(struct)}
+        return {field.encode_name: self._field(field, form) for field in fields(struct)}
 
     def _schema(self, kind: Any, form: bool) -> Json:
         origin: Any = get_origin(kind)
@@ -60,11 +60,13 @@ class SchemaBuilder:
                     schema = schema | _limits(note, schema)
             return schema
         if origin is Union or origin is UnionType:
-            return self._union([each for each in get_args(kind) if each is not UnsetType], form)
+            return self._union(
+                [argument for argument in get_args(kind) if argument is not UnsetType], form
+            )
         if origin is Literal:
             return {"enum": list(get_args(kind))}
         if origin in (list, tuple, set, frozenset) or kind in (list, tuple):
-            items = [each for each in get_args(kind) if each is not ...]
+            items = [argument for argument in get_args(kind) if argument is not ...]
             if not items or items == [()]:
                 return {"type": "array"} | ({"maxItems": 0} if kind == tuple[()] else {})
             return {"type": "array", "items": self._union(items, form)}
@@ -77,7 +79,7 @@ class SchemaBuilder:
         if isinstance(kind, type) and issubclass(kind, Struct):
             return self._struct(kind, form)
         if isinstance(kind, type) and issubclass(kind, Enum):
-            return {"enum": [each.value for each in kind]}
+            return {"enum": [argument.value for argument in kind]}
         if kind in _PRIMITIVES:
             return {"type": _PRIMITIVES[kind]}
         if kind in (Any, Raw, object):
@@ -148,9 +150,9 @@ def _limits(meta: Meta, schema: Json) -> Json:
         "maxItems" if is_array else "maxLength": meta.max_length,
         "description": meta.description,
     }
-    found = {name: value for name, value in limits.items() if value is not None}
+    constraints = {name: value for name, value in limits.items() if value is not None}
     if meta.le == MAX_ID:
-        found |= {"type": ["string", "integer"], "pattern": ID_SCHEMA["pattern"]}
+        constraints |= {"type": ["string", "integer"], "pattern": ID_SCHEMA["pattern"]}
         if (meta.extra or {}).get("form") == "snowflake":
-            found["format"] = "snowflake"
-    return found | (meta.extra_json_schema or {})
+            constraints["format"] = "snowflake"
+    return constraints | (meta.extra_json_schema or {})

@@ -88,7 +88,7 @@ def csp_for(page: bytes, bucket: str | None = None) -> str:
         policy = re.sub(r"(img|media|connect)-src 'self'", lambda own: f"{own[0]} {bucket}", policy)
     hashes = [b64encode(sha256(script).digest()).decode() for script in _SCRIPT.findall(page)]
     return policy.replace(
-        "script-src", " ".join(["script-src", *(f"'sha256-{each}'" for each in hashes)])
+        "script-src", " ".join(["script-src", *(f"'sha256-{digest}'" for digest in hashes)])
     )
 
 
@@ -158,8 +158,8 @@ class StaticFile:
 
 def _paths(dist: Path) -> dict[str, Path]:
     """Return the built files by URL path. The result is empty without a build."""
-    found = sorted(dist.rglob("*")) if (dist / "index.html").exists() else []
-    files = (each for each in found if each.is_file() and each.suffix in _CONTENT_TYPES)
+    paths = sorted(dist.rglob("*")) if (dist / "index.html").exists() else []
+    files = (path for path in paths if path.is_file() and path.suffix in _CONTENT_TYPES)
     return {"/" + file.relative_to(dist).as_posix(): file for file in files}
 
 
@@ -191,9 +191,9 @@ class StaticRoutes:
     def respond(self, path: str, headers: Mapping[str, str]) -> web.Response | None:
         """Return the file at a path, or None if the client has none there."""
         name = "/index.html" if CLIENT_ROUTES.match(path) else path
-        found = self._files.get(name)
-        if found is not None:
-            response = found.respond(headers)
+        file = self._files.get(name)
+        if file is not None:
+            response = file.respond(headers)
             if path.startswith("/oauth2/"):
                 # A dashboard that opens this page in a popup must still reach that window later.
                 response.headers["Cross-Origin-Opener-Policy"] = "unsafe-none"

@@ -42,7 +42,7 @@ class AcmeError(Exception):
 
     def __init__(self, text: str, kind: str = "", wait_s: float = 0.0) -> None:
         # The text is untrusted, and ends up in terminals and emails.
-        printable = "".join(each if each.isprintable() else " " for each in text[:600])
+        printable = "".join(char if char.isprintable() else " " for char in text[:600])
         super().__init__(" ".join(printable.split()))
         self.kind = kind.removeprefix(_ERROR_PREFIX)
         self.wait_s = wait_s
@@ -219,24 +219,28 @@ class AcmeClient:
         return response.decode(_Order), _location(response)
 
     async def _authorize(self, url: str, kind: str, challenges: ChallengePublisher) -> None:
-        found = (await self._post(url, None)).decode(_Authorization)
-        if found.status == "valid":
+        authorization = (await self._post(url, None)).decode(_Authorization)
+        if authorization.status == "valid":
             return
         challenge = next(
-            (challenge for challenge in found.challenges if challenge.type == kind), None
+            (challenge for challenge in authorization.challenges if challenge.type == kind), None
         )
         if challenge is None:
             raise ChallengeError(f"it does not offer {kind}")
         key_authorization = f"{challenge.token}.{self._thumbprint}"
-        pending = AcmeChallenge(kind, found.identifier.value, challenge.token, key_authorization)
+        pending = AcmeChallenge(
+            kind, authorization.identifier.value, challenge.token, key_authorization
+        )
         async with challenges.published(pending):
             (await self._post(challenge.url, {})).raise_for_status()
-            found = (await self._poll(url)).decode(_Authorization)
-        if found.status != "valid":
+            authorization = (await self._poll(url)).decode(_Authorization)
+        if authorization.status != "valid":
             errors = (
-                challenge.error for challenge in found.challenges if challenge.error is not None
+                challenge.error
+                for challenge in authorization.challenges
+                if challenge.error is not None
             )
-            problem = next(errors, _Problem(detail=f"the authorization is {found.status}"))
+            problem = next(errors, _Problem(detail=f"the authorization is {authorization.status}"))
             raise ChallengeError(problem.detail, problem.type)
 
     async def _poll(self, url: str) -> _Response:

@@ -54,11 +54,13 @@ def alternative_names(hosts: Iterable[str]) -> x509.SubjectAlternativeName:
 def certificate_hosts(certificate: x509.Certificate) -> list[str]:
     """Return the host names and IP addresses that a certificate is valid for."""
     try:
-        found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        extension = certificate.extensions.get_extension_for_class(
+            x509.SubjectAlternativeName
+        ).value
     except x509.ExtensionNotFound:
         return []
-    names = found.get_values_for_type(x509.DNSName)
-    return [*names, *map(str, found.get_values_for_type(x509.IPAddress))]
+    names = extension.get_values_for_type(x509.DNSName)
+    return [*names, *map(str, extension.get_values_for_type(x509.IPAddress))]
 
 
 def certificate_builder(

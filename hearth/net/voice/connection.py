@@ -201,8 +201,8 @@ class VoiceConnection(VoiceSocket):
             return
         missed = participant.missed(request.seq_ack) or []
         self._attach(participant)
-        for each in missed:
-            self.write(each)
+        for payload in missed:
+            self.write(payload)
         self.send_control(RESUMED, b"null")
 
     async def _select_protocol(self, request: SelectProtocol) -> None:

@@ -54,7 +54,7 @@ class RoomPlacer:
     def _log(self) -> None:
         before, self._live_names = (
             self._live_names,
-            sorted(each.name for each in self._nodes.live_nodes()),
+            sorted(node.name for node in self._nodes.live_nodes()),
         )
         if before != self._live_names:
             logger.info("voice nodes changed working=%s", ",".join(self._live_names))
@@ -86,7 +86,7 @@ class RoomPlacer:
     def health(self) -> Sequence[MediaHealth]:
         """Return the state of the voice processes of all nodes."""
         return [
-            replace(each, process=f"{node.name}/{each.process}")
+            replace(process, process=f"{node.name}/{process.process}")
             for node in self._nodes.live_nodes()
-            for each in node.health
+            for process in node.health
         ]

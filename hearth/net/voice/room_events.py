@@ -164,8 +164,8 @@ class RoomNotifier:
         before = participant.slots.pop(mid, None)
         if user_id is not None:
             participant.slots[mid] = (user_id, ssrc)
-        for each in {before[0] if before else None, user_id} - {None}:
-            publisher = others.get(each or 0)
+        for publisher_id in {before[0] if before else None, user_id} - {None}:
+            publisher = others.get(publisher_id or 0)
             if publisher is not None:
                 participant.send(VIDEO, self._video_payload(participant, publisher))
                 publisher.watchers_changed = publisher.watchers_changed or kind == "screen"
@@ -173,7 +173,10 @@ class RoomNotifier:
     def on_demand(self, peer: MediaPeer, wanted: Mapping[int, int]) -> None:
         participant = self._participants.for_peer(peer)
         if participant is not None:
-            d: dict[str, Any] = {"any": 0, **{str(ssrc): each for ssrc, each in wanted.items()}}
+            d: dict[str, Any] = {
+                "any": 0,
+                **{str(ssrc): quality for ssrc, quality in wanted.items()},
+            }
             participant.send(MEDIA_SINK_WANTS, d)
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:

@@ -546,18 +546,18 @@ class LeaderClient:
     def _start_buffering(self) -> None:
         """Start holding back commits, and discard those of a leader that has since exited."""
         changes = (
-            each for each in self._buffered or () if not isinstance(each, Commit) or not each.loaded
+            item for item in self._buffered or () if not isinstance(item, Commit) or not item.loaded
         )
         self._missed = self._missed or any(changes)
         self._buffered, self._buffered_by_aggregate = [], {}
 
     def _flush_buffer(self) -> None:
         buffered, self._buffered, self._buffered_by_aggregate = self._buffered or [], None, {}
-        for each in buffered:
-            if isinstance(each, Commit):
-                self.bus.publish(each)
+        for item in buffered:
+            if isinstance(item, Commit):
+                self.bus.publish(item)
             else:
-                each()
+                item()
         self._synced.set()
         self._send_damaged(self._damaged)
 

@@ -270,9 +270,9 @@ class Leader:
         asyncio.get_running_loop().call_later(TRANSFER_GRACE_S, self._abort_transfers)
         with suppress(TimeoutError):
             async with asyncio.timeout(DRAIN_TIMEOUT_S):
-                for each in _request_all(self._connections, FrameKind.HOLD, b""):
+                for future in _request_all(self._connections, FrameKind.HOLD, b""):
                     with suppress(PeerClosedError, RemoteError):
-                        await each
+                        await future
 
     def _abort_transfers(self) -> None:
         """Make workers retry later. The third worker is already waiting for the next leader."""
@@ -322,9 +322,9 @@ class Leader:
 
     async def _collect_metrics(self, connections: Iterable[RpcConnection], *, own: bool) -> str:
         texts = [self._metrics()] if own else []
-        for each in _request_all(connections, FrameKind.METRICS, b""):
+        for future in _request_all(connections, FrameKind.METRICS, b""):
             with suppress(PeerClosedError, RemoteError):
-                texts.append((await each).decode())
+                texts.append((await future).decode())
         return merge_metrics(texts)
 
     def is_in_use(self, aggregate_id: int) -> bool:
@@ -341,20 +341,22 @@ class Leader:
         """Send a barrier to all workers; return the source worker's payload, if any."""
         pending = _request_all(self._connections, FrameKind.TAKE, _encode(barrier))
         own = self._transfers.apply_barrier(barrier)
-        found = [own] if own else []
+        payloads = [own] if own else []
         # Usually one worker has all of them, but a client may just have moved one elsewhere.
         await _collect(
-            pending, found, lambda: sum(map(count_sessions, found)) >= len(barrier.session_ids)
+            pending,
+            payloads,
+            lambda: sum(map(count_sessions, payloads)) >= len(barrier.session_ids),
         )
-        return merge_transfers(found)
+        return merge_transfers(payloads)
 
     async def _find(self, session_id: str, requester: RpcConnection | None) -> bytes:
         others = [connection for connection in self._connections if connection is not requester]
         pending = _request_all(others, FrameKind.FIND, session_id.encode())
         own = await self._transfers.find(session_id)
-        found = [own] if own else []
-        await _collect(pending, found, lambda: bool(found))
-        return found[0] if found else b""
+        payloads = [own] if own else []
+        await _collect(pending, payloads, lambda: bool(payloads))
+        return payloads[0] if payloads else b""
 
     # Connection handling
 
@@ -555,8 +557,8 @@ class Leader:
             return session_id not in self._sessions and session_id not in self._gateway.sessions
 
         # Each call yields, so a later session may have returned in the meantime.
-        gone = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
-        while batch := [*islice(gone, MAX_PRESENCE_BATCH)]:
+        offline = (SessionPresence(lost[i], i, "", None) for i in filter(is_gone, lost))
+        while batch := [*islice(offline, MAX_PRESENCE_BATCH)]:
             with suppress(ApiError):
                 body = SessionPresences(batch)
                 await dispatch(self._runtime, OPERATIONS["set_session_presences"], SYSTEM, {}, body)
@@ -598,4 +600,6 @@ async def _collect(
             waiting, timeout=deadline - loop.time(), return_when=asyncio.FIRST_COMPLETED
         )
         # A dead or failing worker has nothing to contribute.
-        found += [each.result() for each in done if each.exception() is None and each.result()]
+        found += [
+            future.result() for future in done if future.exception() is None and future.result()
+        ]

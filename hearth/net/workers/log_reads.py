@@ -61,20 +61,20 @@ _decode: Callable[[bytes], LogRead] = msgspec.msgpack.Decoder(LogRead).decode
 
 async def handle_log_read(log: MessageLog, frame: bytes) -> bytes:
     """Execute an encoded `LogRead` and return the encoded result."""
-    found: object
+    result: object
     match read := _decode(frame):
         case PageRead():
-            found = await log.page(
+            result = await log.page(
                 read.channel_id, read.limit, before=read.before, after=read.after
             )
         case FetchRead():
-            found = await log.fetch(read.places)
+            result = await log.fetch(read.places)
         case ExtrasRead():
-            found = await log.load_marks(read.channel_id, read.ids, read.user_id, cold=read.cold)
+            result = await log.load_marks(read.channel_id, read.ids, read.user_id, cold=read.cold)
         case MarksRead():
-            found = await log.mark_users(
+            result = await log.mark_users(
                 read.channel_id, read.id, read.name, read.after, read.limit
             )
         case CountRead():
-            found = await log.count_after(read.channel_id, read.after, read.most)
-    return msgspec.msgpack.encode(found)
+            result = await log.count_after(read.channel_id, read.after, read.most)
+    return msgspec.msgpack.encode(result)

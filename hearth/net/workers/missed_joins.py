@@ -39,11 +39,11 @@ class MissedJoinDetector:
             for session in hub.by_user.get(user_id, ()):
                 if session.cohort(aggregate_id) is None and in_shard(aggregate_id, session.shard):
                     await hub.add_to_guild(session, aggregate_id)
-        if found := await self._unfollowed_dms(batch):
+        if unfollowed := await self._unfollowed_dms(batch):
             await asyncio.sleep(PUBLISH_GRACE_S)
             # The response is ordered after all commits.
             await self._leader.refollow([], is_urgent=True)
-            for user_id, _ in found & await self._unfollowed_dms(batch):
+            for user_id, _ in unfollowed & await self._unfollowed_dms(batch):
                 for session in hub.by_user.get(user_id, ()):
                     self._gateway.invalidate(session)
         unverified -= batch
@@ -51,10 +51,10 @@ class MissedJoinDetector:
     async def _unfollowed_dms(self, user_ids: set[int]) -> set[tuple[int, int]]:
         """Return the (user, DM) pairs that this worker is not subscribed to."""
         hub = self._gateway.hub
-        found = await hub.runtime.metadata.memberships(user_ids, private=True)
+        memberships = await hub.runtime.metadata.memberships(user_ids, private=True)
         followed = hub.dms.users
         return {
             (i, aggregate_id)
-            for i, aggregate_id in found
+            for i, aggregate_id in memberships
             if i in hub.by_user and i not in followed.get(aggregate_id, ())
         }

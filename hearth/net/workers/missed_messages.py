@@ -36,7 +36,7 @@ async def find_missed_changes(
     rows = await runtime.log.journal(after, last - after)
     if [row.n for row in rows] != [*range(after + 1, last + 1)]:
         return None
-    found = MissedChanges()
+    missed = MissedChanges()
     entries = [entry for row in rows for entry in row.entries]
     unknown = {entry[1] for entry in entries if runtime.cached_aggregate_id_of(entry[1]) is None}
     await asyncio.gather(*map(runtime.aggregate_id_of, unknown))
@@ -45,10 +45,10 @@ async def find_missed_changes(
         if aggregate_id is None or (replicas is not None and aggregate_id not in replicas):
             continue
         if kind not in (EntryKind.CREATE, EntryKind.UPDATE, EntryKind.DELETE):
-            found.homes.add(aggregate_id)
+            missed.homes.add(aggregate_id)
         elif (event := _rebuild_event(runtime.log, kind, channel_id, message_id)) is not None:
-            found.commits.append(encode_commit(Commit(aggregate_id, 0, 0, events=[event])))
-    return found
+            missed.commits.append(encode_commit(Commit(aggregate_id, 0, 0, events=[event])))
+    return missed
 
 
 def _rebuild_event(log: MessageLog, kind: int, channel_id: int, message_id: int) -> Event | None:

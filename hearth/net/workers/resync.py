@@ -129,10 +129,12 @@ class ReplicaSync:
         self, gap: FailoverGap, after: int, last: int, aggregates: Container[int]
     ) -> FailoverGap:
         """Add the changes of these rows. A worker on the leader's machine reads them itself."""
-        found = await find_missed_changes(self._runtime, after, last, aggregates)
-        if found is None:
+        changes = await find_missed_changes(self._runtime, after, last, aggregates)
+        if changes is None:
             return replace(gap, complete=False)
-        return replace(gap, missed=[*map(decode_commit, found.commits)], unrecoverable=found.homes)
+        return replace(
+            gap, missed=[*map(decode_commit, changes.commits)], unrecoverable=changes.homes
+        )
 
     async def _reload_tokens(self) -> None:
         """Reload tokens, because a leader may have revoked some without publishing it."""
@@ -150,7 +152,7 @@ class ReplicaSync:
         """Return `_leader_version` of the replicas that cannot wait for a fingerprint, by key."""
         aggregate_ids = aggregates.keys()
         if gap.complete and self._leader.has_fingerprints:
-            aggregate_ids &= {*gap.unrecoverable, *(each.aggregate_id for each in gap.missed)}
+            aggregate_ids &= {*gap.unrecoverable, *(commit.aggregate_id for commit in gap.missed)}
         due = [
             aggregates[aggregate_id]
             for aggregate_id in aggregate_ids
@@ -171,9 +173,9 @@ class ReplicaSync:
         if remote is None or aggregate.snapshot is None:
             return None
         buffered = [
-            each
-            for each in self._leader.buffered_commits(aggregate.id)
-            if 0 < each.version <= remote.n
+            commit
+            for commit in self._leader.buffered_commits(aggregate.id)
+            if 0 < commit.version <= remote.n
         ]
         if stored_parts(_replay(aggregate.snapshot, buffered)) != stored_parts(remote):
             return None
@@ -291,7 +293,8 @@ def _adopt_thread_state(
     snapshot.archived = archived
     remote = {count.thread_id: count for count in counts}
     snapshot.threads = {
-        id: replace(each, count=remote.get(id, each.count)) for id, each in snapshot.threads.items()
+        id: replace(thread, count=remote.get(id, thread.count))
+        for id, thread in snapshot.threads.items()
     }
 
 
@@ -308,6 +311,6 @@ async def announce_sessions(gateway: Gateway, session_ids: Sequence[str]) -> Non
     """Announce session presences to the leader in batches, so messages aren't delayed."""
     for batch_ids in _batches(session_ids, BATCH_SIZE):
         batch = map(gateway.sessions.get, batch_ids)
-        present = [each for each in batch if each is not None and each.present]
-        if tasks := [gateway.announce(each) for each in present]:
+        present = [candidate for candidate in batch if candidate is not None and candidate.present]
+        if tasks := [gateway.announce(candidate) for candidate in present]:
             await asyncio.wait(tasks)

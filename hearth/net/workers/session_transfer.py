@@ -143,10 +143,10 @@ class SessionTransfers:
         re-identifies.
         """
         await self._wait_for_transfer(session_id)
-        found = self.describe(session_id)
+        description = self.describe(session_id)
         if not await self._verify([session_id]):
             return b""
-        return self.describe(session_id) or found  # A third worker may have it now.
+        return self.describe(session_id) or description  # A third worker may have it now.
 
     async def _verify(self, session_ids: Sequence[str]) -> bool:
         """Verify any of these sessions that need it; return False on failure."""
@@ -183,7 +183,9 @@ class SessionTransfers:
             with suppress(ApiError):
                 if batch:
                     await hand_over(
-                        _encode([dump_session(self._gateway, each, []) for each in batch])
+                        _encode(
+                            [dump_session(self._gateway, session_id, []) for session_id in batch]
+                        )
                     )
             if not sessions and not self._in_transit:
                 return
@@ -207,15 +209,16 @@ class SessionTransfers:
             if session_id in sessions and session_id not in self._in_transit
         ]
         # After a failover since `find`, the new worker must ask again.
-        leaving = [sessions[each] for each in ids if not self.is_unverified(each)]
+        leaving = [sessions[session_id] for session_id in ids if not self.is_unverified(session_id)]
         if not leaving:
             return b""
         self._released_at = self._gateway.runtime.clock.now()
         payloads = PayloadTable()
         described = [
-            dump_session(self._gateway, each, payloads.add_events(each)) for each in leaving
+            dump_session(self._gateway, session_id, payloads.add_events(session_id))
+            for session_id in leaving
         ]
-        voice = [self._gateway.release(each) for each in leaving]
+        voice = [self._gateway.release(session_id) for session_id in leaving]
         return _encode(_TransferPayload(payloads.rows, described, voice))
 
     # Target worker
@@ -249,11 +252,11 @@ class SessionTransfers:
         deadline = now() + FETCH_TIMEOUT_S
         try:
             while now() < deadline:
-                found = await self._peers.find_session(session_id)
-                if not found:
+                description = await self._peers.find_session(session_id)
+                if not description:
                     logger.info("session not found session=%s", session_id)
                     return True
-                (saved,) = msgspec.msgpack.decode(found, type=tuple[SavedSession])
+                (saved,) = msgspec.msgpack.decode(description, type=tuple[SavedSession])
                 if saved.token != token:
                     return True
                 await self._wait_for_transfer(session_id)
@@ -274,18 +277,18 @@ class SessionTransfers:
         # A client may resume here while its session is already in transit.
         moving = {saved.id: saved for saved in found if saved.id not in self._gateway.sessions}
         others = moving.keys() & self._in_transit.keys()
-        for each in others:
-            del moving[each]
+        for other in others:
+            del moving[other]
         done = asyncio.Event()
         self._in_transit |= dict.fromkeys(moving, done)
         try:
             await self._transfer([*moving.values()])
         finally:
-            for each in moving:
-                del self._in_transit[each]
+            for other in moving:
+                del self._in_transit[other]
             done.set()
-        for each in others:
-            await self._wait_for_transfer(each)
+        for other in others:
+            await self._wait_for_transfer(other)
 
     async def _transfer(self, found: Sequence[SavedSession]) -> None:
         hub = self._gateway.hub
@@ -336,10 +339,12 @@ class SessionTransfers:
             return
         with suppress(ApiError, DatabaseUnavailableError):  # The sessions matter more.
             audiences = await runtime.metadata.presence_audiences(user_ids)
-            friends = {friend for _, each in audiences.values() for friend in each}
+            friends = {friend for _, friend_ids in audiences.values() for friend in friend_ids}
             unknown = friends - router.online_friends - router.online_in_ready
-            found = await get_presences(runtime, [*unknown])
-            router.online_in_ready.update(i for i, each in found.items() if each is not None)
+            presences = await get_presences(runtime, [*unknown])
+            router.online_in_ready.update(
+                i for i, friend_ids in presences.items() if friend_ids is not None
+            )
 
     def _join_incoming(self, session_ids: Iterable[str]) -> None:
         hub = self._gateway.hub

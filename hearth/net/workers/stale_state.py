@@ -93,12 +93,12 @@ class StaleStateReaper:
         await confirmed.wait()
         await asyncio.sleep(OFFLINE_DELAY_S - self._voice_grace_s)
         removed = [
-            (aggregate, each)
+            (aggregate, presence)
             for aggregate, entries in presences
-            for each in self._stale_presences(aggregate, entries)
+            for presence in self._stale_presences(aggregate, entries)
         ]
         self._remove(removed)
-        self._unverified.update(each.user_id for _, each in removed)
+        self._unverified.update(presence.user_id for _, presence in removed)
         self._unverified -= self._router.online_friends
         for user_id in [*self._unverified]:
             await retry_until_available(partial(self._notify_friends, user_id))
@@ -131,7 +131,9 @@ class StaleStateReaper:
             return []
         now = aggregate.snapshot.presences
         return [
-            each.for_user(user_id) for user_id, each in entries.items() if now.get(user_id) is each
+            presence.for_user(user_id)
+            for user_id, presence in entries.items()
+            if now.get(user_id) is presence
         ]
 
     def _remove(self, stale: Iterable[StaleEntity]) -> None:

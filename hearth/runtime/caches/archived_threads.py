@@ -71,18 +71,18 @@ class ArchivedThreadCache:
 
     async def _load(self, aggregate: Aggregate, thread_id: int) -> Exception | None:
         try:
-            found = await self._metadata.threads(aggregate.id, [thread_id])
+            rows = await self._metadata.threads(aggregate.id, [thread_id])
         except Exception as error:  # noqa: BLE001 - each caller raises it
             return error
         finally:
             del self._loading[thread_id]
         snapshot = aggregate.snapshot
-        if not found or snapshot is None or snapshot.thread(thread_id) is not None:
+        if not rows or snapshot is None or snapshot.thread(thread_id) is not None:
             return None
         # The channel or some members may have left the guild during the read.
-        (thread,) = found
+        (thread,) = rows
         if thread.channel.archived and thread.channel.parent_id in snapshot.channels:
-            members = {i: each for i, each in thread.members.items() if i in snapshot.members}
+            members = {i: member for i, member in thread.members.items() if i in snapshot.members}
             if len(snapshot.archived) >= SOFT_LIMIT:
                 self._unload(aggregate, OVER_LIMIT_TTL_S)
             self._publish(aggregate, thread_rows([replace(thread, members=members)]), ())

@@ -18,10 +18,10 @@ class CommandListCache:
 
     def get(self, key: CommandListKey) -> bytes | None:
         """Return a cached list, if any."""
-        found = self._entries.pop(key, None)
-        if found is not None:
-            self._entries[key] = found
-        return found
+        cached = self._entries.pop(key, None)
+        if cached is not None:
+            self._entries[key] = cached
+        return cached
 
     def put(self, key: CommandListKey, rendered: bytes) -> None:
         """Cache a list."""

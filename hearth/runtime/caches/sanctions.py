@@ -33,8 +33,8 @@ class SanctionCache:
 
     async def departure(self, guild_id: int, user_id: int) -> Departure | None:
         """Return how a user last left a guild."""
-        found = await self._read(self._metadata.list_departures, guild_id, (user_id,))
-        return found[0] if found else None
+        departures = await self._read(self._metadata.list_departures, guild_id, (user_id,))
+        return departures[0] if departures else None
 
     async def has_verified_email(self, user_id: int) -> bool:
         """Return whether a user has confirmed their current email address."""

@@ -49,16 +49,16 @@ class TokenCache:
         user = self._users.get(caller.user_id)
         if user is None:
             return None
-        who = Principal(
+        principal = Principal(
             kind="bot" if user.bot else "user",
             user_id=user.id,
             token=digest,
             mfa=caller.mfa,
             content=caller.flags & CONTENT_INTENT_FLAGS != 0,
         )
-        self._principals[digest] = who
+        self._principals[digest] = principal
         self.used.add(digest)
-        return who
+        return principal
 
     def is_cached(self, principal: Principal) -> bool:
         """Return whether a caller's token is still in the cache, and therefore valid."""
@@ -72,7 +72,9 @@ class TokenCache:
             if isinstance(entity, Application):
                 # The bot's access to message content may have changed.
                 cached = self._principals.items()
-                for digest in [each for each, caller in cached if caller.user_id == entity.bot_id]:
+                for digest in [
+                    token_key for token_key, caller in cached if caller.user_id == entity.bot_id
+                ]:
                     del self._principals[digest]
                 self._revocations += 1
             elif isinstance(entity, Token):  # A paused token is valid again.

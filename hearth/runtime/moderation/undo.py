@@ -48,9 +48,13 @@ async def record_commit(
     if not entries:
         return []
     pairs: list[EntityChange] = [
-        (_current_state(before, each), each) for each in save if isinstance(each, UndoableEntity)
+        (_current_state(before, saved_entity), saved_entity)
+        for saved_entity in save
+        if isinstance(saved_entity, UndoableEntity)
     ]
-    pairs += [(each, None) for each in delete if isinstance(each, UndoableEntity)]
+    pairs += [
+        (saved_entity, None) for saved_entity in delete if isinstance(saved_entity, UndoableEntity)
+    ]
     if entries[0].action_type in PER_COMMIT_ACTIONS:
         if any(_is_bot_role(pair) for pair in pairs):
             return []  # A bot joined or left, which only its owner can redo.
@@ -74,7 +78,7 @@ async def record_action(
 ) -> list[Entity]:
     """Return the action for the changes in `pairs`, if any, with its retained data."""
     effects = tuple(
-        [await _with_lost_access(runtime, action, each) for each in compute_effects(pairs)]
+        [await _with_lost_access(runtime, action, effect) for effect in compute_effects(pairs)]
     )
     if not effects:
         return []

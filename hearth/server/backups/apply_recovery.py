@@ -149,8 +149,8 @@ def _try_carry_over(data: Path, carry: Callable[[str, Path], bool]) -> bool:
     try:
         lock_fd = lock_directory(data)
         try:
-            kept = swap.list_rolled_back(data)
-            return bool(kept) and carry(immutable_uri(kept[-1]), data / METADATA_FILE)
+            rolled_back = swap.list_rolled_back(data)
+            return bool(rolled_back) and carry(immutable_uri(rolled_back[-1]), data / METADATA_FILE)
         finally:
             os.close(lock_fd)
     except (AlreadyRunningError, OSError) as error:

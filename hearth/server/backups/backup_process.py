@@ -197,16 +197,16 @@ class _BackupRun:
         if intact := [record for record in records if not record.archive_damaged]:
             record = secrets.choice(intact)
             with self._repository.temp_file() as path:
-                found = await self._repository.destination.get(
+                downloaded = await self._repository.destination.get(
                     backup_key(record.name, ARCHIVE_SUFFIX), path
                 )
-                if found and await asyncio.to_thread(digest_file, path) != record.archive:
+                if downloaded and await asyncio.to_thread(digest_file, path) != record.archive:
                     await self._repository.save(replace(record, archive_damaged=True))
 
     async def _prune(self, spare: Collection[str] = ()) -> list[str]:
         """Delete expired backups, and return the problems found in the others."""
         contents = await self._repository.list_backups()
-        names = [each.name for each in find_expired(contents.records, self._retention)]
+        names = [record.name for record in find_expired(contents.records, self._retention)]
         await self._repository.remove(names)
         self._report.removed += names
         self._report.kept = [record for record in contents.records if record.name not in names]

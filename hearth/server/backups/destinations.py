@@ -47,7 +47,9 @@ def is_same_disk(one: Path, other: Path) -> bool:
 
     def disk(path: Path) -> int:
         path = path.absolute()
-        return next(each for each in (path, *path.parents) if each.exists()).stat().st_dev
+        return (
+            next(ancestor for ancestor in (path, *path.parents) if ancestor.exists()).stat().st_dev
+        )
 
     return disk(one) == disk(other)
 

@@ -149,8 +149,8 @@ class RecoveryManager:
         def read() -> tuple[str | None, list[Path]]:
             return find_restore_blocker(config), swap.list_replaced(data)
 
-        obstacle, kept = await asyncio.to_thread(read)
-        state = RecoveryState(obstacle=obstacle, prepared=self._prepared, kept=[*map(str, kept)])
+        obstacle, saved = await asyncio.to_thread(read)
+        state = RecoveryState(obstacle=obstacle, prepared=self._prepared, kept=[*map(str, saved)])
         last, revived = await self._read_last_result()
         if last is not None:
             users = await self._runtime.metadata.users(revived.accounts[:MAX_NAMES])
@@ -176,9 +176,9 @@ class RecoveryManager:
         if last is None or runtime.wall_ms() >= last.entry.at_ms + RESULT_TTL_S * 1000:
             return None, RevivedData()
         lists = [last.earlier] if last.failure else [last.earlier, last.returned]
-        ids = {id for each in lists for id in each.accounts}
+        ids = {id for deletions in lists for id in deletions.accounts}
         revived = sorted(ids - await runtime.metadata.deleted_user_ids(ids))
-        return last, RevivedData(revived, any(each.authors for each in lists))
+        return last, RevivedData(revived, any(deletions.authors for deletions in lists))
 
     async def run(
         self, form: RecoveryForm, entry: OperatorLogEntry, task: MaintenanceTask
@@ -292,9 +292,11 @@ class RecoveryManager:
                 "The settings of backups or certificates have changed. Fetch it again."
             )
         await asyncio.to_thread(_require_restorable, config)
-        kept = await asyncio.to_thread(swap.unused_name, data, entry.at_ms / 1000)
+        replaced_name = await asyncio.to_thread(swap.unused_name, data, entry.at_ms / 1000)
         returned = await asyncio.to_thread(_revived_by_restore, data)
-        plan = RecoveryPlan(entry=entry, backup=ready.backup, kept=kept, new_place=ready.new_place)
+        plan = RecoveryPlan(
+            entry=entry, backup=ready.backup, kept=replaced_name, new_place=ready.new_place
+        )
         await self._stop_for(replace(plan, returned=returned))
 
     async def _roll_back(self, version: str, entry: OperatorLogEntry) -> None:
@@ -412,8 +414,8 @@ def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig
 
 def _uses_external_storage(config: Config) -> bool:
     storage = config.storage
-    named = storage.metadata or storage.messages or storage.counters or storage.files != "disk"
-    return bool(named or get_bucket_url(config.server.data))
+    configured = storage.metadata or storage.messages or storage.counters or storage.files != "disk"
+    return bool(configured or get_bucket_url(config.server.data))
 
 
 def find_restore_blocker(config: Config) -> str | None:
@@ -465,6 +467,6 @@ def _require_space(config: Config) -> None:
 
 
 def _delete_replaced_data(data: Path) -> None:
-    for each in swap.list_replaced(data):
-        snapshot.discard(data, str(each.relative_to(data)))
+    for path in swap.list_replaced(data):
+        snapshot.discard(data, str(path.relative_to(data)))
     snapshot.clean_up(data)

@@ -163,13 +163,15 @@ async def _preserve_settings(
 
     The backup may contain an outdated destination, password, key or retention policy.
     """
-    ids = [each.id for each in await runtime.metadata.operators() if each.disabled == ACTIVE]
+    ids = [
+        account.id for account in await runtime.metadata.operators() if account.disabled == ACTIVE
+    ]
     deleted, _ = find_revived(
         readonly_uri(request.data / METADATA_FILE),
         readonly_uri(request.work / FETCHED_DIR / METADATA_FILE),
     )
     ids = [id for id in ids if id not in deleted]
-    operators += sorted(each.username for each in await runtime.metadata.users(ids))
+    operators += sorted(account.username for account in await runtime.metadata.users(ids))
     key, row = runtime.settings.key, await runtime.metadata.stored_settings()
     stored = (None if row is None else decrypt_settings(key, row.content)) or {}
     dropped = ("tls.", *DESTINATION_SETTINGS) if request.place else ("tls.", "backups.")

@@ -102,20 +102,20 @@ class SchedulerState(Struct):
 
 def last_due(times: Sequence[str], wall: float) -> float:
     """Return the last moment until `wall` at which the local clock showed one of `times`."""
-    return max(each for each in _scheduled_times(times, wall) if each <= wall)
+    return max(due for due in _scheduled_times(times, wall) if due <= wall)
 
 
 def next_due(times: Sequence[str], wall: float) -> float:
     """Return the first moment after `wall` at which the local clock shows one of `times`."""
-    return min(each for each in _scheduled_times(times, wall) if each > wall)
+    return min(due for due in _scheduled_times(times, wall) if due > wall)
 
 
 def _scheduled_times(times: Sequence[str], wall: float) -> Iterator[float]:
     today = datetime.fromtimestamp(wall).date()
     for days in range(-2, 3):
-        for each in times:
+        for time_of_day in times:
             day = today + timedelta(days=days)
-            yield datetime.combine(day, time.fromisoformat(each)).timestamp()
+            yield datetime.combine(day, time.fromisoformat(time_of_day)).timestamp()
 
 
 def start_backups(live: LiveSettings, runtime: Runtime, metrics: Metrics) -> None:
@@ -175,7 +175,7 @@ async def _disable(runtime: Runtime, data: Path) -> None:
         await raise_alert(runtime, DISABLED_ALERT, text, remedy)
         alerts = runtime.alerts
         if DISABLED_ALERT not in alerts.unsaved and any(
-            each.key == DISABLED_ALERT for each in alerts.active()
+            alert.key == DISABLED_ALERT for alert in alerts.active()
         ):
             with suppress(OSError):  # The next start raises the alert again.
                 await asyncio.to_thread((data / DISABLED_MARKER).touch, 0o600)
@@ -194,7 +194,7 @@ class BackupScheduler:
         self._closed = False
         self._reconfiguring = False
         """Whether a run with the previous settings is being stopped."""
-        self._failures = {f'step="{each}"': 0 for each in ("backup", "test", "place")}
+        self._failures = {f'step="{step}"': 0 for step in ("backup", "test", "place")}
         self._sent_bytes = 0
         self._duration_s = 0.0
 
@@ -393,7 +393,7 @@ class BackupScheduler:
                     "backup restored and compared name=%s files=%d", record.name, record.files
                 )
         if report.kept:
-            passed = [each.made_at.timestamp() for each in report.kept if each.is_verified]
+            passed = [record.made_at.timestamp() for record in report.kept if record.is_verified]
             state = self._state
             state.made_at, state.count = report.kept[-1].made_at.timestamp(), len(report.kept)
             state.passed_at, state.kept = passed[-1] if passed else 0, report.kept

@@ -68,7 +68,7 @@ async def verify_backup(
         )
         result.damaged_files = damaged
         result.faults += [
-            f"File {each} is damaged or missing at the destination." for each in damaged
+            f"File {entry} is damaged or missing at the destination." for entry in damaged
         ]
         await asyncio.to_thread(
             finalize_restore, scratch, manifest, None, None, local_storage.map_size_bytes
@@ -116,4 +116,4 @@ async def _find_missing_files(runtime: Runtime, listed: set[str]) -> list[str]:
     while held := await runtime.metadata.referenced_blobs(after, 500):
         after = held[-1]
         missing += [hash for hash in map(bytes.hex, held) if hash not in listed]
-    return [f"File {each} is not in the backup, and something refers to it." for each in missing]
+    return [f"File {entry} is not in the backup, and something refers to it." for entry in missing]

@@ -241,13 +241,13 @@ class NodeAgent:
         async def collect() -> list[NodeAddress]:
             assert self._node is not None
             assert self._node.gossip is not None
-            return [*{each.address for each in self._node.gossip.running} - {self._address}]
+            return [*{peer.address for peer in self._node.gossip.running} - {self._address}]
 
         return await self._run_on_cluster_loop(collect())
 
     async def wait_until_serving(self) -> None:
         """Wait until a worker of this node serves clients."""
-        while all(each.lag_s is None for each in [*self._discovery.loads.values()]):  # noqa: ASYNC110
+        while all(load.lag_s is None for load in [*self._discovery.loads.values()]):  # noqa: ASYNC110
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def read_note(self, name: str) -> bytes:
@@ -492,7 +492,7 @@ class NodeAgent:
             ClusterView(address, leader.epoch, cut_off, searches=True, in_doubt=in_doubt)
         )
         found = (
-            each for each in node.gossip.running if each.address == address and not leader.here
+            peer for peer in node.gossip.running if peer.address == address and not leader.here
         )
         self._remote_leader = next(found, None)
         self._healthy_nodes = node.gossip.healthy_addresses
@@ -505,7 +505,7 @@ class NodeAgent:
         assert self._node is not None
         assert self._node.gossip is not None
         # A node's workers keep running if only its agent has restarted.
-        if all(each.address != report.node.address for each in self._node.gossip.running):
+        if all(peer.address != report.node.address for peer in self._node.gossip.running):
             with suppress(RuntimeError):  # The server has just stopped.
                 self._server_loop.call_soon_threadsafe(
                     self._leader.disconnect_node, report.node.address

@@ -50,7 +50,7 @@ class HealthMonitor:
         """The replica of the messages while another node serves."""
         self.newer_migrations: list[str] = []
         """The migrations that the database has, and this version lacks."""
-        self._known_migrations = {each.name for each in load_migrations()}
+        self._known_migrations = {migration.name for migration in load_migrations()}
 
     @property
     def reason(self) -> str:

@@ -31,19 +31,19 @@ async def collect_status(
     assert node.gossip is not None
     assert node.lease is not None
     voters, eligible = node.lease.voters.addresses, node.gossip.eligible_addresses
-    running = sorted(node.gossip.running, key=lambda each: each.name)
-    loads = await asyncio.gather(*(_fetch_load(services, each.address) for each in running))
+    running = sorted(node.gossip.running, key=lambda peer: peer.name)
+    loads = await asyncio.gather(*(_fetch_load(services, peer.address) for peer in running))
     nodes = [
         NodeStatus(
-            each.name,
-            _format_address(each.address),
-            each.address in voters,
-            each.address in eligible,
+            peer.name,
+            _format_address(peer.address),
+            peer.address in voters,
+            peer.address in eligible,
             load,
         )
-        for each, load in zip(running, loads, strict=True)
+        for peer, load in zip(running, loads, strict=True)
     ]
-    addresses = {each.address for each in running}
+    addresses = {peer.address for peer in running}
     leader_address = None if leader is None else leader.address
     since, ahead_s, database = 0, 0.0, ""
     try:

@@ -93,6 +93,6 @@ def get_push_contact(config: Config) -> str | None:
     url = urlsplit(config.http.public_url or "")
     host = url.hostname or ""
     last = host.rpartition(".")[2]
-    named = "." in host and last.isascii() and last.isalpha()
+    is_domain = "." in host and last.isascii() and last.isalpha()
     local = last in ("local", "lan", "localhost", "internal", "home")
-    return f"https://{host}" if url.scheme == "https" and named and not local else None
+    return f"https://{host}" if url.scheme == "https" and is_domain and not local else None

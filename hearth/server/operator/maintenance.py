@@ -117,10 +117,12 @@ class MaintenanceService:
         state = CertificateState(origin=self._runtime.settings.origin, names=[*tls.hosts])
         if https is None or https.certificate is None:
             return state
-        found, renewer = https.certificate, https.renewer
+        certificate, renewer = https.certificate, https.renewer
         state.source = "files" if renewer is None else "own" if tls.uses_local_ca else "acme"
         state.ends_at = (
-            None if found.not_after is None else _format_time(found.not_after.timestamp())
+            None
+            if certificate.not_after is None
+            else _format_time(certificate.not_after.timestamp())
         )
         if renewer is not None:
             state.renews_at = _format_time(renewer.next_attempt_at)
@@ -134,10 +136,12 @@ class MaintenanceService:
             self._live.config, *args, "--json", timeout_s=3 * DOCTOR_TIMEOUT_S
         )
         try:
-            found = msgspec.json.decode(result.output, type=DoctorOutput).findings
+            findings = msgspec.json.decode(result.output, type=DoctorOutput).findings
         except msgspec.DecodeError:
             return [TaskFinding("server", "trouble", f"The checks could not run. {result.error}")]
-        return msgspec.convert([{"check": args[1], **each} for each in found], list[TaskFinding])
+        return msgspec.convert(
+            [{"check": args[1], **finding} for finding in findings], list[TaskFinding]
+        )
 
     async def _send_test_email(self, address: str) -> TaskFinding:
         """Send a test email with a new client, so that earlier failures cause no backoff."""

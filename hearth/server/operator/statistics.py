@@ -130,7 +130,9 @@ class StatisticsCollector:
             self._totals.append(totals)
         seconds = max(totals.now - since.now, 1.0)
         online, in_voice = _count_users(runtime)
-        media = (each.resident_bytes for each in runtime.voice.health() if each.process.isdecimal())
+        media = (
+            health.resident_bytes for health in runtime.voice.health() if health.process.isdecimal()
+        )
         lag_s = metrics["loop_lag_minute_seconds" if keep else "loop_lag_seconds"]
         return StatisticsSample(
             online=online,

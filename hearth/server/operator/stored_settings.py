@@ -97,12 +97,12 @@ class LiveSettings:
         ]
 
     def show(self) -> SettingList:
-        fixed, shown = get_locked_settings(self._base), dict[str, SettingInfo]()
+        fixed, settings = get_locked_settings(self._base), dict[str, SettingInfo]()
         for name in EDITABLE_SETTINGS:
             value = get_setting(self.config, name)
             # A URL from the config file can contain a token.
             secret = name in WRITE_ONLY_SETTINGS or (name == "updates.url" and name in fixed)
-            shown[name] = SettingInfo(
+            settings[name] = SettingInfo(
                 value=value is not None if secret else msgspec.to_builtins(value, enc_hook=str),
                 default=get_setting_field(name).default,
                 secret=secret,
@@ -111,7 +111,7 @@ class LiveSettings:
                 at_start=name in RESTART_REQUIRED,
                 fault=self._errors.get(name),
             )
-        return SettingList(shown)
+        return SettingList(settings)
 
     async def change(self, values: Mapping[str, Any]) -> None:
         async with self._lock:
@@ -129,13 +129,13 @@ class LiveSettings:
 
     def _validate(self, values: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, str]:
         """Return an error message for each invalid setting."""
-        after, found = apply_stored(self._base, stored)
-        given = {name for name, value in values.items() if value is not None}
+        after, applied = apply_stored(self._base, stored)
+        submitted = {name for name, value in values.items() if value is not None}
         # An earlier fault must not prevent other changes.
-        errors = {k: text for k, text in found.items() if k in given or k not in self._errors}
-        for name in given - set(EDITABLE_SETTINGS):
+        errors = {k: text for k, text in applied.items() if k in submitted or k not in self._errors}
+        for name in submitted - set(EDITABLE_SETTINGS):
             errors[name] = "The console cannot change this setting."
-        for name in given & get_locked_settings(self._base):
+        for name in submitted & get_locked_settings(self._base):
             errors[name] = "The config file or the environment decides this setting."
         if not errors:
             for name in find_redirected_secrets(self.config, after, values):
@@ -196,7 +196,7 @@ def _validate_folder(folder: Path, data: Path) -> str | None:
             if folder.parent.is_dir():
                 return None
             return "The folder above this one does not exist. Check that the disk is mounted."
-        names = {each.name for each in folder.iterdir()} - {"lost+found"}
+        names = {entry.name for entry in folder.iterdir()} - {"lost+found"}
         if not names or (names <= _REPOSITORY_ENTRIES and (folder / "backups/owner.json").exists()):
             return None
     except (OSError, RuntimeError, ValueError):

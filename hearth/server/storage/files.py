@@ -64,7 +64,9 @@ class FileStorage(Struct, frozen=True):
                 health.connect(alert_reporter(runtime, f"bucket-{access}"))
         # After a transfer, messages can still name uploads that are in the former bucket.
         buckets = [
-            each for each in (current, previous) if not isinstance(each, DiskBlobStore | None)
+            backend
+            for backend in (current, previous)
+            if not isinstance(backend, DiskBlobStore | None)
         ]
         if not buckets:
             return
@@ -301,13 +303,13 @@ async def _open_bucket(
     )
 
 
-def _wrong_backend_error(known: str, wanted: str) -> StorageOpenError:
+def _wrong_backend_error(known: str, configured: str) -> StorageOpenError:
     where = "on the disk" if known == DISK else f"in {known}"
-    text = f"The files of this server are {where}, but files in section [storage] is {wanted}."
-    if wanted == DISK:
+    text = f"The files of this server are {where}, but files in section [storage] is {configured}."
+    if configured == DISK:
         # This is the default, so the command may lack the server's settings.
         text += " Pass the server's config file with --config."
         return StorageOpenError(
-            f"{text} To move the files to the disk: hearth files copy --to {wanted}"
+            f"{text} To move the files to the disk: hearth files copy --to {configured}"
         )
-    return StorageOpenError(f"{text} Copy them first: hearth files copy --to {wanted}")
+    return StorageOpenError(f"{text} Copy them first: hearth files copy --to {configured}")

@@ -90,7 +90,7 @@ class HttpsManager:
     async def wait_for_certificate(self, stop: asyncio.Event) -> None:
         """Wait until there is a valid certificate, an attempt fails, or the server stops."""
         if self.renewer is not None:
-            waits = [asyncio.create_task(each.wait()) for each in (self.renewer.attempted, stop)]
+            waits = [asyncio.create_task(event.wait()) for event in (self.renewer.attempted, stop)]
             await asyncio.wait(
                 waits, timeout=FIRST_CERT_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
             )
@@ -111,7 +111,7 @@ def create_trust_page(config: Config) -> TrustPage:
     tls, origin = config.tls, config.http.public_url or ""
     if not tls.uses_local_ca:
         return TrustPage()
-    ports = [int(each.rpartition(":")[2]) for each in tls.redirect]
+    ports = [int(address.rpartition(":")[2]) for address in tls.redirect]
     base = format_origin("http", tls.names[0], ports[0]) if ports else origin
     return TrustPage(config.server.data / CA_FILE, base + TRUST_PATH, origin)
 

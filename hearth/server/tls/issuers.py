@@ -80,7 +80,7 @@ class AcmeIssuer:
                 except ChallengeError as error:
                     errors[kind] = error
                 else:
-                    self._challenge_types.sort(key=lambda each: each != kind)
+                    self._challenge_types.sort(key=lambda candidate: candidate != kind)
                     logger.info("certificate issued challenge=%s", kind)
                     return issued
         details = "; ".join(dict.fromkeys(map(str, errors.values())))

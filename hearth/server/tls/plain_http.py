@@ -25,7 +25,9 @@ class PlainHttpListeners:
     async def open(self, address: str) -> bool:
         """Listen on one more address. If that fails, log the reason and return False."""
         try:
-            opened = [Listener(self._http, each, None) for each in bind_sockets([address], [])]
+            opened = [
+                Listener(self._http, listener, None) for listener in bind_sockets([address], [])
+            ]
             for listener in opened:
                 await listener.open()
         except OSError as error:

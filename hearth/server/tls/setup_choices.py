@@ -63,7 +63,7 @@ class SetupPlanner:
         secure = [setup.https_port, *(FALLBACK_PORTS if mode == "home" else ())]
         plain = [setup.http_port, *([setup.port] if mode == "home" else ())]
         loopback = loopback_address(host) if mode == "home" else None
-        listen, redirect = (self._first_free(each, loopback) for each in (secure, plain))
+        listen, redirect = (self._first_free(number, loopback) for number in (secure, plain))
         if not listen:
             raise InvalidChoiceError("port")
         issuer = "own" if mode == "home" else "acme"
@@ -74,10 +74,10 @@ class SetupPlanner:
         if (
             not loopback
             and parse_ip(host) is not None
-            and host != (own := setup.host or local_ipv4())
+            and host != (local_host := setup.host or local_ipv4())
         ):
             # The address is behind NAT, so the media server cannot detect it.
-            values["voice"] = {"addresses": [host, own]}
+            values["voice"] = {"addresses": [host, local_host]}
         return values
 
     def _first_free(self, ports: list[int], host: str | None) -> list[str]:

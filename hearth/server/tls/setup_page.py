@@ -127,12 +127,16 @@ class SetupPage:
             self._on_close()
             return
         port = self._config.setup.port
-        taken = {each.address for each in (*listeners, *https.ports.listeners) if each.address}
-        self._choices = SetupPlanner(self._config, {port, *(each for _, each in taken)})
+        taken = {
+            candidate.address
+            for candidate in (*listeners, *https.ports.listeners)
+            if candidate.address
+        }
+        self._choices = SetupPlanner(self._config, {port, *(candidate for _, candidate in taken)})
         self._opened.set()
         reached: list[str] = []
         for host in dict.fromkeys((self._address, LOOPBACK)):
-            has_it = any((each, port) in taken for each in (host, "::", "0.0.0.0"))  # noqa: S104
+            has_it = any((candidate, port) in taken for candidate in (host, "::", "0.0.0.0"))  # noqa: S104
             if has_it or await https.setup_ports.open(format_host_port(host, port)):
                 reached.append(host)
         if self._print_link is not None and reached:
@@ -195,8 +199,8 @@ class SetupPage:
 
     async def _state(self) -> SetupState:
         chosen = self._next or self._current_choice()
-        found = None if self._next else await asyncio.to_thread(self._choices.check_port)
-        blocked = found and BlockedPort(*found, identify_proxy(found.program))
+        detected = None if self._next else await asyncio.to_thread(self._choices.check_port)
+        blocked = detected and BlockedPort(*detected, identify_proxy(detected.program))
         port = self._config.setup.port
         address = self._host_address or self._address
         return SetupState(address, is_private(address), port, blocked, chosen)

@@ -177,8 +177,8 @@ class UpdateChecker:
         file = folder / f"hearth-{self._newer}-linux-{_ARCHITECTURES.get(machine, machine)}"
         try:
             await asyncio.to_thread(folder.mkdir, 0o700, exist_ok=True)
-            for each in (Path(f"{file}.minisig"), file):
-                await download_release(config.updates.url, get_release_route(config), each)
+            for path in (Path(f"{file}.minisig"), file):
+                await download_release(config.updates.url, get_release_route(config), path)
             result = await run_command(
                 config, "upgrade", str(file), timeout_s=INSTALL_TIMEOUT_S, detached=True
             )

@@ -34,7 +34,7 @@ def wait_for_orphans(config: Config) -> None:
 def _is_in_use(config: Config) -> bool:
     """Return whether the lock or an address is in use. Startup reports other errors."""
     inherits = os.environ.get("LISTEN_PID") == str(os.getpid())
-    addresses = [each for each in config.http.listen if each != INHERITED]
+    addresses = [sock for sock in config.http.listen if sock != INHERITED]
     if inherits and INHERITED not in config.http.listen:
         addresses = []
     try:
@@ -45,6 +45,6 @@ def _is_in_use(config: Config) -> bool:
     except OSError as error:
         return error.errno == errno.EADDRINUSE
     unlink_unix_sockets(opened)
-    for each in opened:
-        each.close()
+    for sock in opened:
+        sock.close()
     return False

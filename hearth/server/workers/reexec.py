@@ -84,8 +84,8 @@ def adopt_sockets(
     """Return the sockets that Hearth has inherited, and those of each worker."""
     fds = {*handover.passed, *(fd for row in handover.sockets for fd in row)}
     opened = {fd: socket.socket(fileno=fd) for fd in fds}
-    for each in opened.values():
-        each.set_inheritable(False)
+    for sock in opened.values():
+        sock.set_inheritable(False)
     inherited = [opened[fd] for fd in handover.passed]
     return inherited, [[opened[fd] for fd in row] for row in handover.sockets]
 
@@ -97,8 +97,10 @@ def adopt_workers(handover: SupervisorHandover, *, node: bool) -> dict[int, Work
     slots were one lower.
     """
     return {
-        pid: replace(each, slot=handover.places.get(pid, each.slot + (each.slot > 0 and not node)))
-        for pid, each in handover.running.items()
+        pid: replace(
+            worker, slot=handover.places.get(pid, worker.slot + (worker.slot > 0 and not node))
+        )
+        for pid, worker in handover.running.items()
     }
 
 
@@ -113,13 +115,13 @@ def build_handover(
     """Build the state for the next supervisor, which may be an older version."""
     return SupervisorHandover(
         [*addresses],
-        [[each.fileno() for each in row] for row in sockets],
-        [each.fileno() for each in inherited],
+        [[sock.fileno() for sock in row] for row in sockets],
+        [sock.fileno() for sock in inherited],
         {
-            pid: replace(each, slot=each.slot - (each.slot > 1 and not node))
-            for pid, each in workers.items()
+            pid: replace(sock, slot=sock.slot - (sock.slot > 1 and not node))
+            for pid, sock in workers.items()
         },
-        {pid: each.slot for pid, each in workers.items()},
+        {pid: sock.slot for pid, sock in workers.items()},
     )
 
 
@@ -137,8 +139,8 @@ def exec_successor(handover: SupervisorHandover, must_stop: Callable[[], bool]) 
         logger.error("workers not replaced reason=%s", error)
         return
     for row in handover.sockets:
-        for each in row:
-            os.set_inheritable(each, True)
+        for sock in row:
+            os.set_inheritable(sock, True)
     logger.info("replacing workers count=%d", len(handover.sockets))
     os.execve(command[0], command, environment)  # noqa: S606
 

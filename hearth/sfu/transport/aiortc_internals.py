@@ -51,10 +51,14 @@ class SrtpProfile(NamedTuple):
 
 PROFILES = tuple(
     SrtpProfile(
-        each.openssl_profile, each.libsrtp_profile, each.key_length, each.salt_length, tag_bytes
+        fingerprint.openssl_profile,
+        fingerprint.libsrtp_profile,
+        fingerprint.key_length,
+        fingerprint.salt_length,
+        tag_bytes,
     )
     # The server's preference wins, so the cheapest comes first.
-    for each, tag_bytes in (
+    for fingerprint, tag_bytes in (
         (SRTP_AEAD_AES_128_GCM, 16),
         (SRTP_AEAD_AES_256_GCM, 16),
         (SRTP_AES128_CM_SHA1_80, 10),
@@ -69,7 +73,9 @@ class DtlsIdentity:
         certificate = RTCCertificate.generateCertificate()
         self.expires = certificate.expires
         self.fingerprint = next(
-            each.value for each in certificate.getFingerprints() if each.algorithm == "sha-256"
+            fingerprint.value
+            for fingerprint in certificate.getFingerprints()
+            if fingerprint.algorithm == "sha-256"
         )
         self.context: SSL.Context = certificate._create_ssl_context(
             [SRTP_AEAD_AES_128_GCM, SRTP_AEAD_AES_256_GCM, SRTP_AES128_CM_SHA1_80]
@@ -82,7 +88,9 @@ def fingerprints_match(connection: SSL.Connection, expected: list[tuple[str, str
     At least one of them must use a hash function that we know (RFC 8122, section 5).
     """
     certificate = connection.get_peer_certificate(as_cryptography=True)
-    known = [each for each in expected if each[0].lower() in X509_DIGEST_ALGORITHMS]
+    known = [
+        fingerprint for fingerprint in expected if fingerprint[0].lower() in X509_DIGEST_ALGORITHMS
+    ]
     return (
         certificate is not None
         and bool(known)

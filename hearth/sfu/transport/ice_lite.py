@@ -169,7 +169,7 @@ class IceLite:
         agent.verified[address] = None
         agent.verified.move_to_end(address)
         while len(agent.verified) > MAX_ADDRESSES_PER_AGENT:
-            old = next(each for each in agent.verified if each != agent.address)
+            old = next(candidate for candidate in agent.verified if candidate != agent.address)
             del agent.verified[old]
             if self.by_address.get(old) is agent:
                 del self.by_address[old]

@@ -45,14 +45,14 @@ class StunClient:
 
         Only the server knows the ID of the request.
         """
-        found = parse_binding_response(data)
-        if found is None or found[0] not in self._transactions:
+        response = parse_binding_response(data)
+        if response is None or response[0] not in self._transactions:
             return False
         self._transactions.clear()
         self._responded.set()
-        if found[1:] != self._address:
-            self._address = found[1:]
-            logger.info("public address learned host=%s port=%d", *found[1:])
+        if response[1:] != self._address:
+            self._address = response[1:]
+            logger.info("public address learned host=%s port=%d", *response[1:])
             self._on_address(self._address)
         return True
 

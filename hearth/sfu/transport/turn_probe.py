@@ -99,8 +99,10 @@ async def probe_turn(url: str, server: IceServer, routes: Sequence[MediaRoute]) 
         return await _probe_allocation(_TurnClient(connection, server), routes, started_at)
     except OSError as error:
         return TurnProbeResult("unreachable", (error.strerror or str(error)).lower())
-    except TurnError as refusal:
-        return TurnProbeResult("refused" if refusal.code == _UNAUTHORIZED else "odd", str(refusal))
+    except TurnError as turn_error:
+        return TurnProbeResult(
+            "refused" if turn_error.code == _UNAUTHORIZED else "odd", str(turn_error)
+        )
     finally:
         connection.close()
 
@@ -189,12 +191,12 @@ class _TurnClient:
                 self._connection.send(bytes(message))
             retry_at = time.monotonic() + RETRANSMIT_INTERVAL_S
             while (data := await self._connection.next(retry_at)) is not None:
-                found = _parse_message(data)
-                if found is None or found.message_method != stun.Method.DATA:
+                parsed = _parse_message(data)
+                if parsed is None or parsed.message_method != stun.Method.DATA:
                     continue
-                entry = checks.get(found.attributes.get("XOR-PEER-ADDRESS", ("", 0)))
+                entry = checks.get(parsed.attributes.get("XOR-PEER-ADDRESS", ("", 0)))
                 if entry is not None and is_response_to(
-                    found.attributes.get("DATA", b""), entry[0], entry[1].password
+                    parsed.attributes.get("DATA", b""), entry[0], entry[1].password
                 ):
                     return True
         return False
@@ -208,9 +210,9 @@ class _TurnClient:
                 time.monotonic() + RETRANSMIT_INTERVAL_S if self._connection.datagrams else deadline
             )
             while (data := await self._connection.next(retry_at)) is not None:
-                found = _parse_message(data)
-                if found is not None and found.transaction_id == transaction_id:
-                    return found
+                parsed = _parse_message(data)
+                if parsed is not None and parsed.transaction_id == transaction_id:
+                    return parsed
         raise OSError("no answer came")
 
 

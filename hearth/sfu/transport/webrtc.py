@@ -189,7 +189,7 @@ class WebRtcTransport:
 
     def _unpublish(self, mid: str) -> None:
         track = self.tracks.pop(mid)
-        for ssrc in [ssrc for ssrc, each in self.sources.items() if each.track is track]:
+        for ssrc in [ssrc for ssrc, source in self.sources.items() if source.track is track]:
             self._remove_source(ssrc)
         for slot in list(track.slots):
             self.peer.room.connect(slot, None)
@@ -275,8 +275,8 @@ class WebRtcTransport:
         if dtls is None or self.failed:
             return
         before = dtls.keys
-        for each in dtls.receive(data, now):
-            self.server.send(each, address)
+        for datagram in dtls.receive(data, now):
+            self.server.send(datagram, address)
         if dtls.failed:
             self._fail(dtls.failed)
         elif dtls.ended:
@@ -510,8 +510,8 @@ class WebRtcTransport:
             return
         self._closed = True
         if self._dtls is not None and self.address is not None:
-            for each in self._dtls.shutdown():
-                self.server.send(each, self.address)
+            for datagram in self._dtls.shutdown():
+                self.server.send(datagram, self.address)
         for agent in (self._agent, self._previous_agent):
             if agent is not None:
                 self.server.ice.remove(agent)

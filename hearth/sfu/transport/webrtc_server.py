@@ -96,9 +96,9 @@ class WebRtcServer:
         elif first < 4:
             if self.stun_client is not None and self.stun_client.receive(bytes(data)):
                 return
-            found = self.ice.receive(bytes(data), address, now)
-            if found is not None:
-                agent, response = found
+            result = self.ice.receive(bytes(data), address, now)
+            if result is not None:
+                agent, response = result
                 self.send(response, address)
                 if agent is not None:
                     agent.listener.on_check(agent)

@@ -102,7 +102,7 @@ def _bech32(prefix: str, key: bytes) -> str:
     """Encode a 32-byte key in Bech32, the only format that `pyrage` accepts."""
     bits = int.from_bytes(key) << 4
     values = [bits >> shift & 31 for shift in range(255, -1, -5)]
-    head = [*(ord(each) >> 5 for each in prefix), 0, *(ord(each) & 31 for each in prefix)]
+    head = [*(ord(char) >> 5 for char in prefix), 0, *(ord(char) & 31 for char in prefix)]
     check = 1
     for value in (*head, *values, *[0] * 6):
         top, check = check >> 25, (check & 0x1FFFFFF) << 5 ^ value

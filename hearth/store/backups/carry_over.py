@@ -222,16 +222,16 @@ def carry_operator_log(newer: str, older: Path) -> bool:
                 return False
             known = {id for (id,) in _select(old, "users", "id FROM users")}
             rows: list[tuple[Any, ...]] = []
-            for each in _read_entries(new):
-                summary, person = each.summary, each.person_id
-                by = f" (by account {person})"  # A name would outlast the account's deletion.
-                if person and person not in known and not summary.endswith(by):
+            for entry in _read_entries(new):
+                summary, user_id = entry.summary, entry.person_id
+                by = f" (by account {user_id})"  # A name would outlast the account's deletion.
+                if user_id and user_id not in known and not summary.endswith(by):
                     summary += by
                 if "summary" in columns:
-                    action, more = each.action, (person, summary, each.refused)
+                    action, more = entry.action, (user_id, summary, entry.refused)
                 else:
-                    action, more = _flatten_entry(each), ()
-                rows.append((each.id, each.at_ms, each.uid, action, each.target_id, *more))
+                    action, more = _flatten_entry(entry), ()
+                rows.append((entry.id, entry.at_ms, entry.uid, action, entry.target_id, *more))
             into = _LEGACY_COLUMNS + ", person_id, summary, refused" * ("summary" in columns)
             placeholders = ", ".join("?" for _ in into.split(","))
             old.executemany(f"REPLACE INTO operator_log ({into}) VALUES ({placeholders})", rows)  # noqa: S608
@@ -249,16 +249,16 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
     uri = f"{older.absolute().as_uri()}?mode=rw"
     try:
         with closing(_open(newer)) as new, closing(_open(uri)) as old, old:
-            (changes, present), (revision, earlier) = (
+            (changes, current), (revision, earlier) = (
                 _read_settings(new, key),
                 _read_settings(old, key),
             )
-            if changes and present is None:
+            if changes and current is None:
                 raise OSError("The settings of backups are damaged.")
-            if present is None or not _columns(old, "stored_settings"):
+            if current is None or not _columns(old, "stored_settings"):
                 return
             values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
-            values |= {k: v for k, v in present.items() if k.startswith("backups.")}
+            values |= {k: v for k, v in current.items() if k.startswith("backups.")}
             row = revision + 1, encrypt_settings(key, values, secrets.token_bytes(NONCE_BYTES))
             old.execute(
                 "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
@@ -275,8 +275,8 @@ def _read_settings(sql: sqlite3.Connection, key: bytes) -> tuple[int, dict[str, 
 
 def _flatten_entry(entry: OperatorLogEntry) -> str:
     """Fold the fields that the legacy table lacks into the entry's action."""
-    person = f"by account {entry.person_id}" if entry.person_id else ""
-    return ", ".join(filter(None, (entry.action, entry.summary, person, "failed" * entry.refused)))
+    actor = f"by account {entry.person_id}" if entry.person_id else ""
+    return ", ".join(filter(None, (entry.action, entry.summary, actor, "failed" * entry.refused)))
 
 
 def _tolerate_corruption(error: sqlite3.DatabaseError, subject: str = "operator log") -> None:
@@ -289,8 +289,8 @@ def _read_entries(sql: sqlite3.Connection) -> list[OperatorLogEntry]:
     columns = _columns(sql, "operator_log")
     names = [field for field in OperatorLogEntry.__struct_fields__ if field in columns]
     rows = _select(sql, "operator_log", f"{', '.join(names)} FROM operator_log")
-    found = (dict[str, Any](zip(names, row, strict=True)) for row in rows)
-    entries = (OperatorLogEntry(**each) for each in found)
+    records = (dict[str, Any](zip(names, row, strict=True)) for row in rows)
+    entries = (OperatorLogEntry(**entry) for entry in records)
     return [replace(entry, refused=bool(entry.refused)) for entry in entries]
 
 

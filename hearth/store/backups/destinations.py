@@ -102,16 +102,16 @@ class LocalDestination:
         _flush(temp_path.parent)
 
     def _sizes(self, folder: str, *, recurse: bool) -> dict[str, int]:
-        found: dict[str, int] = {}
+        sizes: dict[str, int] = {}
         with suppress(FileNotFoundError), os.scandir(self._folder / folder) as entries:
             for entry in entries:
                 key = f"{folder}/{entry.name}"
                 if not entry.is_dir():
                     with suppress(FileNotFoundError):  # Deleted in the meantime.
-                        found[key] = entry.stat().st_size
+                        sizes[key] = entry.stat().st_size
                 elif recurse:
-                    found |= self._sizes(key, recurse=False)
-        return found
+                    sizes |= self._sizes(key, recurse=False)
+        return sizes
 
     @contextmanager
     def _translate_errors(self) -> Generator[None]:

@@ -27,7 +27,7 @@ def find_corrupt_messages(backup: Path, checkpoint: Callable[[], None]) -> list[
 
     `checkpoint` is called periodically, and may raise.
     """
-    found: list[bytes] = []
+    corrupt: list[bytes] = []
     with _open_log(backup) as env, env.begin() as txn:
         messages = env.open_db(b"messages", txn=txn, create=False)
         with txn.cursor(messages) as cursor:
@@ -36,8 +36,8 @@ def find_corrupt_messages(backup: Path, checkpoint: Callable[[], None]) -> list[
                     checkpoint()
                     time.sleep(0)
                 if not _is_intact(key, stored):
-                    found.append(key)
-    return found
+                    corrupt.append(key)
+    return corrupt
 
 
 def replace_messages(

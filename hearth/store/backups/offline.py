@@ -97,9 +97,9 @@ def create_offline_backup(
         metadata.copy(target / METADATA_FILE, copier.checkpoint)
         files = {METADATA_FILE: digest_file(target / METADATA_FILE)}
         certificates = [
-            f"tls/{each.name}"
-            for each in _list_dir(data / "tls")
-            if each.is_file() and not _is_unreadable(each.path)
+            f"tls/{entry.name}"
+            for entry in _list_dir(data / "tls")
+            if entry.is_file() and not _is_unreadable(entry.path)
         ]
         for name in (MESSAGES_FILE, KEY_FILE, *certificates):
             make_private_dirs((target / name).parent)

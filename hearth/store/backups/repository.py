@@ -146,9 +146,9 @@ class BackupRepository:
     async def list_backups(self) -> RepositoryListing:
         """Return the backups that the destination has."""
         sizes = await self.destination.sizes("backups")
-        found = filter(None, (re.fullmatch(_BACKUP_KEY, key) for key in sizes))
+        matches = filter(None, (re.fullmatch(_BACKUP_KEY, key) for key in sizes))
         names = sorted(
-            (each[1] for each in found if each[2] == RECORD_SUFFIX), key=parse_backup_number
+            (match[1] for match in matches if match[2] == RECORD_SUFFIX), key=parse_backup_number
         )
         records: dict[str, BackupRecord] = {}
 
@@ -237,8 +237,8 @@ class BackupRepository:
                 for key in sizes
                 if _TEMP_KEY.fullmatch(key)
                 or (
-                    (found := re.fullmatch(_BACKUP_KEY, key))
-                    and backup_key(found[1], RECORD_SUFFIX) not in sizes
+                    (match := re.fullmatch(_BACKUP_KEY, key))
+                    and backup_key(match[1], RECORD_SUFFIX) not in sizes
                 )
             ]
         )
@@ -278,7 +278,7 @@ class BackupRepository:
 
 def _file_sizes(sizes: dict[str, int]) -> dict[str, int]:
     return {
-        found[1]: size for key, size in sizes.items() if (found := re.fullmatch(_FILE_KEY, key))
+        match[1]: size for key, size in sizes.items() if (match := re.fullmatch(_FILE_KEY, key))
     }
 
 

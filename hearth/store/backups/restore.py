@@ -259,7 +259,9 @@ def read_manifest(backup: Path) -> BackupManifest:
         manifest = msgspec.json.decode(path.read_bytes(), type=BackupManifest)
     except (KeyError, msgspec.DecodeError) as error:
         raise damaged from error
-    if unknown := sorted(set(manifest.schema) - {each.name for each in load_migrations()}):
+    if unknown := sorted(
+        set(manifest.schema) - {migration.name for migration in load_migrations()}
+    ):
         raise StorageOpenError(
             f"{backup} was made by a newer version of Hearth, {manifest.version}"
             f" ({', '.join(unknown)}); restore it with that version."
@@ -292,10 +294,10 @@ def _copy_blobs(
                 " out."
             )
         skipped.append(name)
-    found = (manifest.counts.blobs, manifest.counts.blob_bytes)
-    if (count, size) != found:
+    expected = (manifest.counts.blobs, manifest.counts.blob_bytes)
+    if (count, size) != expected:
         raise StorageOpenError(
-            f"{backup / BLOB_LIST_FILE} names {count} files, the manifest {found[0]}."
+            f"{backup / BLOB_LIST_FILE} names {count} files, the manifest {expected[0]}."
         )
     return skipped
 
@@ -345,8 +347,8 @@ def _verify_counts(stage: Path, manifest: BackupManifest) -> None:
     except lmdb.Error as error:
         raise StorageOpenError(f"{stage / MESSAGES_FILE} cannot be read: {error}.") from error
     known = manifest.counts
-    found = (messages, *counts)
-    if found != (known.messages, known.channels, known.guilds, known.users):
+    actual = (messages, *counts)
+    if actual != (known.messages, known.channels, known.guilds, known.users):
         raise StorageOpenError(
             f"The restored data has other numbers of messages and users than {MANIFEST_FILE}."
         )

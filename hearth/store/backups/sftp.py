@@ -301,10 +301,10 @@ class _Session:
         return True
 
     async def sizes(self, folder: str) -> dict[str, int]:
-        found, inner = await self._list_dir(folder)
-        for each in inner:
-            found |= (await self._list_dir(each))[0]
-        return found
+        sizes, inner = await self._list_dir(folder)
+        for subdirectory in inner:
+            sizes |= (await self._list_dir(subdirectory))[0]
+        return sizes
 
     async def delete(self, key: str) -> None:
         async with self._with_timeout():

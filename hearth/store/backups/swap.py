@@ -149,9 +149,9 @@ def list_replaced(data: Path) -> list[Path]:
 
 def list_rolled_back(data: Path, wall: float = 0) -> list[Path]:
     """Return the metadata that rollbacks have set aside since a Unix time, the newest last."""
-    found = (data / UPGRADES_DIR).glob(f"{ROLLED_BACK_PREFIX}*/{METADATA_FILE}")
+    paths = (data / UPGRADES_DIR).glob(f"{ROLLED_BACK_PREFIX}*/{METADATA_FILE}")
     return sorted(
-        path for path in found if path.parent.name >= ROLLED_BACK_PREFIX + _format_time(wall)
+        path for path in paths if path.parent.name >= ROLLED_BACK_PREFIX + _format_time(wall)
     )
 
 

@@ -121,7 +121,7 @@ async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:
     # All at once, so that silent hosts together cost one timeout.
     attempts = [asyncio.create_task(connection.open()) for connection in connections]
     errors: list[StorageOpenError] = []
-    found = None
+    primary = None
     try:
         for connection, attempt in zip(connections, attempts, strict=True):
             try:
@@ -130,12 +130,12 @@ async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:
                 errors.append(error)
                 continue
             if connection.is_primary:
-                found = connection
+                primary = connection
                 return connection
             errors.append(StorageUnreachableError(f"{connection.host} is a replica.", "counters"))
     finally:
         for connection, attempt in zip(connections, attempts, strict=True):
-            if connection is not found:
+            if connection is not primary:
                 attempt.cancel()
                 await asyncio.gather(attempt, return_exceptions=True)
                 await connection.close()

@@ -50,7 +50,7 @@ def parse_valkey_url(url: str) -> ValkeyOptions:
     try:
         options = dict(parse_qsl(query, strict_parsing=True))
         servers = ValkeyOptions(
-            hosts=tuple(_parse_host(each) for each in hosts.split(",")),
+            hosts=tuple(_parse_host(host) for host in hosts.split(",")),
             database=int(database or 0),
             user=unquote(user) or None,
             password=unquote(password) or None,

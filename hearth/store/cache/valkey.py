@@ -48,15 +48,19 @@ class ValkeyCache:
                 [("SCAN", cursor, "MATCH", pattern, "COUNT", _SCAN_COUNT)]
             )
             if cache_keys:
-                [found] = await self._execute([("MGET", *cache_keys)])
-                yield [each for each in map(self._decrypt, cache_keys, found) if each is not None]
+                [encrypted] = await self._execute([("MGET", *cache_keys)])
+                yield [
+                    entry
+                    for entry in map(self._decrypt, cache_keys, encrypted)
+                    if entry is not None
+                ]
             if cursor == b"0":
                 return
 
     async def pop(self, group: str, name: bytes) -> bytes | None:
         cache_key = self._cache_key(group, name)
-        [found] = await self._execute([("GETDEL", cache_key)])
-        return self._decrypt(cache_key, found)
+        [encrypted] = await self._execute([("GETDEL", cache_key)])
+        return self._decrypt(cache_key, encrypted)
 
     async def close(self) -> None:
         connection, self._connection = self._connection, None

@@ -57,16 +57,16 @@ def fence_last_row(connection: CassandraConnection, position: ReplicaPosition, e
         return  # There is no row yet.
     primary_key = changes_partition(position.n), position.n
     text = "SELECT at, changes, journal FROM {}.changes WHERE part = ? AND n = ?"
-    found = connection.all(text, primary_key)
-    if not found or found[0][0] != position.at:
+    rows = connection.all(text, primary_key)
+    if not rows or rows[0][0] != position.at:
         raise unavailable_error("Its last row has just changed.")
-    connection.all(INSERT_CHANGES, (*primary_key, *found[0], epoch << EPOCH_BITS))
+    connection.all(INSERT_CHANGES, (*primary_key, *rows[0], epoch << EPOCH_BITS))
 
 
 def renew_lease(connection: CassandraConnection, lease: int | None) -> bool:
     """Store the epoch of a lease, unless another server has changed it. Reject an older one."""
-    found = connection.all("SELECT value FROM {}.server WHERE name = 'lease'")
-    held = int(found[0][0]) if found else None
+    rows = connection.all("SELECT value FROM {}.server WHERE name = 'lease'")
+    held = int(rows[0][0]) if rows else None
     if held == lease:
         return True
     if lease is None:
@@ -101,8 +101,8 @@ class StartupHistory:
 
     def check(self, connection: CassandraConnection, last: str | None) -> None:
         """Raise `StorageOpenError` if another data directory has made the start `last`."""
-        own = self._read()
-        if last is not None and own and last not in own:
+        history = self._read()
+        if last is not None and history and last not in history:
             raise StorageOpenError(
                 f"Another data directory has taken over the messages in {connection.location.name}."
                 " Start Hearth there: its accounts and communities are newer than those of"
@@ -117,7 +117,7 @@ class StartupHistory:
         next one finds `last` there again.
         """
         id = secrets.token_hex(8)
-        others = [each for each in self._read() if each != last][2 - _HISTORY_SIZE :]
+        others = [entry for entry in self._read() if entry != last][2 - _HISTORY_SIZE :]
         starts = [*others, id] if last is None else [last, *others, id]
         new = self._path.with_name(f"{self._path.name}.new")
         descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)

@@ -137,7 +137,7 @@ def open_cluster(
 def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, str]]:
     """Return a problem and a remedy for each reason that the keyspace is unusable."""
     location = connection.location
-    found: list[tuple[str, str]] = []
+    problems: list[tuple[str, str]] = []
     [(version, datacenter)] = connection.all(
         "SELECT release_version, data_center FROM system.local"
     )
@@ -146,7 +146,7 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
             f"Cassandra on {location.hosts[0]} is version {version}, and Hearth needs"
             f" {MIN_VERSION}.0."
         )
-        found.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
+        problems.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
     if not connection.all(
         "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?",
         (location.keyspace,),
@@ -160,8 +160,8 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
             f" 'NetworkTopologyStrategy', '{datacenter}': 3}}{options}; Or change messages in"
             " section [storage]."
         )
-        found.append((text, remedy))
-    return found
+        problems.append((text, remedy))
+    return problems
 
 
 def is_scylla(connection: CassandraConnection) -> bool:
@@ -255,20 +255,20 @@ def local_position(path: Path) -> ReplicaPosition | None:
         return None
     try:
         with lmdb.open(str(path), readonly=True, lock=False, max_dbs=16) as env, env.begin() as txn:
-            found = txn.get(POSITION_KEY, db=env.open_db(b"meta", txn=txn, create=False))
+            stored = txn.get(POSITION_KEY, db=env.open_db(b"meta", txn=txn, create=False))
     except lmdb.Error:
         return None
-    return None if found is None else msgspec.msgpack.decode(found, type=ReplicaPosition)
+    return None if stored is None else msgspec.msgpack.decode(stored, type=ReplicaPosition)
 
 
 def _unsettled(connection: CassandraConnection, settled: int, last: int) -> list[Row]:
     """Return the rows up to `last` that are not in the `messages` table yet."""
-    found: list[Row] = []
+    unsettled: list[Row] = []
     for part in range(changes_partition(settled + 1), changes_partition(last) + 1):
         text = "SELECT n, at, changes FROM {}.changes WHERE part = ? AND n > ? AND n <= ?"
         for page in connection.pages(text, (part, settled, last), 100):
-            found += [Row(n, at, decode_changes(stored), len(stored)) for n, at, stored in page]
-    return found
+            unsettled += [Row(n, at, decode_changes(stored), len(stored)) for n, at, stored in page]
+    return unsettled
 
 
 def open_replica(path: Path, map_size_bytes: int, *, sync: bool = False) -> lmdb.Environment:

@@ -282,16 +282,16 @@ class S3Bucket:
 
         async def head() -> ObjectInfo:
             try:
-                found = await self._obstore.head_async(self._store, key)
+                meta = await self._obstore.head_async(self._store, key)
             except self._obstore.exceptions.BaseError as error:
                 if classify_bucket_error(self.location, error).status in (400, 403):
                     # A HEAD response has no body, so use GET to learn the cause.
                     await self._obstore.get_range_async(self._store, key, start=0, end=1)
-                    found = await self._obstore.head_async(self._store, key)
+                    meta = await self._obstore.head_async(self._store, key)
                 else:
                     raise
-            self._detect_versioning(found["version"])
-            return _object_info(found)
+            self._detect_versioning(meta["version"])
+            return _object_info(meta)
 
         try:
             return await self._request("read", head)
@@ -319,7 +319,7 @@ class S3Bucket:
 
         page = await self._request("list", first_page)
         while page is not None:
-            yield [_object_info(each) for each in page]
+            yield [_object_info(meta) for meta in page]
             page = await self._request("list", next_page, once=True)
 
     def sizes(self, folder: str | None = None, limit: int = sys.maxsize) -> dict[str, int]:
@@ -329,14 +329,14 @@ class S3Bucket:
         """
 
         def read() -> dict[str, int]:
-            found: dict[str, int] = {}
+            sizes: dict[str, int] = {}
             for page in self._list(folder):
-                found |= {
-                    name: each["size"] for each in page if (name := parse_blob_key(each["path"]))
+                sizes |= {
+                    name: meta["size"] for meta in page if (name := parse_blob_key(meta["path"]))
                 }
-                if len(found) > limit:
+                if len(sizes) > limit:
                     break
-            return found
+            return sizes
 
         with self._circuit_breaker("list"):
             for _ in range(self._tries - 1):
@@ -465,9 +465,9 @@ def _wait_for_callbacks() -> None:
     A thread can still be returning from a callback when a short command exits. Python would then
     kill the thread, which aborts the process.
     """
-    own = {each.ident for each in threading.enumerate()}
+    python_threads = {thread.ident for thread in threading.enumerate()}
     end = time.monotonic() + 1
-    while sys._current_frames().keys() - own and time.monotonic() < end:  # pyright: ignore[reportPrivateUsage]
+    while sys._current_frames().keys() - python_threads and time.monotonic() < end:  # pyright: ignore[reportPrivateUsage]
         time.sleep(0.001)
 
 
@@ -478,8 +478,8 @@ def blob_key(name: str) -> str:
 
 def parse_blob_key(key: str) -> str | None:
     """Return the hex hash in a blob's key, or None for other objects."""
-    found = _KEY.match(key)
-    return found[3] if found else None
+    match = _KEY.match(key)
+    return match[3] if match else None
 
 
 _KEY = re.compile(r"^([0-9a-f]{2})/([0-9a-f]{2})/(\1\2[0-9a-f]{60})$")

@@ -94,8 +94,8 @@ def new_bucket_claim(url: str) -> BucketClaim:
 
 async def claim_bucket(bucket: S3Bucket, owner: str, *, force: bool = False) -> bool:
     """Claim the bucket if it is unowned or `force` is set. Return whether this server owns it."""
-    found = None if force else await bucket.get(CLAIM_KEY)
-    if found is None:
+    stored = None if force else await bucket.get(CLAIM_KEY)
+    if stored is None:
         content = msgspec.json.encode(BucketClaim(bucket.location.name, owner))
 
         async def chunks() -> AsyncIterator[bytes]:
@@ -104,6 +104,6 @@ async def claim_bucket(bucket: S3Bucket, owner: str, *, force: bool = False) -> 
         await bucket.put(CLAIM_KEY, chunks(), len(content))
         return True
     try:
-        return msgspec.json.decode(found, type=BucketClaim).owner == owner
+        return msgspec.json.decode(stored, type=BucketClaim).owner == owner
     except msgspec.DecodeError:
         return False

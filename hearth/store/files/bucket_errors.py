@@ -204,14 +204,14 @@ def classify_bucket_error(location: BucketLocation, error: BaseException) -> Buc
     text = str(error)
     status = int(match[2]) if (match := _STATUS.search(text)) else 0
     name, reason = _find_cause(text, status), _describe(error)
-    sentence = CAUSES[name].text.format(
+    explanation = CAUSES[name].text.format(
         endpoint=location.endpoint,
         bucket=f'bucket "{location.bucket}"',
         key=location.key_id,
         region=location.region,
         reason=reason,
     )
-    return BucketFault(name, status, reason, sentence, CAUSES[name].todo)
+    return BucketFault(name, status, reason, explanation, CAUSES[name].todo)
 
 
 def parse_error_code(error: BaseException | str) -> str:

@@ -121,9 +121,9 @@ class DiskBlobStore:
 
     async def iter_older_than(self, cutoff: float) -> AsyncIterator[list[bytes]]:
         for name in [f"{i:02x}" for i in range(256)]:
-            found = await self._run(partial(self._older, self._path / name, cutoff))
-            if found:
-                yield found
+            hashes = await self._run(partial(self._older, self._path / name, cutoff))
+            if hashes:
+                yield hashes
 
     async def delete(self, hash: bytes, cutoff: float) -> bool:
         return await self._run(partial(self._delete, self._blob_path(hash), cutoff))
@@ -218,24 +218,24 @@ class DiskBlobStore:
             return True
 
     def _older(self, folder: Path, than: float) -> list[bytes]:
-        found: list[bytes] = []
+        hashes: list[bytes] = []
         with suppress(FileNotFoundError):
             for inner in folder.iterdir():
                 for file in inner.iterdir():
                     with suppress(FileNotFoundError, ValueError):
                         if file.stat().st_mtime < than:
-                            found.append(bytes.fromhex(file.name))
-        return found
+                            hashes.append(bytes.fromhex(file.name))
+        return hashes
 
     def _trim(self, max_bytes: int) -> int:
-        found: list[tuple[float, int, Path]] = []
+        entries: list[tuple[float, int, Path]] = []
         for file in self._path.glob("[0-9a-f][0-9a-f]/*/*"):
             with suppress(FileNotFoundError):
                 status = file.stat()
-                found.append((status.st_mtime, status.st_size, file))
-        found.sort()
-        total = sum(size for _, size, _ in found)
-        for touched, size, file in found[:-1]:
+                entries.append((status.st_mtime, status.st_size, file))
+        entries.sort()
+        total = sum(size for _, size, _ in entries)
+        for touched, size, file in entries[:-1]:
             if total <= max_bytes:
                 break
             with self._lock, suppress(FileNotFoundError):

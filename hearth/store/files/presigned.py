@@ -55,7 +55,11 @@ class S3DirectAccess:
     @cached_property
     def _buckets(self) -> list[S3Bucket]:
         """Separate clients, so that a bad upload cannot trigger backoff for stored files."""
-        return [S3Bucket(each) for each in (self._location, self._previous) if each is not None]
+        return [
+            S3Bucket(location)
+            for location in (self._location, self._previous)
+            if location is not None
+        ]
 
     async def _find(self, name: str) -> tuple[S3Bucket, int] | None:
         """Return the bucket that has an upload, and its size."""
@@ -85,12 +89,12 @@ class S3DirectAccess:
         return self._signer.upload_url(f"{UPLOADS_PREFIX}/{name}", size, self._probe_result.guard)
 
     async def size(self, name: str) -> int | None:
-        found = await self._find(name)
-        return None if found is None else found[1]
+        upload = await self._find(name)
+        return None if upload is None else upload[1]
 
     async def read(self, name: str, size: int) -> AsyncIterator[bytes]:
-        found = None if self._previous is None else await self._find(name)
-        bucket = self._buckets[0] if found is None else found[0]
+        upload = None if self._previous is None else await self._find(name)
+        bucket = self._buckets[0] if upload is None else upload[0]
         for offset in range(0, size, READ_BYTES):
             try:
                 yield await bucket.read(

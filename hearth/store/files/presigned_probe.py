@@ -45,10 +45,17 @@ def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResul
     _require_ok(
         send_request("PUT", signer.upload_url(stored, len(PROBE_CONTENT)), body=PROBE_CONTENT)
     )
-    got = _require_ok(send_request("GET", signer.download_url(stored, _TYPE, _DISPOSITION, 60)))
-    named = got.headers.get("Content-Type"), got.headers.get("Content-Disposition")
+    download = _require_ok(
+        send_request("GET", signer.download_url(stored, _TYPE, _DISPOSITION, 60))
+    )
+    actual_headers = (
+        download.headers.get("Content-Type"),
+        download.headers.get("Content-Disposition"),
+    )
     downloads = (
-        "" if named == (_TYPE, _DISPOSITION) else "ignores the signed type and name of files"
+        ""
+        if actual_headers == (_TYPE, _DISPOSITION)
+        else "ignores the signed type and name of files"
     )
 
     def allows_copy(url: str) -> bool:

@@ -181,13 +181,13 @@ class S3BlobStore:
         if cutoff <= self._opened_at or self._keeps_all() or not await self.may_delete():
             return
         async for items in self.bucket.pages():
-            found = [
+            hashes = [
                 hash
                 for item in items
                 if (hash := _hash(item)) and self._touched_at(hash, item) < cutoff
             ]
-            if found:
-                yield found
+            if hashes:
+                yield hashes
         self._touched = {
             hash: at
             for hash, at in self._touched.items()
@@ -214,16 +214,16 @@ class S3BlobStore:
         return True
 
     async def trim(self, max_bytes: int) -> int:
-        found: list[tuple[float, int, bytes]] = []
+        entries: list[tuple[float, int, bytes]] = []
         async for items in self.bucket.pages():
-            found += [
+            entries += [
                 (self._touched_at(hash, item), item.size, hash)
                 for item in items
                 if (hash := _hash(item))
             ]
-        found.sort()
-        left = sum(size for _, size, _ in found)
-        for touched, size, hash in found[:-1]:
+        entries.sort()
+        left = sum(size for _, size, _ in entries)
+        for touched, size, hash in entries[:-1]:
             if left > max_bytes and await self.delete(hash, math.nextafter(touched, math.inf)):
                 left -= size
         return left
@@ -235,7 +235,7 @@ class S3BlobStore:
             files = [(bytes.fromhex(name), size) for name, size in sizes.items()]
             for at in range(0, len(files), SCRUB_CONCURRENCY):
                 await asyncio.gather(
-                    *(self._verify(*each) for each in files[at : at + SCRUB_CONCURRENCY])
+                    *(self._verify(*file) for file in files[at : at + SCRUB_CONCURRENCY])
                 )
 
     async def verify_batch(self) -> None:
@@ -288,17 +288,17 @@ class S3BlobStore:
         Return the sizes of those that exist.
         """
         started_at = self._wall()
-        wanted: set[str] = set()
+        referenced: set[str] = set()
         first = int(folder, 16)
         after = bytes([first - 1]) + b"\xff" * 31 if first else b""
         # Query before listing the bucket: a file is stored before anything references it.
         while batch := await self._list_referenced(after, 500):
             after = batch[-1]
-            wanted.update(hash.hex() for hash in batch if hash[0] == first)
+            referenced.update(hash.hex() for hash in batch if hash[0] == first)
             if after[0] != first:
                 break
         existing = await asyncio.to_thread(listed, folder)
-        for name in wanted.difference(existing):
+        for name in referenced.difference(existing):
             self._sizes.pop(bytes.fromhex(name), None)
             self.scrubber.record(name, damaged=True)
         self.scrubber.set_scrubbed_at(folder, started_at)

@@ -70,7 +70,7 @@ class Scrubber:
 
     def oldest(self, count: int) -> list[str]:
         """Return the least recently scrubbed prefixes."""
-        return sorted(HASH_PREFIXES, key=lambda each: self.scrubbed_at(each) or 0.0)[:count]
+        return sorted(HASH_PREFIXES, key=lambda prefix: self.scrubbed_at(prefix) or 0.0)[:count]
 
     def damaged(self) -> list[str]:
         """Return the names of the files that are known to be damaged."""
@@ -93,16 +93,16 @@ class Scrubber:
             on_chunk(count)
 
         started_at = self._wall()
-        found: set[str] = set()
+        corrupt: set[str] = set()
         for file in sorted((self.path / folder).glob("*/*")):
             with suppress(FileNotFoundError):  # Deleted in the meantime.
                 if not is_intact(file, watch):
-                    found.add(file.name)
+                    corrupt.add(file.name)
         with self._lock:
-            for name in sorted(found - self._state.damaged):
+            for name in sorted(corrupt - self._state.damaged):
                 logger.error("damaged file hash=%s", name)
             others = {name for name in self._state.damaged if name[:2] != folder}
-            self._state.damaged = others | found
+            self._state.damaged = others | corrupt
             self._state.compared_at[folder] = started_at
             self._save()
 

@@ -200,8 +200,8 @@ class ImagePool:
         try:
             if await self._cache.touch(key):
                 return key
-            wanted = {"type": type, "size": size, "moving": animated, "max_bytes": max_bytes}
-            await self._process_blob("variant", hash, into=str(into), **wanted)
+            options = {"type": type, "size": size, "moving": animated, "max_bytes": max_bytes}
+            await self._process_blob("variant", hash, into=str(into), **options)
             blob = await self._cache.put(_read_chunks(into), sys.maxsize, under=key)
             await self._trim_cache(blob.size)
         except InvalidImageError as error:

@@ -86,7 +86,7 @@ class _Canvas:
 
     def box(self, box: Box, color: str, radius: int = 0) -> None:
         self._draw.rounded_rectangle(
-            [each * _SUPERSAMPLE for each in box], radius * _SUPERSAMPLE, color
+            [coordinate * _SUPERSAMPLE for coordinate in box], radius * _SUPERSAMPLE, color
         )
 
     def text(
@@ -99,13 +99,13 @@ class _Canvas:
         max_width: int,
         anchor: str = "lm",
     ) -> None:
-        shown, font, _ = _fit_text(text, size, max_width)
-        self._draw.text((x * _SUPERSAMPLE, y * _SUPERSAMPLE), shown, color, font, anchor)
+        fitted, font, _ = _fit_text(text, size, max_width)
+        self._draw.text((x * _SUPERSAMPLE, y * _SUPERSAMPLE), fitted, color, font, anchor)
 
     def icon(self, x: int, y: int, side: int, icon: Image.Image | None, name: str) -> None:
         if icon is None:
             self.box((x, y, x + side, y + side), _ACCENT, side // 4)
-            char = next((each for each in name if each.isalnum()), "").upper()
+            char = next((char for char in name if char.isalnum()), "").upper()
             self.text(x + side / 2, y + side / 2, char, side // 2, _WHITE, side, "mm")
             return
         square = ImageOps.fit(icon.convert("RGBA"), (side * _SUPERSAMPLE, side * _SUPERSAMPLE))
@@ -134,27 +134,27 @@ def _fit_text(text: str, size: int, max_width: int) -> tuple[str, Font, float]:
     """
     font = max(
         _load_fonts(size * _SUPERSAMPLE),
-        key=lambda font: sum(_has_glyph(font, each) for each in text),
+        key=lambda font: sum(_has_glyph(font, char) for char in text),
     )
     plain = (
-        each if _has_glyph(font, each) else unicodedata.normalize("NFKD", each) for each in text
+        char if _has_glyph(font, char) else unicodedata.normalize("NFKD", char) for char in text
     )
-    prefix = shown = " ".join("".join(c for c in "".join(plain) if _has_glyph(font, c)).split())
-    while prefix and font.getlength(shown) > max_width * _SUPERSAMPLE:
+    prefix = fitted = " ".join("".join(c for c in "".join(plain) if _has_glyph(font, c)).split())
+    while prefix and font.getlength(fitted) > max_width * _SUPERSAMPLE:
         prefix = prefix[:-1].rstrip()
-        shown = f"{prefix}..."
-    return shown, font, font.getlength(shown)
+        fitted = f"{prefix}..."
+    return fitted, font, font.getlength(fitted)
 
 
 @cache
 def _load_fonts(pixels: int) -> list[Font]:
-    found: list[Font] = [ImageFont.load_default(pixels)]
+    fonts: list[Font] = [ImageFont.load_default(pixels)]
     for name in FONTS:
         try:
-            found.append(ImageFont.truetype(name, pixels))
+            fonts.append(ImageFont.truetype(name, pixels))
         except OSError:
             continue
-    return found
+    return fonts
 
 
 def _has_glyph(font: Font, char: str) -> bool:

@@ -246,8 +246,8 @@ def _measure(file: str) -> dict[str, Any]:
         kind = sniff_audio_type(source.read(HEAD_BYTES))
         source.seek(0)
         if kind is not None:
-            found = TinyTag.get(file_obj=source, tags=False)
-            media = MediaInfo(content_type=kind, duration_ms=to_duration_ms(found.duration))
+            tag = TinyTag.get(file_obj=source, tags=False)
+            media = MediaInfo(content_type=kind, duration_ms=to_duration_ms(tag.duration))
             if media.duration_ms is None:
                 raise InvalidImageError("The sound does not say how long it is.", "damaged")
         else:

@@ -74,4 +74,4 @@ def safe_join(path: str, folder: str = "") -> str | None:
 
 def printable_filename(name: str) -> str:
     """Return a file name that is safe to display and store."""
-    return "".join(each if each.isprintable() else "\ufffd" for each in name[-300:])
+    return "".join(char if char.isprintable() else "\ufffd" for char in name[-300:])

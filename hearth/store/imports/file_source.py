@@ -149,10 +149,10 @@ class FileSource(ABC):
     def _count(self, survey: SourceSurvey, losses: FileLossTracker) -> Iterator[None]:
         for channel in [*survey.guild.channels, *self._threads]:
             for page in _paginate(self._read_messages(channel.id, 0, losses)):
-                count = sum(not each.synthetic for each in page)
+                count = sum(not message.synthetic for message in page)
                 survey.messages[channel.id] = survey.messages.get(channel.id, 0) + count
-                survey.message_bytes += sum(len(each.content.encode()) for each in page)
-                sizes = [file.size for each in page for file in each.attachments if file.url]
+                survey.message_bytes += sum(len(message.content.encode()) for message in page)
+                sizes = [file.size for message in page for file in message.attachments if file.url]
                 survey.files += len(sizes)
                 survey.file_bytes += sum(sizes)
                 yield

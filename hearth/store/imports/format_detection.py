@@ -32,7 +32,7 @@ def detect_export_format(archive: ImportArchive) -> ExportFormat:
     json_files = [entry for entry in archive.entries if entry.name.lower().endswith(".json")]
     top = [file for file in json_files if file.folder == archive.root]
     if archive.find("channels.json") or archive.find("users.json") or archive.find("groups.json"):
-        marked = (read_prefix(archive, each) for each in top[:_MAX_SNIFFED_FILES])
+        marked = (read_prefix(archive, item) for item in top[:_MAX_SNIFFED_FILES])
         if not any(_HEARTH.match(prefix) or _DCE.match(prefix) for prefix in marked):
             return "slack"
     others = (entry for entry in archive.entries if not entry.name.lower().endswith(".json"))

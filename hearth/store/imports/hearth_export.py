@@ -81,14 +81,14 @@ class HearthExportSource:
     ) -> AsyncIterator[list[ForeignMessage]]:
         name, last = export_format.messages_file(channel_id), 0
         async for page in self._read(name, ForeignMessage):
-            kept: list[ForeignMessage] = []
-            for each in page:
-                if each.id <= last:
+            messages: list[ForeignMessage] = []
+            for message in page:
+                if message.id <= last:
                     self._losses.add("export_out_of_order", name)
-                elif (last := each.id) > after:
-                    kept.append(each)
-            if kept:
-                yield kept
+                elif (last := message.id) > after:
+                    messages.append(message)
+            if messages:
+                yield messages
 
     def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
         return self._archive.stream(self._archive.find(url), max_bytes)
@@ -131,7 +131,7 @@ class HearthExportSource:
         ids = [channel.id for channel in guild.channels if channel.type in TEXT_CHANNELS]
         for page in self._read_pages(export_format.THREADS, ForeignChannel, losses):
             survey.threads += len(page)
-            ids += [each.id for each in page]
+            ids += [message.id for message in page]
         survey.members = sum(
             map(len, self._read_pages(export_format.MEMBERS, ForeignMember, losses))
         )
@@ -192,7 +192,7 @@ class HearthExportSource:
                 if others:
                     yield from filter(bytes.strip, (bytes(partial), *others[:-1]))
                     partial = bytearray(others[-1])
-        except FileUnavailableError as lost:
-            losses.add(lost.reason, entry.name)
+        except FileUnavailableError as error:
+            losses.add(error.reason, entry.name)
         else:
             yield from filter(bytes.strip, [bytes(partial)])

@@ -71,8 +71,8 @@ class DiskImportFolder:
 
     async def list(self) -> list[ImportFile]:
         """Return the exports and the unfinished uploads, newest first."""
-        found = await asyncio.to_thread(lambda: [*self._list_exports(), *self._list_uploads()])
-        return sorted(found, key=lambda each: -each.changed_at_ms)
+        entries = await asyncio.to_thread(lambda: [*self._list_exports(), *self._list_uploads()])
+        return sorted(entries, key=lambda entry: -entry.changed_at_ms)
 
     async def begin_upload(self, name: str, size: int, fingerprint: str) -> ImportFile:
         """Start or resume uploading a file. Raises `UploadSpaceError`."""
@@ -132,17 +132,17 @@ class DiskImportFolder:
         raise ImportSourceError("export_outside_folder", printable_filename(path))
 
     def _list_exports(self) -> Iterator[ImportFile]:
-        with suppress(FileNotFoundError), os.scandir(self._folder) as found:
-            for each in found:
-                if each.name.startswith(".") or each.name != printable_filename(each.name):
+        with suppress(FileNotFoundError), os.scandir(self._folder) as entries:
+            for entry in entries:
+                if entry.name.startswith(".") or entry.name != printable_filename(entry.name):
                     continue
                 with suppress(OSError):
-                    info = each.stat(follow_symlinks=False)
+                    info = entry.stat(follow_symlinks=False)
                     if stat.S_ISDIR(info.st_mode) or stat.S_ISREG(info.st_mode):
-                        size = _directory_size(each.path) if each.is_dir() else info.st_size
+                        size = _directory_size(entry.path) if entry.is_dir() else info.st_size
                         at_ms = int(info.st_mtime * 1000)
                         yield ImportFile(
-                            name=each.name, size=size, received=size, changed_at_ms=at_ms
+                            name=entry.name, size=size, received=size, changed_at_ms=at_ms
                         )
 
     # Uploads
@@ -157,7 +157,7 @@ class DiskImportFolder:
                 raise
 
     def _begin(self, key: str, name: str, size: int) -> ImportFile:
-        others = [each for each in self._scan_uploads() if each.upload != key]
+        others = [upload for upload in self._scan_uploads() if upload.upload != key]
         state = self._load_upload(key)
         missing = size - (state.received if state else 0)
         if missing > self.available_bytes():
@@ -252,7 +252,7 @@ class DiskImportFolder:
     def _delete(self, name: str) -> bool:
         with self._lock:
             state = [self._load_upload(path.stem) for path in self._uploads.glob("*.json")]
-            keys = [each.upload for each in state if each and each.name == name]
+            keys = [item.upload for item in state if item and item.name == name]
             for key in keys:
                 self._delete_upload(key)
         path = self._folder / name
@@ -283,7 +283,9 @@ def _decompress(data: bytes) -> bytes:
 
 
 def _directory_size(folder: str) -> int:
-    files = (os.path.join(at, name) for at, _, names in os.walk(folder) for name in names)
+    files = (
+        os.path.join(directory, name) for directory, _, names in os.walk(folder) for name in names
+    )
     return sum(os.lstat(file).st_size for file in files)
 
 

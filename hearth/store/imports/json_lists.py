@@ -118,7 +118,7 @@ class JsonListReader(Generic[T]):
         if len(self._buffer) - self._position < _TAIL_CHARS:
             self._read_more(_TAIL_CHARS)
         start = max(self._position, len(self._buffer) - _TAIL_CHARS)
-        ends = [each.start() + 1 for each in _BETWEEN_OBJECTS.finditer(self._buffer, start)]
+        ends = [match.start() + 1 for match in _BETWEEN_OBJECTS.finditer(self._buffer, start)]
         return ends[::-1][:_MAX_GUESSES]
 
     def _decode_individually(self) -> list[T]:
@@ -168,8 +168,8 @@ class JsonListReader(Generic[T]):
     def _detect_indent(self) -> None:
         if len(self._buffer) - self._position < 100:
             self._read_more()
-        if found := re.compile(r"\r?(\n[ \t]{1,16})\{\r?\n").match(self._buffer, self._position):
-            self._indent = found[1]
+        if match := re.compile(r"\r?(\n[ \t]{1,16})\{\r?\n").match(self._buffer, self._position):
+            self._indent = match[1]
 
     def _peek(self) -> str:
         """Return the next character that is not a space, or nothing at the end of the file."""
@@ -182,11 +182,11 @@ class JsonListReader(Generic[T]):
 
     def _skip(self, char: str) -> bool:
         """Consume `char` and any preceding whitespace, if it comes next."""
-        found = self._peek() == char
-        self._position += found
-        if found and char == ":":
+        matched = self._peek() == char
+        self._position += matched
+        if matched and char == ":":
             self._peek()
-        return found
+        return matched
 
     def _grow(self) -> bool:
         """Double the buffered text. Return False at the size limit or the end of the file."""

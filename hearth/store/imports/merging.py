@@ -22,7 +22,7 @@ def merge_runs(runs: list[SortedRun[T]]) -> Iterator[tuple[int, T]]:
 
     A file is opened only when its first message is due, so thousands of parts cost no memory.
     """
-    unopened = sorted(enumerate(runs), key=lambda each: each[1].first_id, reverse=True)
+    unopened = sorted(enumerate(runs), key=lambda item: item[1].first_id, reverse=True)
     heads: list[tuple[int, int, T, Iterator[tuple[int, T]]]] = []
     last_id = 0
     while heads or unopened:
@@ -43,8 +43,8 @@ def sort_in_windows(
 ) -> Iterator[tuple[int, T]]:
     """Yield the messages of an unordered file by ID. The file is read once for each window."""
     while True:
-        later = (each for each in read() if each[0] > after)
-        window = heapq.nsmallest(SORT_WINDOW_SIZE, later, key=lambda each: each[0])
+        later = (entry for entry in read() if entry[0] > after)
+        window = heapq.nsmallest(SORT_WINDOW_SIZE, later, key=lambda entry: entry[0])
         yield from window
         if len(window) < SORT_WINDOW_SIZE:
             return

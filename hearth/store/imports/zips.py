@@ -87,14 +87,14 @@ class ZipContainer:
         self._zipfile = self._open_intact()
         size = packed = 0
         try:
-            for found in self._listed(self._zipfile) if self._zipfile else self._scanned():
-                if isinstance(found, _Packed):
-                    size, packed = size + found.size, packed + found.packed
+            for entry in self._listed(self._zipfile) if self._zipfile else self._scanned():
+                if isinstance(entry, _Packed):
+                    size, packed = size + entry.size, packed + entry.packed
                     # More compressed bytes than the zip holds means that entries overlap.
                     if size > self._most_bytes or packed > self._size:
                         raise ImportSourceError("zip_too_dense", self._name)
-                if found is not None:
-                    yield found
+                if entry is not None:
+                    yield entry
         except LayoutError:
             yield ImportLoss(reason="zip_torn", subject=self._name)
 
@@ -118,7 +118,7 @@ class ZipContainer:
             *_, name_bytes, extra_bytes = _LOCAL.unpack(self._at(entry.offset, _LOCAL.size))
             start = entry.offset + _LOCAL.size + name_bytes + extra_bytes
             pieces = self._pieces(start, start + entry.packed)
-            for piece in (each for each, _ in _inflated(pieces)) if entry.deflated else pieces:
+            for piece in (chunk for chunk, _ in _inflated(pieces)) if entry.deflated else pieces:
                 size += len(piece)
                 if size > entry.size:
                     raise FileUnavailableError("file_damaged")
@@ -149,9 +149,9 @@ class ZipContainer:
     def _directory(self) -> tuple[int, int] | None:
         """Return the central directory's start and end offsets, or None if it is missing."""
         tail = max(0, self._size - _END.size - 0xFFFF)
-        found = self._at(tail, self._size - tail).rfind(_END_MARK)
-        end = tail + found
-        if found < 0 or end + _END.size > self._size:
+        position = self._at(tail, self._size - tail).rfind(_END_MARK)
+        end = tail + position
+        if position < 0 or end + _END.size > self._size:
             return None
         _, size, start = _END.unpack(self._at(end, _END.size))
         wide = self._at(end - _LOCATOR_BYTES - _END_64.size, _END_64.size)
@@ -189,14 +189,14 @@ class ZipContainer:
 
     def _scanned(self) -> Iterator[ArchiveEntry | ImportLoss | None]:
         """Yield the files of a zip without a directory, by walking from header to header."""
-        at = 0
-        while (head := self._at(at, _LOCAL.size)).startswith(MARK):
-            _, flags, method, crc, packed, size, named, extended = _LOCAL.unpack(head)
-            rest = self._at(at + _LOCAL.size, named + extended)
-            start = at + _LOCAL.size + named + extended
-            extra = _extra(rest[named:])
+        offset = 0
+        while (head := self._at(offset, _LOCAL.size)).startswith(MARK):
+            _, flags, method, crc, packed, size, name_length, extended = _LOCAL.unpack(head)
+            rest = self._at(offset + _LOCAL.size, name_length + extended)
+            start = offset + _LOCAL.size + name_length + extended
+            extra = _extra(rest[name_length:])
             size, packed = _widened(extra, size, packed)
-            name = _name(rest[:named], extra)
+            name = _name(rest[:name_length], extra)
             end = start + packed
             if flags & _SIZES_FOLLOW and not flags & _ENCRYPTED:
                 if method == _DEFLATED:
@@ -205,8 +205,8 @@ class ZipContainer:
             if start + packed > self._size:
                 packed, crc = max(0, self._size - start), None
                 size = min(size, packed * MAX_RATIO)
-            yield self._entry(name, flags, method, size, at, packed, crc)
-            at = end
+            yield self._entry(name, flags, method, size, offset, packed, crc)
+            offset = end
         if not head.startswith(_CENTRAL_MARK):
             raise LayoutError
 
@@ -274,18 +274,20 @@ def _inflated(pieces: Iterator[bytes]) -> Iterator[tuple[bytes, int | None]]:
 def _extra(data: bytes) -> dict[int, bytes]:
     """Return the extra fields of a header by their numbers."""
     fields: dict[int, bytes] = {}
-    at = 0
-    while at + _EXTRA.size <= len(data):
-        number, length = _EXTRA.unpack_from(data, at)
-        at += _EXTRA.size + length
-        fields[number] = data[at - length : at]
+    offset = 0
+    while offset + _EXTRA.size <= len(data):
+        number, length = _EXTRA.unpack_from(data, offset)
+        offset += _EXTRA.size + length
+        fields[number] = data[offset - length : offset]
     return fields
 
 
 def _widened(extra: dict[int, bytes], *numbers: int) -> list[int]:
     """Return header values, substituting ZIP64 values from the extra field."""
     data = extra.get(_EXTRA_64, b"")
-    wide = (int.from_bytes(data[at : at + 8], "little") for at in range(0, len(data), 8))
+    wide = (
+        int.from_bytes(data[offset : offset + 8], "little") for offset in range(0, len(data), 8)
+    )
     return [next(wide, number) if number == _IN_EXTRA else number for number in numbers]
 
 

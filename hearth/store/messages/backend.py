@@ -88,10 +88,10 @@ def follow_messages(data: Path, address: str, map_size_bytes: int) -> "Follower"
     from hearth.store.cassandra.url import parse_cassandra_url
 
     def adopt(id: str) -> None:
-        known = read_keyspace_id(data)
-        if not known and not (data / MESSAGES_DIR).exists():
+        stored_id = read_keyspace_id(data)
+        if not stored_id and not (data / MESSAGES_DIR).exists():
             write_database_id(data / CASSANDRA_ID_FILE, id)
-        elif known != id:
+        elif stored_id != id:
             raise StorageOpenError(
                 f"The messages of {data} belong to another server. Start this node with an empty"
                 " data directory."
@@ -124,19 +124,19 @@ def connect_keyspace(
     from hearth.store.cassandra.keyspace import open_cluster
     from hearth.store.cassandra.url import parse_cassandra_url
 
-    known = read_keyspace_id(data)
+    stored_id = read_keyspace_id(data)
 
     def save_id(id: str) -> None:
-        if not known:
+        if not stored_id:
             write_database_id(data / CASSANDRA_ID_FILE, id)
 
     try:
         return open_cluster(
             data / MESSAGES_DIR,
             parse_cassandra_url(address),
-            known,
+            stored_id,
             new=new,
-            id=known or secrets.token_hex(16),
+            id=stored_id or secrets.token_hex(16),
             save_id=save_id,
             map_size_bytes=map_size_bytes,
             starts=StartupHistory(data / STARTS_FILE) if alone and lease is None else None,
@@ -144,7 +144,7 @@ def connect_keyspace(
             owns=owns,
         )
     except StorageUnreachableError as error:
-        if known:
+        if stored_id:
             raise
         raise StorageOpenError(str(error)) from error  # The address may be wrong.
 

@@ -32,8 +32,8 @@ class ChannelHeads:
         """Open the table, and rebuild it unless it is current as of journal row `row`."""
         self.table = env.open_db(b"newest", txn=txn)
         self._messages = messages
-        known = txn.get(_JOURNAL_ROW_KEY, db=self.table)
-        if known != (_pack(row) if row else None):
+        stored_row = txn.get(_JOURNAL_ROW_KEY, db=self.table)
+        if stored_row != (_pack(row) if row else None):
             txn.drop(self.table, delete=False)
             for channel_id, id in _scan_heads(txn, messages):
                 txn.put(_pack(channel_id), _pack(id), db=self.table)
@@ -42,8 +42,8 @@ class ChannelHeads:
 
     def get(self, txn: "Txn", channel_id: int) -> int | None:
         """Return the newest ID of a channel, or None if it has no messages."""
-        found = txn.get(_pack(channel_id), db=self.table)
-        return None if found is None else _unpack(found)[0]
+        value = txn.get(_pack(channel_id), db=self.table)
+        return None if value is None else _unpack(value)[0]
 
     def all(self, txn: "Txn") -> dict[int, int]:
         """Return the newest ID of each channel that has messages, by channel ID."""
@@ -68,9 +68,9 @@ class ChannelHeads:
 
     def check_integrity(self, txn: "Txn") -> Iterator[str]:
         """Yield a message for each channel whose row is wrong."""
-        recorded, found = self.all(txn), dict(_scan_heads(txn, self._messages))
-        for channel_id in sorted(recorded.keys() | found.keys()):
-            recorded_id, actual_id = recorded.get(channel_id), found.get(channel_id)
+        recorded, scanned = self.all(txn), dict(_scan_heads(txn, self._messages))
+        for channel_id in sorted(recorded.keys() | scanned.keys()):
+            recorded_id, actual_id = recorded.get(channel_id), scanned.get(channel_id)
             if recorded_id != actual_id:
                 yield (
                     f"Channel {channel_id} ends with message {actual_id},"

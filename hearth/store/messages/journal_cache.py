@@ -52,13 +52,13 @@ class JournalCache:
         """Return what `LogTables.journal_rows` would, or None if the next row is too old."""
         if not self._rows or (start := after + 1 - self._rows[0].n) < 0:
             return None
-        found: list[JournalRow] = []
+        result: list[JournalRow] = []
         for row in islice(self._rows, start, start + max(limit, 0)):
-            found.append(row)
+            result.append(row)
             entries -= len(row.entries)
             if entries < 0:
                 break
-        return found
+        return result
 
     def records(self, keys: list[bytes]) -> list[bytes] | None:
         """Return the records under these keys, or None unless all of them are here."""

@@ -78,8 +78,8 @@ class MarkTables:
 
     def _mark(self, txn: "Txn", key: bytes, entry: LogEntry) -> Exception | None:
         name = entry.name
-        found = txn.get(key + name, db=self._tallies)
-        if found is None:
+        stored = txn.get(key + name, db=self._tallies)
+        if stored is None:
             others = [
                 value for other, value in self._message_tallies(txn, key) if other[:1] == name[:1]
             ]
@@ -88,8 +88,8 @@ class MarkTables:
             order = max((_tally.unpack_from(value)[1] for value in others), default=0) + 1
             count, label = 0, entry.label
         else:
-            count, order = _tally.unpack_from(found)
-            label = found[_tally.size :]
+            count, order = _tally.unpack_from(stored)
+            label = stored[_tally.size :]
         mark = _mark_key(key, name) + _number.pack(entry.user_id)
         if not txn.put(mark, _number.pack(entry.at_ms), overwrite=False, db=self._marks):
             return EntryExistsError()
@@ -100,10 +100,10 @@ class MarkTables:
         name = entry.name
         if not txn.delete(_mark_key(key, name) + _number.pack(entry.user_id), db=self._marks):
             return EntryNotFoundError()
-        found = txn.get(key + name, db=self._tallies) or _tally.pack(0, 0)
-        count, order = _tally.unpack_from(found)
+        stored = txn.get(key + name, db=self._tallies) or _tally.pack(0, 0)
+        count, order = _tally.unpack_from(stored)
         if count > 1:
-            value = _tally.pack(count - 1, order) + found[_tally.size :]
+            value = _tally.pack(count - 1, order) + stored[_tally.size :]
             txn.put(key + name, value, db=self._tallies)
         else:
             txn.delete(key + name, db=self._tallies)
@@ -141,14 +141,14 @@ class MarkTables:
 
     def _message_tallies(self, txn: "Txn", key: bytes) -> list[tuple[bytes, bytes]]:
         """Return the tallies of one message as (name, value)."""
-        found: list[tuple[bytes, bytes]] = []
+        result: list[tuple[bytes, bytes]] = []
         with txn.cursor(self._tallies) as cursor:
             if cursor.set_range(key):
                 for other, value in cursor.iternext():
                     if other[:_KEY_BYTES] != key:
                         break
-                    found.append((other[_KEY_BYTES:], value))
-        return found
+                    result.append((other[_KEY_BYTES:], value))
+        return result
 
     def read(
         self, txn: "Txn", channel_id: int, ids: Sequence[int], user_id: int
@@ -169,11 +169,11 @@ class MarkTables:
                 mine = txn.get(mark, db=self._marks) is not None
                 tally = MarkCount(name, count, mine, value[_tally.size :])
                 tallies.setdefault(id, []).append((order, tally))
-        found = {id: MessageMarks(at_ms) for id, at_ms in pinned.items()}
+        marks_by_id = {id: MessageMarks(at_ms) for id, at_ms in pinned.items()}
         for id, entries in tallies.items():
             entries.sort(key=lambda entry: entry[0])
-            found[id] = MessageMarks(pinned.get(id), tuple(tally for _, tally in entries))
-        return found
+            marks_by_id[id] = MessageMarks(pinned.get(id), tuple(tally for _, tally in entries))
+        return marks_by_id
 
     def mark_users(
         self, txn: "Txn", channel_id: int, id: int, name: bytes, after: int, limit: int
@@ -199,16 +199,16 @@ class MarkTables:
 
     def pins(self, txn: "Txn", channel_id: int) -> list[tuple[int, int]]:
         """Return a channel's pins as (time, message ID), newest first."""
-        found: list[tuple[int, int]] = []
+        result: list[tuple[int, int]] = []
         prefix = _number.pack(channel_id)
         with txn.cursor(self._pins) as cursor:
             if cursor.set_range(prefix):
                 for key, value in cursor.iternext():
                     if not key.startswith(prefix):
                         break
-                    found.append((_number.unpack(value)[0], _key.unpack(key)[1]))
-        found.sort(reverse=True)
-        return found
+                    result.append((_number.unpack(value)[0], _key.unpack(key)[1]))
+        result.sort(reverse=True)
+        return result
 
     def check_integrity(self, txn: "Txn", messages: Any) -> Iterator[str]:
         """Report incorrect tallies and orphaned rows."""

@@ -69,7 +69,7 @@ class LogReader:
         keys = list(starmap(_pack, places))
         if self._pending.keys().isdisjoint(keys):
             return self._read_committed(keys)
-        return [record for place in places if (record := self.get(*place)) is not None]
+        return [record for pair in places if (record := self.get(*pair)) is not None]
 
     def _read_committed(self, keys: list[bytes]) -> list[bytes]:
         return self._tables.get_many(keys)
@@ -115,9 +115,9 @@ class LogReader:
         while total < limit:
             batch_size = min(COUNT_BATCH_SIZE, limit - total)
             count = partial(self._tables.count_after, channel_id, after, batch_size)
-            found, after = await self._loop.run_in_executor(self._readers, count)
-            total += found
-            if found < batch_size:
+            batch_count, after = await self._loop.run_in_executor(self._readers, count)
+            total += batch_count
+            if batch_count < batch_size:
                 break
         return total
 

@@ -112,17 +112,17 @@ class LogTables:
             self.nonces = env.open_db(b"nonces", txn=txn)
             self.purged = env.open_db(b"purged", txn=txn)
             self.marks = MarkTables(env, txn)
-            found = txn.get(b"format", _FORMAT, db=meta)
-            if found == _FORMAT:
+            stored_format = txn.get(b"format", _FORMAT, db=meta)
+            if stored_format == _FORMAT:
                 if write:
                     txn.put(b"format", _FORMAT, db=meta)
                 self.heads = ChannelHeads(
                     env, txn, self.messages, journal.last_row(txn, self.journal)
                 )
-        if found != _FORMAT:
+        if stored_format != _FORMAT:
             env.close()
             raise UnknownLogFormatError(
-                f"{self.path} has format {found.decode()}; this Hearth reads 1."
+                f"{self.path} has format {stored_format.decode()}; this Hearth reads 1."
             )
 
     def by_name(self) -> dict[bytes, Any]:
@@ -147,11 +147,11 @@ class LogTables:
     def get_many(self, keys: list[bytes]) -> list[bytes]:
         """Return the records under `keys`, without missing and corrupt ones."""
         with self.env.begin() as txn, txn.cursor(self.messages) as cursor:
-            found = cursor.getmulti(keys)
+            pairs = cursor.getmulti(keys)
         try:
-            return list(starmap(verify_checksum, found))
+            return list(starmap(verify_checksum, pairs))
         except CorruptRecordError:
-            return [record for row in found if (record := self.verify_record(*row)) is not None]
+            return [record for row in pairs if (record := self.verify_record(*row)) is not None]
 
     def page_backward(self, channel_id: int, limit: int, top: int) -> list[bytes]:
         """Return the newest records with IDs up to `top`, newest first."""
@@ -226,10 +226,10 @@ class LogTables:
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
         """Return the ID of the message that was created under a nonce, until it expires."""
         with self.env.begin() as txn:
-            found = txn.get(key, db=self.nonces)
-        if found is None:
+            value = txn.get(key, db=self.nonces)
+        if value is None:
             return None
-        id, expires_ms = message_key.unpack(found)
+        id, expires_ms = message_key.unpack(value)
         return id if wall_ms < expires_ms else None
 
     def journal_rows(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
@@ -257,11 +257,11 @@ class LogTables:
                 for key, stored in cursor.iternext():
                     self.verify_record(key, stored)
             tables = self.messages, self.journal, self.purged
-            found = [
+            problems = [
                 *check_integrity(txn, *tables, decode, tail_rows),
                 *self.heads.check_integrity(txn),
             ]
-            return [*found, *self.marks.check_integrity(txn, self.messages)]
+            return [*problems, *self.marks.check_integrity(txn, self.messages)]
 
 
 def _explain_open_error(error: lmdb.Error, map_size_bytes: int) -> str:

@@ -196,13 +196,13 @@ class LogWriter:
 
     @contextmanager
     def _begin_tracked(self) -> Generator[Any]:
-        named = self.tables.by_name()
+        tables_by_name = self.tables.by_name()
         with self._begin_plain() as txn:
             recorder = RecordingTransaction(
-                txn, {table: n for n, table in enumerate(named.values())}
+                txn, {table: n for n, table in enumerate(tables_by_name.values())}
             )
             yield recorder
-        names = list(named)
+        names = list(tables_by_name)
         self.changed.extend([(names[n], key) for n, key in recorder.changes])
 
     def _write_loop(self) -> None:

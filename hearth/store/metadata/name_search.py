@@ -27,21 +27,21 @@ def name_condition(
 
     `source` is a FROM clause with a condition, in which `id` identifies the named entity.
     """
-    wanted = [folded for term in terms if (folded := key(term.replace("\0", " ")))]
-    if not wanted:
+    folded_terms = [folded for term in terms if (folded := key(term.replace("\0", " ")))]
+    if not folded_terms:
         return "1 = 1", []
     paged = f"{source} AND {connection.non_ascii(column)} AND {id} >= ? ORDER BY {id} LIMIT ?"
     ids: list[int] = []
     first = 0
     while True:
         rows = connection.bulk([id, column], paged, (*parameters, first, _PAGE_SIZE))
-        ids += [row[0] for row in rows if all(map(key(row[1]).__contains__, wanted))]
+        ids += [row[0] for row in rows if all(map(key(row[1]).__contains__, folded_terms))]
         if len(rows) < _PAGE_SIZE:
             break
         first = max(rows[-1][0], first + 1)  # The last ID can have more rows.
     among, value = connection.in_condition(id, ids)
-    likes = " AND ".join([f"lower({column}) LIKE ? ESCAPE '!'"] * len(wanted))
-    return f"({likes} OR {among})", [*map(like_pattern, wanted), value]
+    likes = " AND ".join([f"lower({column}) LIKE ? ESCAPE '!'"] * len(folded_terms))
+    return f"({likes} OR {among})", [*map(like_pattern, folded_terms), value]
 
 
 def like_pattern(text: str) -> str:

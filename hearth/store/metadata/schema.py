@@ -176,13 +176,13 @@ Batches = list[tuple[Table[Any], list[Struct]]]
 
 def group_by_table(rows: Iterable[Struct]) -> Batches:
     """Group `rows` by table, in order of `TABLES`. Raises TypeError if a type has no table."""
-    found: dict[type[Struct], list[Struct]] = {}
+    by_type: dict[type[Struct], list[Struct]] = {}
     for row in rows:
-        found.setdefault(type(row), []).append(row)
-    for kind in found:
+        by_type.setdefault(type(row), []).append(row)
+    for kind in by_type:
         if kind not in _TABLE_BY_TYPE:
             raise TypeError(f"{kind.__name__} has no table in hearth/store/metadata/schema.py")
-    return [(table, found[kind]) for kind, table in _TABLE_BY_TYPE.items() if kind in found]
+    return [(table, by_type[kind]) for kind, table in _TABLE_BY_TYPE.items() if kind in by_type]
 
 
 def write(connection: SqlConnection, save: Batches, delete: Batches) -> None:

@@ -59,8 +59,8 @@ from hearth.store.sql.sqlite import SqliteEngine, compact_sqlite
 
 
 def _load_snapshots(connection: SqlConnection, keys: list[int]) -> dict[int, Snapshot]:
-    found = guilds.load_guild_snapshots(connection, keys)
-    return found | dms.load_dm_snapshots(connection, {*keys} - found.keys())
+    snapshots = guilds.load_guild_snapshots(connection, keys)
+    return snapshots | dms.load_dm_snapshots(connection, {*keys} - snapshots.keys())
 
 
 class SqlMetadataStore(

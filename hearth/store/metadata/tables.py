@@ -154,13 +154,13 @@ class Table(Generic[Stored]):
         self, connection: SqlConnection, column: str, ids: Collection[int], rest: str = ""
     ) -> defaultdict[int, list[Stored]]:
         """Return the rows for each of `ids` in `column`. `rest` follows this condition."""
-        found = defaultdict[int, list[Stored]](list)
+        groups = defaultdict[int, list[Stored]](list)
         if ids:
             condition, parameter = connection.in_condition(column, ids)
             read = self.few if bytes in self._column_types else self.many
             for row in read(connection, f"WHERE {condition} {rest}", (parameter,)):
-                found[getattr(row, column)].append(row)
-        return found
+                groups[getattr(row, column)].append(row)
+        return groups
 
     def _upsert(self, placeholders: Mapping[type, str], size: int) -> str:
         """Return the upsert for `size` rows. `placeholders` has one entry per column type."""

@@ -354,8 +354,8 @@ class Database:
         reads, self._pending_reads, self._is_scheduled = self._pending_reads, [], False
         long: list[PendingRead] = []
         if all_keys or self._free_threads > 0:
-            wanted, self._pending_keys = self._pending_keys, {}
-            for (fn, mode), pending in wanted.items():
+            pending_keys, self._pending_keys = self._pending_keys, {}
+            for (fn, mode), pending in pending_keys.items():
                 to, limit = (
                     (reads, MAX_BATCH_KEYS)
                     if mode is TransactionMode.AUTOCOMMIT

@@ -29,12 +29,15 @@ class Migration(NamedTuple):
 def load_migrations(skipped: Set[str] = frozenset()) -> list[Migration]:
     """Return the migrations of this version, in order. Those in `skipped` have no statements."""
     files = resources.files("hearth.store.migrations").iterdir()
-    found = [
+    migrations = [
         Migration(file.name.removesuffix(".sql"), file.read_text("utf-8"))
         for file in files
         if file.name.endswith(".sql")
     ]
-    return sorted(each._replace(sql="") if each.name in skipped else each for each in found)
+    return sorted(
+        migration._replace(sql="") if migration.name in skipped else migration
+        for migration in migrations
+    )
 
 
 def migrate(

@@ -75,10 +75,10 @@ class PostgresConnection:
         self, columns: Sequence[str], source: str, parameters: Sequence[Value] = ()
     ) -> list[list[Any]]:
         cursor = self._run(f"SELECT {', '.join(columns)} {source}", parameters)
-        found: list[list[Any]] = []
+        result: list[list[Any]] = []
         while rows := cursor.fetchmany(_FETCH_SIZE):
-            found += map(list, rows)
-        return found
+            result += map(list, rows)
+        return result
 
     def in_condition(self, column: str, values: Iterable[int]) -> tuple[str, Value]:
         return f"{column} = ANY (?::bigint[])", _array(values)

@@ -178,8 +178,8 @@ class DatabaseClaim:
             raise StorageOpenError(f"Another node of this cluster writes to {database} now.")
         if _scalar(raw, "SELECT to_regclass('hearth_server') IS NOT NULL"):
             # A server outside this cluster has a different ID, and keeps its connection.
-            ours = "EXISTS (SELECT 1 FROM hearth_server WHERE id = %s)"
-            raw.execute(f"{TERMINATE_HOLDER_SQL} AND {ours}".encode(), (self._id,))
+            same_cluster = "EXISTS (SELECT 1 FROM hearth_server WHERE id = %s)"
+            raw.execute(f"{TERMINATE_HOLDER_SQL} AND {same_cluster}".encode(), (self._id,))
 
     def _read_last_transaction(self, raw: RawConnection) -> int:
         """Return the number of the last transaction.

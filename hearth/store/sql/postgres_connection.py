@@ -129,21 +129,21 @@ class PrimaryProber:
 
     def _probe(self, parameters: dict[str, Any], began_at: float) -> None:
         responses: dict[Host, ServerId] = {}
-        own: dict[str, Any] = {
+        host_params: dict[str, Any] = {
             "connect_timeout": PROBE_TIMEOUT_S,
             "target_session_attrs": "read-write",
             "application_name": "hearth-probe",
         }
 
         def probe_host(host: str, port: str) -> None:
-            address = make_conninfo("", **parameters | own | {"host": host, "port": port})
+            address = make_conninfo("", **parameters | host_params | {"host": host, "port": port})
             with (
                 suppress(psycopg.Error),
                 closing(RawConnection.connect(address, autocommit=True)) as raw,
             ):
                 responses[raw.info.host, raw.info.port] = raw.read_server_id(PROBE_TIMEOUT_S)
 
-        for thread in [_start_thread(probe_host, *each) for each in _split_hosts(parameters)]:
+        for thread in [_start_thread(probe_host, *target) for target in _split_hosts(parameters)]:
             thread.join(max(0.0, began_at + PROBE_TIMEOUT_S - time.monotonic()))
         writing = {
             host: server for host, server in responses.copy().items() if server[0] >= self.timeline
@@ -194,15 +194,15 @@ class RawConnection(psycopg.Connection[Any]):
         """Drive a psycopg generator, which receives a falsy value after each silent interval."""
         last_activity = time.monotonic()
         try:
-            wanted = next(steps)
+            wait_for = next(steps)
             while True:
-                if ready := (yield wanted):
+                if ready := (yield wait_for):
                     last_activity = time.monotonic()
                 elif self.is_replaced():
                     raise errors._WaitTimeout(_REPLACED)  # pyright: ignore[reportPrivateUsage]
                 elif time.monotonic() > last_activity + PROBE_DELAY_S:
                     probes.start(self._parameters)
-                wanted = steps.send(ready)
+                wait_for = steps.send(ready)
         except StopIteration as done:
             return done.value
 
@@ -219,10 +219,10 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
     Raises `StorageOpenError`. The message never quotes the URL, which may contain a password.
     """
     try:
-        given = conninfo_to_dict(address)
+        parsed = conninfo_to_dict(address)
     except psycopg.Error:
-        given = {"host": "@"}
-    if "@" in str(given.get("host", "")):
+        parsed = {"host": "@"}
+    if "@" in str(parsed.get("host", "")):
         raise StorageOpenError(
             "metadata in section [storage] is not a valid address. It must be"
             " postgresql://USER:PASSWORD@HOST/DATABASE. Write special characters in the password as"
@@ -234,7 +234,7 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
         "gssencmode": "disable",
         **_KEEPALIVE_OPTIONS,
     }
-    return {**defaults, **given, "application_name": name}
+    return {**defaults, **parsed, "application_name": name}
 
 
 def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnection:
@@ -299,15 +299,18 @@ def shares_sessions(raw: RawConnection, parameters: dict[str, Any]) -> bool:
     def backend(client: RawConnection) -> int:
         return client.execute(b"SELECT pg_backend_pid()", prepare=False).fetchall()[0][0]
 
-    own = backend(raw)
-    if own == raw.info.backend_pid:
+    backend_pid = backend(raw)
+    if backend_pid == raw.info.backend_pid:
         return False  # Pools announce a made-up process ID.
     address = make_conninfo("", **order_hosts(parameters, (raw.info.host, raw.info.port), None))
     # A full pool in session mode leaves a second client waiting.
     with suppress(psycopg.Error), closing(RawConnection.connect(address, autocommit=True)) as other:
         other.timeout_s = CONNECT_TIMEOUT_S
         # This order exposes both ways to reuse sessions: newest first, and round-robin.
-        return any((backend(each) == own) != (each is raw) for each in (other, raw, raw) * 3)
+        return any(
+            (backend(connection) == backend_pid) != (connection is raw)
+            for connection in (other, raw, raw) * 3
+        )
     return False
 
 

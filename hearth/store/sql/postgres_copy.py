@@ -70,11 +70,11 @@ def copy_from_sqlite(
     raises `StorageOpenError` if a table has rows already.
     """
     with closing(sqlite3.connect(f"{source.absolute().as_uri()}?mode=ro", uri=True)) as copy:
-        found = list_tables(copy)
+        source_tables = list_tables(copy)
         if overwrite:
-            names = sql.SQL(", ").join(sql.Identifier(table) for table, _ in found)
+            names = sql.SQL(", ").join(sql.Identifier(table) for table, _ in source_tables)
             raw.execute(sql.SQL("TRUNCATE {}").format(names))
-        for table, columns in found:
+        for table, columns in source_tables:
             if raw.execute(_select(table, ["1"]) + sql.SQL(" LIMIT 1")).fetchone():
                 database = describe_database(parameters)
                 raise StorageOpenError(

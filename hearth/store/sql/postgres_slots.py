@@ -71,10 +71,10 @@ class PostgresSlotStore:
             )
             connection.commit()
 
-        places = cls(await asyncio.to_thread(Database, engine, initialize))
+        store = cls(await asyncio.to_thread(Database, engine, initialize))
         if first is not None:
-            await places.begin(first)
-        return places
+            await store.begin(first)
+        return store
 
     async def begin(self, first: NodeAddress) -> None:
         """Make the running node at `first` a voter if there are none yet."""
@@ -99,11 +99,11 @@ class PostgresSlotStore:
             voters = connection.one("SELECT n, addresses FROM hearth_voters")
             assert voters is not None
             addresses = msgspec.json.decode(voters[1], type=tuple[NodeAddress, ...])
-            places = [
+            slots = [
                 Place(slot, holder, epoch, owner and msgspec.json.decode(owner, type=NodeAddress))
                 for slot, holder, epoch, owner in rows
             ]
-            return Voters(voters[0], addresses), places
+            return Voters(voters[0], addresses), slots
 
         return await self._database.read(read, consistent=True)
 

@@ -59,11 +59,11 @@ class DiskEndpoint:
         return await asyncio.to_thread(self._sizes, folder)
 
     def _sizes(self, folder: str) -> dict[str, int]:
-        found: dict[str, int] = {}
+        sizes: dict[str, int] = {}
         for file in (self._path / folder).glob("*/*"):
             with suppress(FileNotFoundError):
-                found[file.name] = file.stat().st_size
-        return found
+                sizes[file.name] = file.stat().st_size
+        return sizes
 
     async def read(self, name: str, size: int) -> AsyncIterator[bytes]:
         try:
@@ -179,11 +179,11 @@ async def copy_files(
             return
 
     for number, folder in enumerate(HASH_PREFIXES):
-        wanted = await source_retrier.run(partial(source.sizes, folder))
+        source_sizes = await source_retrier.run(partial(source.sizes, folder))
         existing = await retrier.run(partial(target.sizes, folder))
         try:
             async with asyncio.TaskGroup() as group:
-                for name, size in sorted(wanted.items()):
+                for name, size in sorted(source_sizes.items()):
                     if existing.get(name) == size and folder in state.folders:
                         result.files += 1
                         result.bytes += size

@@ -222,9 +222,9 @@ class LogTransfer:
         for channel_id in sorted(expected.keys() | actual.keys()):
             if expected.get(channel_id) != actual.get(channel_id):
                 self._reset_and_fail(channel_id)
-        meta, theirs = self._env.open_db(b"meta"), _open_table(self._source, b"meta")
+        meta, source_meta = self._env.open_db(b"meta"), _open_table(self._source, b"meta")
         with self._source.begin() as txn:
-            form = txn.get(b"format", b"", db=theirs)
+            form = txn.get(b"format", b"", db=source_meta)
         with self._env.begin(write=True) as txn:
             txn.drop(meta, delete=False)
             txn.put(b"format", form, db=meta)
@@ -263,15 +263,15 @@ class LogTransfer:
         changes: dict[tuple[int, bytes], bytes | None] = {}
         key, size, scanned = after, 0, 0
         with self._source.begin() as source, self._env.begin() as copy:
-            theirs = _iter_rows(source, self._source_tables[number], after)
-            ours = _iter_rows(copy, self._tables[number], after)
-            source_row, target_row = next(theirs, None), next(ours, None)
+            source_rows = _iter_rows(source, self._source_tables[number], after)
+            copied_rows = _iter_rows(copy, self._tables[number], after)
+            source_row, target_row = next(source_rows, None), next(copied_rows, None)
             while source_row is not None or target_row is not None:
                 if source_row is None or (target_row is not None and target_row[0] < source_row[0]):
                     assert target_row is not None
                     key = target_row[0]
                     changes[number, key] = None
-                    target_row = next(ours, None)
+                    target_row = next(copied_rows, None)
                 else:
                     key, value = source_row
                     if sums is not None and number in ITEMS:
@@ -283,8 +283,8 @@ class LogTransfer:
                         if target_row[1] != value:
                             changes[number, key] = value
                             size += len(value)
-                        target_row = next(ours, None)
-                    source_row = next(theirs, None)
+                        target_row = next(copied_rows, None)
+                    source_row = next(source_rows, None)
                 scanned += 1
                 if (
                     len(changes) == BATCH_ROWS
@@ -321,10 +321,10 @@ class LogTransfer:
         if self._target is None:
             return
         with self._env.begin() as txn:
-            found = txn.get(_SENT_KEY, db=self._state)
-            if found is None:
+            stored = txn.get(_SENT_KEY, db=self._state)
+            if stored is None:
                 return
-            keys = msgspec.msgpack.decode(found, type=list[tuple[int, bytes]])
+            keys = msgspec.msgpack.decode(stored, type=list[tuple[int, bytes]])
             changes = {(table, key): txn.get(key, db=self._tables[table]) for table, key in keys}
         self._target.write(changes)
 

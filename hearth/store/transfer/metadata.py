@@ -129,8 +129,8 @@ def _get_database_id(address: str) -> str:
         import_postgres()(address, "", new=False, readonly=True).connect(False)
     ) as connection:
         known = connection.one("SELECT to_regclass('hearth_server') IS NOT NULL")
-        found = connection.one("SELECT id FROM hearth_server") if known and known[0] else None
-    return "" if found is None else found[0]
+        row = connection.one("SELECT id FROM hearth_server") if known and known[0] else None
+    return "" if row is None else row[0]
 
 
 def _target_engine(address: str, id: str) -> "PostgresEngine":
@@ -149,7 +149,7 @@ def _require_current(engine: "SqliteEngine | PostgresEngine") -> None:
     with closing(engine.connect(write=False)) as connection:
         text = "SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'"
         applied = {name for (name,) in connection.all(text)}
-    if applied != {each.name for each in load_migrations()}:
+    if applied != {migration.name for migration in load_migrations()}:
         raise StorageOpenError(
             "The metadata were written by another version of Hearth. Start this version once with"
             " the current settings, stop it, and repeat the command."
@@ -167,7 +167,7 @@ def _columns(stage: Path) -> list[tuple[str, list[str]]]:
 def _checksum_tables(
     engine: "SqliteEngine | PostgresEngine", columns: list[tuple[str, list[str]]]
 ) -> TableChecksums:
-    found: TableChecksums = {}
+    checksums: TableChecksums = {}
     with closing(engine.open_snapshot()) as snapshot:
         snapshot.begin()
         for table, names in columns:
@@ -177,8 +177,8 @@ def _checksum_tables(
                 for row in rows:
                     digest = hashlib.sha256(repr([*map(_normalize, row)]).encode()).digest()
                     total += int.from_bytes(digest)
-            found[table] = TableChecksum(count, f"{total % _MODULUS:064x}")
-    return found
+            checksums[table] = TableChecksum(count, f"{total % _MODULUS:064x}")
+    return checksums
 
 
 def _normalize(value: Any) -> Any:

@@ -104,7 +104,7 @@ def _normalize_url(address: str | None) -> str:
     rest, _, query = re.sub(r"^[^/]*@", "", rest).partition("?")
     netloc, slash, name = rest.partition("/")
     hosts, _, port = netloc.partition(":")
-    options = [each for each in parse_qsl(query) if "password" not in each[0]]
+    options = [pair for pair in parse_qsl(query) if "password" not in pair[0]]
     more = f"?{urlencode(sorted(options))}" if options else ""
     hosts = ",".join(sorted(hosts.split(",")))
     return f"{scheme.removesuffix('ql')}://{hosts}:{port}{slash}{name}{more}"
@@ -181,7 +181,9 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
         write_durably(work_dir / _READY_MARKER, b"")
     if not (work_dir / _ASIDE_MARKER).exists():
         before.mkdir(mode=0o700, exist_ok=True)
-        for name in (each for kind in plan.before.diff(plan.after) for each in STORE_FILES[kind]):
+        for name in (
+            file_name for kind in plan.before.diff(plan.after) for file_name in STORE_FILES[kind]
+        ):
             if (data / name).exists():
                 (data / name).rename(before / name)
         fsync_dir(before)

@@ -75,32 +75,34 @@ def find_changes(
     kinds = Counter[str]()
     with open_immutable(later / METADATA_FILE) as sql:
         copier.write(_export_lines(earlier, later, sql, kinds), later / EXPORT_FILE)
-    found = [ChangeCount("messages", **kinds)]
+    changes = [ChangeCount("messages", **kinds)]
     with _open_rows(earlier, b"pins") as before, _open_rows(later, b"pins") as after:
-        found.append(ChangeCount("pins", **Counter(each[0] for each in _diff_rows(before, after))))
+        changes.append(
+            ChangeCount("pins", **Counter(item[0] for item in _diff_rows(before, after)))
+        )
     with _open_rows(earlier, b"marks") as before, _open_rows(later, b"marks") as after:
-        kinds = Counter(each[0] for each in _diff_rows(before, after))
-        found.append(ChangeCount("reactions", **kinds))
+        kinds = Counter(item[0] for item in _diff_rows(before, after))
+        changes.append(ChangeCount("reactions", **kinds))
     # Changes made by the migrations themselves are not user data.
     shutil.copyfile(earlier / METADATA_FILE, scratch)
     with closing(SqliteEngine(scratch).connect(write=True)) as connection:
         migrate(
             connection,
             SqliteEngine.keywords,
-            [each for each in load_migrations() if each.name in schema],
+            [item for item in load_migrations() if item.name in schema],
         )
     # sqlite-utils cannot inspect an attached database, so `scratch` is also opened directly.
     with open_immutable(later / METADATA_FILE) as sql, open_immutable(scratch) as earlier_sql:
         sql.execute("ATTACH ? AS earlier", (f"{scratch.absolute().as_uri()}?immutable=1",))
         tables = table_names(sql)
-        found += [_diff_table(sql, earlier_sql, table) for table in _SUBJECTS if table in tables]
-    return [each for each in found if each.new or each.changed or each.deleted]
+        changes += [_diff_table(sql, earlier_sql, table) for table in _SUBJECTS if table in tables]
+    return [item for item in changes if item.new or item.changed or item.deleted]
 
 
 def _diff_table(sql: sqlite3.Connection, earlier: sqlite3.Connection, table: str) -> ChangeCount:
     """Compare a table with that of the database `earlier`, in the columns that both have."""
-    present = column_names(sql, table)
-    shared = [name for name in column_names(earlier, table) if name in present]
+    current_columns = column_names(sql, table)
+    shared = [name for name in column_names(earlier, table) if name in current_columns]
     primary_key = sqlite_tools(earlier).table(table).pks
     columns = ", ".join(shared)
     key = ", ".join(name for name in shared if name in primary_key) or columns

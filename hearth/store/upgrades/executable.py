@@ -74,10 +74,10 @@ class Executable:
 
     def copy_permissions(self) -> None:
         """Give the candidate the executable's owner and mode, so that it can run."""
-        found = self.path.stat()
+        stat = self.path.stat()
         with suppress(PermissionError):
-            os.chown(self._candidate_path, found.st_uid, found.st_gid)
-        self._candidate_path.chmod(S_IMODE(found.st_mode))
+            os.chown(self._candidate_path, stat.st_uid, stat.st_gid)
+        self._candidate_path.chmod(S_IMODE(stat.st_mode))
 
     def replace(self) -> bool:
         """Install the candidate and keep the old executable. Return False if they are equal."""
@@ -103,8 +103,8 @@ class Executable:
         """Return the previous executable, if it still exists and is intact."""
         with suppress(OSError, msgspec.DecodeError):
             info = msgspec.json.decode(self._info_path.read_bytes(), type=PreviousVersion)
-            found = digest_file(self.previous_path).sha256, digest_file(self.path).sha256
-            if found == (info.sha256, info.successor):
+            hashes = digest_file(self.previous_path).sha256, digest_file(self.path).sha256
+            if hashes == (info.sha256, info.successor):
                 return info
         return None
 

@@ -29,7 +29,7 @@ Schema = frozenset[str]
 
 def known_schema() -> Schema:
     """Return the migrations of this version."""
-    return frozenset(each.name for each in load_migrations())
+    return frozenset(migration.name for migration in load_migrations())
 
 
 @contextmanager
@@ -78,7 +78,7 @@ class StoredMetadata:
     def size(self) -> int:
         """Estimate the size of a copy in bytes."""
         if self.address is None:
-            return sum(each.stat().st_size for each in (self.file, self._wal) if each.exists())
+            return sum(path.stat().st_size for path in (self.file, self._wal) if path.exists())
         with self.connect() as connection:
             return _select_int(connection, "pg_database_size(current_database())")
 
@@ -128,7 +128,11 @@ class StoredMetadata:
         with open_immutable(later) as sql:
             tables = table_names(sql)
         engine = import_postgres()(self.address, self.id(), new=False)
-        known = [each for each in load_migrations(engine.skipped_migrations) if each.name in schema]
+        known = [
+            migration
+            for migration in load_migrations(engine.skipped_migrations)
+            if migration.name in schema
+        ]
         engine.roll_back(earlier, known, tables, before_commit)
 
     def checkpoint_wal(self) -> None:

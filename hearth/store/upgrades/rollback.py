@@ -191,8 +191,10 @@ def _back_up_and_plan(
         # Unreferenced files are harmless, so this step needs no undo.
         link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)
         keyspace = upgrade.keyspace and secrets.token_hex(16)
-        kept = _unused_name(data, wall)
-        rollback = RollbackPlan(upgrade, kept, changes, keyspace, stores.nodes is not None, is_lost)
+        backup_name = _unused_name(data, wall)
+        rollback = RollbackPlan(
+            upgrade, backup_name, changes, keyspace, stores.nodes is not None, is_lost
+        )
         for folder in (work_dir, work_dir / "kept"):
             write_durably(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))
         os.sync()
@@ -219,14 +221,14 @@ def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
         ).files
         for name, target in staging_paths(metadata.data).items():
             if name == METADATA_FILE and metadata.address is not None:
-                found = digest_file(snapshot / name)
+                actual = digest_file(snapshot / name)
             else:
-                found = copy_verified(copier, snapshot / name, target)
+                actual = copy_verified(copier, snapshot / name, target)
                 # Root's copy must belong to the server, also on another disk or after a kill.
-                present = (metadata.data / name).stat()
+                stat = (metadata.data / name).stat()
                 with suppress(PermissionError):
-                    os.chown(target, present.st_uid, present.st_gid, follow_symlinks=False)
-            if found != files.get(name):
+                    os.chown(target, stat.st_uid, stat.st_gid, follow_symlinks=False)
+            if actual != files.get(name):
                 raise StorageOpenError(
                     f"{snapshot / name} is damaged, and nothing was changed. {_RESTORE_HINT}"
                 )

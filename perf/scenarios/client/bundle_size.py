@@ -25,11 +25,13 @@ LOADED_SCRIPTS_JS = """() => document.querySelector("[data-timeline] [data-key]"
 @scenario("load.js")
 def load(scale: Scale) -> list[Result]:
     """Open a channel in a new browser, and add up the gzip sizes of the scripts."""
-    made = seed_guild(1)
-    with servers.hearth(made.data) as server:
-        path = f"/channels/{made.guild}/{made.channels[0]}"
-        _post(server, made.channels[0], made.owner_token)
-        scripts = asyncio.run(_open(f"http://{server.host}:{server.port}", path, made.owner_token))
+    seeded = seed_guild(1)
+    with servers.hearth(seeded.data) as server:
+        path = f"/channels/{seeded.guild}/{seeded.channels[0]}"
+        _post(server, seeded.channels[0], seeded.owner_token)
+        scripts = asyncio.run(
+            _open(f"http://{server.host}:{server.port}", path, seeded.owner_token)
+        )
         sizes = {url.rsplit("/", 1)[1]: _gzip_bytes(url) for url in scripts}
     for name, size in sizes.items():
         progress(f"  {name}: {size / 1000:.1f} KB")

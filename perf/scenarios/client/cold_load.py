@@ -84,11 +84,11 @@ class ThrottlingProxy:
 @scenario("load.cold")
 def cold(scale: Scale) -> list[Result]:
     """Open a channel on a slow network and CPU, logged in and with an empty cache."""
-    made = seed_guild(50, 20)
-    asyncio.run(write_messages(made.data, made.channels[0], made.users[0], 200))
-    with servers.hearth(made.data) as server:
-        path = f"/channels/{made.guild}/{made.channels[0]}"
-        times = asyncio.run(_rounds(scale.rounds, server.port, path, made.owner_token))
+    seeded = seed_guild(50, 20)
+    asyncio.run(write_messages(seeded.data, seeded.channels[0], seeded.users[0], 200))
+    with servers.hearth(seeded.data) as server:
+        path = f"/channels/{seeded.guild}/{seeded.channels[0]}"
+        times = asyncio.run(_rounds(scale.rounds, server.port, path, seeded.owner_token))
     typical = median(times)
     return [Result("load.cold", format_spread(times, 0), f"< {GOAL_MS}", typical < GOAL_MS)]
 

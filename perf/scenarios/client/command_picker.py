@@ -36,9 +36,9 @@ INDEX_REQUEST_JS = """() => performance.getEntriesByType("resource")
 @scenario("picker.open", "picker.index", "picker.ready")
 def picker(scale: Scale) -> list[Result]:
     """Open the picker as an ordinary member, and compare the size of READY."""
-    made = seed_guild(1)
-    with servers.hearth(made.data) as running:
-        return asyncio.run(_measure(Server(made.data, port=running.port), made, scale))
+    seeded = seed_guild(1)
+    with servers.hearth(seeded.data) as running:
+        return asyncio.run(_measure(Server(seeded.data, port=running.port), seeded, scale))
 
 
 async def _measure(server: Server, made: seed.SeededGuild, scale: Scale) -> list[Result]:
@@ -48,10 +48,10 @@ async def _measure(server: Server, made: seed.SeededGuild, scale: Scale) -> list
     before = await _ready_bytes(member)
     progress(f"  registering {len(bots) * COMMANDS} commands")
     for bot in bots:
-        answer = await bot.put(f"/applications/{bot.id}/commands", _commands(bot.name))
+        response = await bot.put(f"/applications/{bot.id}/commands", _commands(bot.name))
         await bot.close()
-        if answer.status != 200:
-            raise BenchmarkError(f"the commands were refused: {answer.body}")
+        if response.status != 200:
+            raise BenchmarkError(f"the commands were refused: {response.body}")
     grown = await _ready_bytes(member) - before
     kept = [{"name": "hearth.token", "value": json.dumps(member.token)}]
     async with async_playwright() as playwright:

@@ -76,13 +76,13 @@ SLICE_S = 3
 @scenario("scroll", "scroll.task")
 def scroll(scale: Scale) -> list[Result]:
     """Scroll up through a channel, alternately with a blank page that counts its frames too."""
-    made = seed_guild(1)
+    seeded = seed_guild(1)
     count = scale.of(MESSAGES, 1_000)
-    asyncio.run(write_messages(made.data, made.channels[0], made.users[0], count))
-    with servers.hearth(made.data) as server:
+    asyncio.run(write_messages(seeded.data, seeded.channels[0], seeded.users[0], count))
+    with servers.hearth(seeded.data) as server:
         address = f"http://{server.host}:{server.port}"
-        path = f"{address}/channels/{made.guild}/{made.channels[0]}"
-        return asyncio.run(_measure(scale, address, path, made.owner_token))
+        path = f"{address}/channels/{seeded.guild}/{seeded.channels[0]}"
+        return asyncio.run(_measure(scale, address, path, seeded.owner_token))
 
 
 async def write_messages(data: Any, channel_id: int, author_id: int, count: int) -> None:

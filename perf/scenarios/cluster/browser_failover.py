@@ -100,7 +100,7 @@ async def _measure(nodes: list[Node], proxy: Proxy) -> list[Result]:
             owning = await wait_for_leader(nodes)
             ann.server, other = (node for node in nodes if node is not owning)
             node = owning if is_owner else other
-            others = [each for each in nodes if each is not node]
+            others = [item for item in nodes if item is not node]
             cat, _ = await asyncio.gather(
                 _connect_via(browser, proxy, node, others), asyncio.sleep(WARMUP_S)
             )
@@ -109,7 +109,7 @@ async def _measure(nodes: list[Node], proxy: Proxy) -> list[Result]:
             except (AssertionError, TimeoutError) as error:
                 raise BenchmarkError(f"{key}: {error!r}") from error
             await cat.page.context.close()
-            shown = " / ".join(f"{each:.1f}" for each in found)
+            shown = " / ".join(f"{item:.1f}" for item in found)
             progress(f"  {key} {shown} s")
             results.append(Result(key, shown, f"≤ {GOAL_S}", max(found) <= GOAL_S))
         await browser.close()

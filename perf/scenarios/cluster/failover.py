@@ -55,7 +55,7 @@ Workload = Callable[[Client], Awaitable[object]]
 
 def error_with_logs(place: Path, error: Exception) -> BenchmarkError:
     """Return an error with the last warnings of the nodes in a folder."""
-    logs = "".join(each.read_text() for each in place.glob("node*.log"))
+    logs = "".join(path.read_text() for path in place.glob("node*.log"))
     errors = sorted(line for line in logs.splitlines() if "Z info " not in line and "Z " in line)
     return BenchmarkError("\n".join([repr(error), *errors[-10:]]))
 
@@ -114,9 +114,9 @@ class CpuBenchmark:
         guild_env, last = self.guild_env, ""
         for number in range(50):
             who, text = self.people[number % 5], "word " * 20
-            more = {"message_reference": {"message_id": last}} if number % 10 == 3 else {}
+            extra = {"message_reference": {"message_id": last}} if number % 10 == 3 else {}
             text += f"<@{self.people[0].id}>" if number % 10 == 6 else ""
-            last = (await guild_env.say(who, text, **more))["id"]
+            last = (await guild_env.say(who, text, **extra))["id"]
             if number % 10 == 9:
                 path = f"/channels/{guild_env.channel}/messages/{last}/reactions/🔥/@me"
                 assert (await who.call("PUT", path)).status == 204
@@ -186,7 +186,7 @@ class CpuBenchmark:
             f"  one message at a time: {format_spread(few, 0)} µs, with more workers "
             f"{format_spread(many, 0)}"
         )
-        return [(each - median(few)) / (2 * (WORKERS - 1)) for each in many]
+        return [(item - median(few)) / (2 * (WORKERS - 1)) for item in many]
 
     async def measure(self) -> dict[str, Values]:
         guild_env, found = self.guild_env, dict[str, Values]()

@@ -39,7 +39,7 @@ class JobBenchmark:
         self.nodes, self.scale = nodes, scale
         self.guild_env = GuildEnv(nodes[2])
         self.people = [self.guild_env.member("cat") for _ in range(scale.of(USERS, 4))]
-        self.away = {each: self.guild_env.create_user("dan") for each in self.people}
+        self.away = {user: self.guild_env.create_user("dan") for user in self.people}
         """The users with devices. They are not members, so messages cause no notifications."""
         self.service, self._pages = PushService(), count()
         self._previews: set[str] = set()
@@ -85,14 +85,14 @@ class JobBenchmark:
 
     async def cpu_ms(self, job: str) -> float:
         """Return the CPU time of all processes on the leader's machine for one job."""
-        deed: Workload = getattr(self, job)
+        action: Workload = getattr(self, job)
 
         async def repeat(who: Client) -> None:
             for _ in range(JOBS_PER_USER[job]):
-                await deed(who)
+                await action(who)
 
         assert self.nodes[0].process is not None
-        await asyncio.gather(*map(deed, self.people[:4]))  # This starts the processes of the job.
+        await asyncio.gather(*map(action, self.people[:4]))  # This starts the processes of the job.
         before = cpu_ns(pid := self.nodes[0].process.pid)
         await asyncio.gather(*map(repeat, self.people))
         return (cpu_ns(pid) - before) / 1e6 / len(self.people) / JOBS_PER_USER[job]

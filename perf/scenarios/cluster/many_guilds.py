@@ -40,8 +40,8 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
     chance, waits = random.Random(1), [0.0]
 
     def visitor(who: SeededUser) -> tuple[Client, int, list[Server]]:
-        door = chance.choice(population.frontends)
-        return Client(door, who.id, who.token, name=""), who.channels[0], [door]
+        frontend = chance.choice(population.frontends)
+        return Client(frontend, who.id, who.token, name=""), who.channels[0], [frontend]
 
     async def write(who: FailoverClient) -> None:
         began = time.monotonic()
@@ -81,7 +81,7 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
 def _cpu_ms(nodes: list[Node], work: Callable[[], int], rounds: int) -> str:
     """Return the CPU time for a unit of `work`: of the leader, and of the workers with users."""
     pid = asyncio.run(wait_for_leader(nodes[:2])).member()
-    gateway_nodes = [(each.process.pid, each.member()) for each in nodes[2:] if each.process]
+    gateway_nodes = [(item.process.pid, item.member()) for item in nodes[2:] if item.process]
 
     def used() -> tuple[int, int]:
         return cpu_ns(pid), sum(cpu_ns(node) - cpu_ns(member) for node, member in gateway_nodes)

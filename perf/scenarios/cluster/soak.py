@@ -34,7 +34,7 @@ def _run_soak_test(test: str, **env: str) -> str:
 
 
 def _values(output: str, name: str) -> list[float]:
-    return [float(each) for each in re.findall(rf" {name}=([\d.]+)", output)]
+    return [float(item) for item in re.findall(rf" {name}=([\d.]+)", output)]
 
 
 @scenario("failures.text", "failures.voice", "failures.sessions")

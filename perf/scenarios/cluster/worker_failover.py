@@ -25,10 +25,10 @@ async def _pause_s(guild_env: GuildEnv) -> float:
     """Return the seconds from the kill until all sessions have a new message."""
 
     async def posts() -> bool:
-        answer = await guild_env.ann.post(
+        response = await guild_env.ann.post(
             f"/channels/{guild_env.channel}/messages", {"content": "after"}
         )
-        return answer.status == 200
+        return response.status == 200
 
     sessions = await connect_many(guild_env, SESSIONS)
     began = time.monotonic()

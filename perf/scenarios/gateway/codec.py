@@ -22,8 +22,8 @@ def nanoseconds(call: Callable[[], object], calls: int = CALLS) -> float:
 
 def main() -> None:
     """Print one line per encoding."""
-    words = ("hearth", "door", "key", "house", "window", "garden", "stone", "river")
-    text = " ".join(words[i * i % 8] + str(i * 7919 % 1000) for i in range(120))
+    args = ("hearth", "door", "key", "house", "window", "garden", "stone", "river")
+    text = " ".join(args[i * i % 8] + str(i * 7919 % 1000) for i in range(120))
     d = ('{"content":"' + text)[: 950 - 40].encode() + b'"}'
     for encoding in Encoding:
         payload = Payload.from_json("MESSAGE_CREATE", d)
@@ -41,10 +41,10 @@ def main() -> None:
         )
         if encoding is Encoding.PLAIN:
             print(f"goal_ns={GOAL_NS} {'met' if one <= GOAL_NS else 'missed'}")
-    made = nanoseconds(lambda: Payload.from_json("MESSAGE_CREATE", d), 20_000)
+    created = nanoseconds(lambda: Payload.from_json("MESSAGE_CREATE", d), 20_000)
     deflated = nanoseconds(lambda: Payload.from_json("MESSAGE_CREATE", d).deflate(), 5_000)
     beat = nanoseconds(lambda: codec.encode_control(11, b"null", Encoding.ZLIB_STREAM), 20_000)
-    print(f"once per event: payload_ns={made:.0f} and_deflate_ns={deflated:.0f}")
+    print(f"once per event: payload_ns={created:.0f} and_deflate_ns={deflated:.0f}")
     print(f"heartbeat answer, zlib-stream: control_ns={beat:.0f}")
 
 

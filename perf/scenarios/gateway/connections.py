@@ -33,8 +33,8 @@ class _ServerAlias(Server):
 def pss_bytes(pid: int) -> int:
     """Return the memory of a process and its children. Shared pages count once."""
     total = 0
-    for each in harness.descendants(pid):
-        for line in Path(f"/proc/{each}/smaps_rollup").read_text().splitlines():
+    for item in harness.descendants(pid):
+        for line in Path(f"/proc/{item}/smaps_rollup").read_text().splitlines():
             if line.startswith("Pss:"):
                 total += int(line.split()[1]) * 1024
     return total
@@ -42,9 +42,9 @@ def pss_bytes(pid: int) -> int:
 
 @scenario(*KEYS)
 def connections_100k(scale: Scale) -> list[Result]:
-    people = scale.of(USERS, 600)
-    made = seed.create_guild(harness.BUILD / "guild" / "crowd", people)
-    rounds = [_round(made, people) for _ in range(scale.rounds)]
+    users = scale.of(USERS, 600)
+    created = seed.create_guild(harness.BUILD / "guild" / "crowd", users)
+    rounds = [_round(created, users) for _ in range(scale.rounds)]
     took_s, login_ms, memory_mb, message_s = map(list, zip(*rounds, strict=True))
     median, spread = harness.median, harness.format_spread
     return [
@@ -99,8 +99,8 @@ def _measure_broadcast(loads: list[LoadGenerator], made: seed.SeededGuild, share
         time.sleep(0.2)  # Every load generator listens.
         began = time.monotonic_ns()
         chat.request("POST", path, json.dumps({"content": "~0000000000~ to all"}), headers)
-        answer = chat.getresponse()
-        answer.read()
-        if answer.status != 200:
-            raise BenchmarkError(f"message refused with {answer.status}")
-        return (max(each.result()["at"] for each in heard) - began) / 1e9
+        response = chat.getresponse()
+        response.read()
+        if response.status != 200:
+            raise BenchmarkError(f"message refused with {response.status}")
+        return (max(event.result()["at"] for event in heard) - began) / 1e9

@@ -106,23 +106,23 @@ def max_loop_stall_ms(server: Server, what: Callable[[], object]) -> float:
 def ready(scale: Scale) -> list[Result]:
     """Log in a bot with all intents, and a user, to a guild in memory."""
     members = scale.of(10_000, 1000)
-    made = seed_guild(members)
-    tokens = {"bot": made.bot_token, "user": made.tokens.read_text().split()[0]}
+    seeded = seed_guild(members)
+    tokens = {"bot": seeded.bot_token, "user": seeded.tokens.read_text().split()[0]}
     cpu: dict[str, list[float]] = {"bot": [], "user": []}
     pause: list[float] = []
-    with servers.hearth(made.data) as server:
+    with servers.hearth(seeded.data) as server:
         for kind, token in tokens.items():
-            load_session(server, made, token, kind == "bot")
+            load_session(server, seeded, token, kind == "bot")
         for _ in range(scale.rounds * 2):
             for kind, token in tokens.items():
                 before = server.cpu_ns()
-                load_session(server, made, token, kind == "bot")
+                load_session(server, seeded, token, kind == "bot")
                 cpu[kind].append((server.cpu_ns() - before) / 1e6)
-    with servers.instrumented(made.data) as server:
+    with servers.instrumented(seeded.data) as server:
         for i in range(scale.rounds * 2 + 1):
             for kind, token in tokens.items():
                 late = max_loop_stall_ms(
-                    server, lambda t=token, k=kind: load_session(server, made, t, k == "bot")
+                    server, lambda t=token, k=kind: load_session(server, seeded, t, k == "bot")
                 )
                 if i:  # the first one loads the guild
                     pause.append(late)
@@ -140,11 +140,11 @@ def patch_role(server: Server, made: seed.SeededGuild, role: int, permissions: i
     headers = {"Authorization": made.owner_token, "Content-Type": "application/json"}
     body = json.dumps({"permissions": str(permissions)})
     link.request("PATCH", f"/api/v10/guilds/{made.guild}/roles/{role}", body, headers)
-    answer = link.getresponse()
-    text = answer.read()
+    response = link.getresponse()
+    text = response.read()
     link.close()
-    if answer.status != 200:
-        raise BenchmarkError(f"the role change was refused: {answer.status} {text[:200]!r}")
+    if response.status != 200:
+        raise BenchmarkError(f"the role change was refused: {response.status} {text[:200]!r}")
 
 
 def wait_idle(load: LoadGenerator, server: Server) -> None:
@@ -181,7 +181,7 @@ def measure_role_changes(scale: Scale, made: seed.SeededGuild, private: bool) ->
             witness.until(f"CHANNEL_{event}", times)
 
         for i in range(scale.rounds):
-            pause += [max_loop_stall_ms(server, partial(change, *each)) for each in changes]
+            pause += [max_loop_stall_ms(server, partial(change, *item)) for item in changes]
             progress(f"  round {i + 1}: {max(pause[-2:]):.1f} ms")
         witness.close()
         live = load.ask("idle", seconds=1)

@@ -267,12 +267,12 @@ def latency(scale: Scale) -> list[Result]:
 
 def max_send_queue(port: int) -> int:
     """Return the longest send queue of a server's connections, as the kernel reports it."""
-    most = 0
+    limit = 0
     for line in Path("/proc/net/tcp").read_text().splitlines()[1:]:
         words = line.split()
         if words[1].endswith(f":{port:04X}") and words[3] == "01":
-            most = max(most, int(words[4].split(":")[0], 16))
-    return most
+            limit = max(limit, int(words[4].split(":")[0], 16))
+    return limit
 
 
 def wait_caught_up(load: LoadGenerator, server: Server) -> int:
@@ -340,13 +340,13 @@ def stall(scale: Scale) -> list[Result]:
                 readers = n // 2 if kind == "half" else n
                 load.run(requests=seeded.posts, count=filler, conns=8, expect=readers, size=400)
                 grown[kind].append(server.rss_bytes() - before)
-    each = [(a - b) / (n // 2) / 1024 for a, b in zip(grown["half"], grown["all"], strict=True)]
+    item = [(a - b) / (n // 2) / 1024 for a, b in zip(grown["half"], grown["all"], strict=True)]
     results.append(
         Result(
             "stall.memory",
-            format_spread(each, 1),
+            format_spread(item, 1),
             "≤ 64",
-            median(each) <= 64,
+            median(item) <= 64,
             grown,
         )
     )
@@ -366,14 +366,14 @@ def idle(scale: Scale) -> list[Result]:
             before = server.rss_bytes()
             load.open(n, seeded.tokens, wait=300, compress=kind)
             opened = server.rss_bytes()
-            answer = load.ask("idle", seconds + 30, seconds=seconds)
-            if answer["live"] != n:
-                raise BenchmarkError(f"of {n} sessions {answer['live']} are left")
+            response = load.ask("idle", seconds + 30, seconds=seconds)
+            if response["live"] != n:
+                raise BenchmarkError(f"of {n} sessions {response['live']} are left")
             after = server.rss_bytes()
-        each = (after - before) / n / 1024
-        progress(f"  {name}: {each:.2f} KiB")
+        item = (after - before) / n / 1024
+        progress(f"  {name}: {item:.2f} KiB")
         detail = {"before": before, "opened": opened, "after": after}
-        results.append(Result(f"idle.{name}", f"{each:.2f}", "≤ 4 (3)", each <= 4, detail))
+        results.append(Result(f"idle.{name}", f"{item:.2f}", "≤ 4 (3)", item <= 4, detail))
     return results
 
 
@@ -440,13 +440,13 @@ def acks(scale: Scale) -> list[Result]:
         for i, order in enumerate(harness.rotate_order(scale.rounds, list(out))):
             for kind in order:
                 name, load = ("bare", bare) if kind == "bare" else ("hearth", hearth)
-                more: dict[str, Any] = (
+                extra: dict[str, Any] = (
                     {"side": seeded.gets, "side_conns": 4} if kind == "pages" else {}
                 )
-                answer = load.run(rate=1000, seconds=seconds, **run, **more)
+                answer = load.run(rate=1000, seconds=seconds, **run, **extra)
                 check_no_gaps(name, answer)
                 out[kind].append(answer["ack"]["p99"])
-                if more:
+                if extra:
                     pages_read.append(answer["side"]["count"] / seconds)
             progress(
                 f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.1f} ms" for k, v in out.items())

@@ -55,7 +55,7 @@ def body(size: int) -> Iterator[bytes]:
 def send(server: Server, channel_id: int, token: str, size: int) -> str:
     """Post a message with a file of `size` bytes, and return the file's URL."""
     connection = http.client.HTTPConnection(server.host, server.port, timeout=120)
-    length = sum(len(each) for each in body(0)) + size
+    length = sum(len(item) for item in body(0)) + size
     headers = {
         "Authorization": token,
         "Content-Type": f"multipart/form-data; boundary={BOUNDARY}",
@@ -63,11 +63,11 @@ def send(server: Server, channel_id: int, token: str, size: int) -> str:
     }
     path = f"/api/v10/channels/{channel_id}/messages"
     connection.request("POST", path, body=body(size), headers=headers)
-    answer = connection.getresponse()
-    text = answer.read()
+    response = connection.getresponse()
+    text = response.read()
     connection.close()
-    if answer.status != 200:
-        raise BenchmarkError(f"POST of a file: {answer.status} {text[:200]!r}")
+    if response.status != 200:
+        raise BenchmarkError(f"POST of a file: {response.status} {text[:200]!r}")
     url: str = json.loads(text)["attachments"][0]["url"]
     return url
 
@@ -75,30 +75,30 @@ def send(server: Server, channel_id: int, token: str, size: int) -> str:
 def fetch(server: Server, url: str, size: int) -> None:
     connection = http.client.HTTPConnection(server.host, server.port, timeout=120)
     connection.request("GET", "/cdn/" + url.partition("/cdn/")[2])
-    answer = connection.getresponse()
+    response = connection.getresponse()
     got = 0
-    while piece := answer.read(1 << 20):
+    while piece := response.read(1 << 20):
         got += len(piece)
     connection.close()
-    if (answer.status, got) != (200, size):
-        raise BenchmarkError(f"GET of a file: {answer.status}, {got} bytes")
+    if (response.status, got) != (200, size):
+        raise BenchmarkError(f"GET of a file: {response.status}, {got} bytes")
 
 
 @scenario("media.up", "media.down", "media.rate")
 def media(scale: Scale) -> list[Result]:
     size = scale.of(100_000_000, 10_000_000)
-    made = seed_guild(1)
+    seeded = seed_guild(1)
     up: list[float] = []
     down: list[float] = []
     rates: list[float] = []
     for _ in range(scale.rounds):
-        with servers.hearth(made.data) as server:
+        with servers.hearth(seeded.data) as server:
             # Send a small file first, so that loading code does not count.
-            fetch(server, send(server, made.channels[0], made.owner_token, 1000), 1000)
+            fetch(server, send(server, seeded.channels[0], seeded.owner_token, 1000), 1000)
             time.sleep(scale.of(3, 1))
             with MemoryMonitor(server) as sending:
                 begun = time.monotonic()
-                url = send(server, made.channels[0], made.owner_token, size)
+                url = send(server, seeded.channels[0], seeded.owner_token, size)
                 rates.append(size / 1e6 / (time.monotonic() - begun))
             time.sleep(scale.of(3, 1))
             with MemoryMonitor(server) as fetching:

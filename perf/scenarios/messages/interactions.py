@@ -157,14 +157,14 @@ async def _measure(server: Server, made: seed.SeededGuild, scale: Scale) -> dict
 
 @scenario(*CALLBACKS)
 def click(scale: Scale) -> list[Result]:
-    made = seed_guild(USERS, USERS, private=True)
-    with servers.hearth(made.data) as server:
+    seeded = seed_guild(USERS, USERS, private=True)
+    with servers.hearth(seeded.data) as server:
         os.sched_setaffinity(0, {harness.LOAD_CORE})
         try:
-            found = asyncio.run(_measure(server, made, scale))
+            found = asyncio.run(_measure(server, seeded, scale))
         finally:
             os.sched_setaffinity(0, harness.CORES)
     return [
-        Result(key, format_spread(each, 1), f"< {MAX_MS}", median(each) < MAX_MS, {"p99_ms": each})
-        for key, each in found.items()
+        Result(key, format_spread(item, 1), f"< {MAX_MS}", median(item) < MAX_MS, {"p99_ms": item})
+        for key, item in found.items()
     ]

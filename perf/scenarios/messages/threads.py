@@ -34,7 +34,7 @@ async def _add_threads(made: seed.SeededGuild, active: int, archived: int) -> No
     entities: list[Struct] = []
     for i in range(active + archived):
         at_ms = now_ms - 1000 * i
-        id, people = (
+        id, users = (
             first_id(at_ms) + 1,
             [made.users[(i + 331 * n) % MEMBERS] for n in range(JOINED)],
         )
@@ -45,23 +45,23 @@ async def _add_threads(made: seed.SeededGuild, active: int, archived: int) -> No
             name=f"thread {i}",
             name_words=f"thread {i}",
             parent_id=made.channels[i % CHANNELS],
-            owner_id=people[0],
+            owner_id=users[0],
             archived=i >= active,
             auto_archive_duration=10080,
             archive_changed_ms=at_ms,
             created_at_ms=at_ms,
         )
         entities += [thread, ThreadCount(thread_id=id)]
-        for user_id in people:
+        for user_id in users:
             entities += [
                 ThreadMember(
                     thread_id=id, user_id=user_id, guild_id=made.guild, joined_at_ms=at_ms
                 ),
                 ReadState(user_id=user_id, channel_id=id, last_message_id=id),
             ]
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
-    await directory.commit(entities, [])
-    await directory.close()
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    await store.commit(entities, [])
+    await store.close()
 
 
 async def _read_channels(made: seed.SeededGuild) -> None:
@@ -71,9 +71,9 @@ async def _read_channels(made: seed.SeededGuild) -> None:
         for user_id in made.users
         for channel_id in made.channels
     ]
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
-    await directory.commit(states, [])
-    await directory.close()
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    await store.commit(states, [])
+    await store.close()
 
 
 async def _measure_open(server: Server, made: seed.SeededGuild, token: str) -> float:
@@ -83,8 +83,8 @@ async def _measure_open(server: Server, made: seed.SeededGuild, token: str) -> f
         begun = time.perf_counter()
         async with http.ws_connect("/gateway?v=10&encoding=json") as socket:
             await socket.receive()
-            more = {"intents": 1} if is_bot else {}
-            await socket.send_json({"op": 2, "d": {"token": token, "properties": {}, **more}})
+            extra = {"intents": 1} if is_bot else {}
+            await socket.send_json({"op": 2, "d": {"token": token, "properties": {}, **extra}})
             while (await socket.receive_json())["t"] != ("GUILD_CREATE" if is_bot else "READY"):
                 pass
             if not is_bot:
@@ -127,9 +127,9 @@ def threads(scale: Scale) -> list[Result]:
                     taken[name].append(
                         asyncio.run(_measure_open(servers[name], guilds[name], token))
                     )
-            for name, made in guilds.items():
+            for name, created in guilds.items():
                 bot = [
-                    asyncio.run(_measure_open(servers[name], made, made.bot_token))
+                    asyncio.run(_measure_open(servers[name], created, created.bot_token))
                     for _ in range(5)
                 ]
                 times["threads.first"][name].append(taken[name][0])
@@ -150,8 +150,8 @@ def threads(scale: Scale) -> list[Result]:
 def load_threads(scale: Scale) -> list[Result]:
     """Open a channel of both communities in a new browser with a slow CPU."""
     guilds = _seed(scale)
-    for made in guilds.values():
-        asyncio.run(write_messages(made.data, made.channels[0], made.users[0], 200))
+    for created in guilds.values():
+        asyncio.run(write_messages(created.data, created.channels[0], created.users[0], 200))
     with ExitStack() as stack:
         servers = {
             name: stack.enter_context(support_servers.hearth(guilds[name].data)) for name in guilds
@@ -171,9 +171,9 @@ async def _measure_browser(
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         for order in harness.rotate_order(rounds + 1, list(guilds)):
             for name in order:
-                made, address = guilds[name], f"http://127.0.0.1:{servers[name].port}"
-                path = f"/channels/{made.guild}/{made.channels[0]}"
-                took, _ = await cold_load.open_channel(browser, address, path, made.owner_token)
+                created, address = guilds[name], f"http://127.0.0.1:{servers[name].port}"
+                path = f"/channels/{created.guild}/{created.channels[0]}"
+                took, _ = await cold_load.open_channel(browser, address, path, created.owner_token)
                 times[name].append(took)
         await browser.close()
-    return {name: each[1:] for name, each in times.items()}
+    return {name: item[1:] for name, item in times.items()}

@@ -68,7 +68,7 @@ def automod(scale: Scale) -> list[Result]:
         "enabled": True,
         "actions": [{"type": 1}],
         "trigger_metadata": {
-            "keyword_filter": [forms[i % 4].format(each) for i, each in enumerate(keywords)],
+            "keyword_filter": [forms[i % 4].format(item) for i, item in enumerate(keywords)],
             "regex_patterns": PATTERNS,
         },
     }
@@ -145,8 +145,8 @@ def _measure_idle(
                 body, began = {"content": new_text()}, time.perf_counter()
                 _call(line, member, "POST", f"/channels/{channels[kind]}/messages", body)
                 times[kind].append((time.perf_counter() - began) * 1e6)
-        for kind, each in times.items():
-            reply_us[kind].append(median(each))
+        for kind, item in times.items():
+            reply_us[kind].append(median(item))
     return _overhead_result("automod.quiet", reply_us)
 
 

@@ -38,9 +38,9 @@ async def _backdate_members(made: seed.SeededGuild) -> None:
         rows.append(LastSeen(user_id=user_id, day=rng.randint(joined_ms, now_ms) // DAY_MS))
         if not i % 5:
             rows.append(FormerName(**at, name=f"Old {i}", folded=f"old {i}", until_ms=now_ms))
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
-    await directory.commit(rows, [])
-    await directory.close()
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    await store.commit(rows, [])
+    await store.close()
 
 
 def _request_ms(server: Server, made: seed.SeededGuild, query: str) -> float:
@@ -62,15 +62,15 @@ def _request_ms(server: Server, made: seed.SeededGuild, query: str) -> float:
 @scenario(*QUERIES, "members.pause")
 def members(scale: Scale) -> list[Result]:
     """Ask for the first page, a search and a filter in a guild that is in memory."""
-    made = seed_guild(scale.of(100_000, 2000))
-    asyncio.run(_backdate_members(made))
+    seeded = seed_guild(scale.of(100_000, 2000))
+    asyncio.run(_backdate_members(seeded))
     times: dict[str, Values] = {key: [] for key in QUERIES}
     pauses: Values = []
-    with servers.instrumented(made.data) as server:
-        _request_ms(server, made, "")  # The first request loads the guild.
+    with servers.instrumented(seeded.data) as server:
+        _request_ms(server, seeded, "")  # The first request loads the guild.
 
         def ask(key: str) -> None:
-            times[key].append(_request_ms(server, made, QUERIES[key]))
+            times[key].append(_request_ms(server, seeded, QUERIES[key]))
 
         for i in range(scale.rounds * 2):
             pauses += [max_loop_stall_ms(server, partial(ask, key)) for key in QUERIES]

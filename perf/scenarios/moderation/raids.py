@@ -24,9 +24,9 @@ async def _accounts(made: seed.SeededGuild, count: int) -> list[str]:
     """Store accounts that are not members, and return their tokens."""
     users = [User(id=made.users[-1] + 1 + i, username=f"raider{i}") for i in range(count)]
     tokens = [seed.create_token(user.id, int(time.time() * 1000)) for user in users]
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
-    await directory.commit([*users, *(stored for stored, _ in tokens)], [])
-    await directory.close()
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    await store.commit([*users, *(stored for stored, _ in tokens)], [])
+    await store.close()
     return [token for _, token in tokens]
 
 
@@ -74,30 +74,32 @@ def _clear(server: Server, made: seed.SeededGuild, members: int) -> None:
 @scenario("raid", "raid.posting")
 def raid(scale: Scale) -> list[Result]:
     n, seconds = scale.of(1000, 200), scale.of(60, 2)
-    made = seed.create_guild(harness.BUILD / "guild" / "data", n, age_s=MONTH_S)
-    tokens = asyncio.run(_accounts(made, round(seconds * JOINS_PER_S)))
+    created = seed.create_guild(harness.BUILD / "guild" / "data", n, age_s=MONTH_S)
+    tokens = asyncio.run(_accounts(created, round(seconds * JOINS_PER_S)))
     p99: dict[str, Values] = {"quiet": [], "raid": []}
     delays_s: Values = []
     with (
-        server_with_load(servers.hearth, made.data) as (server, load),
+        server_with_load(servers.hearth, created.data) as (server, load),
         ThreadPoolExecutor(1) as raiders,
     ):
-        load.open(n, made.tokens)
-        invites = f"/channels/{made.channels[0]}/invites"
-        code = _request(server, made.owner_token, "POST", invites)["code"]
+        load.open(n, created.tokens)
+        invites = f"/channels/{created.channels[0]}/invites"
+        code = _request(server, created.owner_token, "POST", invites)["code"]
         for i, order in enumerate(harness.rotate_order(scale.rounds, list(p99))):
             for kind in order:
                 going = (
-                    raiders.submit(_raid, server, made, tokens, code) if kind == "raid" else None
+                    raiders.submit(_raid, server, created, tokens, code) if kind == "raid" else None
                 )
-                answer = load.run(requests=made.posts, rate=10, seconds=seconds, conns=4, expect=n)
+                answer = load.run(
+                    requests=created.posts, rate=10, seconds=seconds, conns=4, expect=n
+                )
                 p99[kind].append(answer["delivery"]["p99"])
                 if going is not None:
                     stopped_s, written = going.result()
                     if written > MAX_MESSAGES:
                         raise BenchmarkError(f"members saw {written} messages of the raid")
                     delays_s.append(stopped_s)
-                    _clear(server, made, n + 2)
+                    _clear(server, created, n + 2)
                     load.ask("idle", seconds=scale.of(3, 1))
             progress(
                 f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.1f} ms" for k, v in p99.items())

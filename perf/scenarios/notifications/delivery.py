@@ -43,14 +43,14 @@ SLICES = 4
 
 @scenario("notify", "notify.push")
 def notify(scale: Scale) -> list[Result]:
-    people = scale.of(USERS, 50)
+    users = scale.of(USERS, 50)
     guilds = {
-        "without": seed.create_guild(harness.BUILD / "guild" / "plain", people),
-        "with": seed.create_guild(harness.BUILD / "guild" / "data", people),
+        "without": seed.create_guild(harness.BUILD / "guild" / "plain", users),
+        "with": seed.create_guild(harness.BUILD / "guild" / "data", users),
     }
     with _start_sink(10) as sink:
         port = int(sink.line(10))
-        progress(f"  registering {people} devices")
+        progress(f"  registering {users} devices")
         asyncio.run(_register(guilds["with"], port))
         posts, out = _alternate(scale, guilds, port, sink)
     few = seed.create_guild(harness.BUILD / "guild" / "few", scale.of(200, 20))
@@ -96,7 +96,7 @@ def _alternate(
                 if kind == "with":
                     sink.line(30)  # Some notifications were sent.
                 os.kill(load.server.pid, signal.SIGSTOP)
-                posts[kind].append([int(each) / 1e6 for each in times.read_text().split()])
+                posts[kind].append([int(part) / 1e6 for part in times.read_text().split()])
                 out.setdefault(kind, []).append(answer["ack"]["p99"])
                 out.setdefault(f"cpu {kind}", []).append(answer["cpu_us"] / SLICE_S / 1e6)
         for kind, turns in posts.items():
@@ -116,7 +116,7 @@ def _allow_host(port: int) -> dict[str, str]:
 
 def _p99(turns: list[Values]) -> float:
     """Return the p99 latency of all posts in these slices."""
-    posts = sorted(each for turn in turns for each in turn)
+    posts = sorted(item for turn in turns for item in turn)
     return posts[len(posts) * 99 // 100]
 
 
@@ -138,7 +138,7 @@ def _start_sink(every: int) -> PinnedProcess:
 async def _register(made: seed.SeededGuild, port: int, *, mentions_only: bool = False) -> None:
     """Give everyone a device at the push service, and a short delay."""
     key, browser = load_secret_key(made.data), SubscriptionKeys()
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
     tokens = made.tokens.read_text().split()
     for start in range(0, len(tokens), 1000):
         devices: list[StoredDevice] = []
@@ -161,11 +161,11 @@ async def _register(made: seed.SeededGuild, port: int, *, mentions_only: bool = 
             )
         own = NotificationPreferences(delay_s=DELAY_S)
         wishes = [preferences_row(device.user_id, own) for device in devices]
-        await directory.commit([*devices, *wishes], [])
-    home = await directory.load_snapshot(made.guild)
-    if mentions_only and home is not None and home.guild is not None:
-        await directory.commit([replace(home.guild, default_message_notifications=1)], [])
-    await directory.close()
+        await store.commit([*devices, *wishes], [])
+    aggregate = await store.load_snapshot(made.guild)
+    if mentions_only and aggregate is not None and aggregate.guild is not None:
+        await store.commit([replace(aggregate.guild, default_message_notifications=1)], [])
+    await store.close()
 
 
 def _mention(server: harness.Server, made: seed.SeededGuild, sink: PinnedProcess) -> Values:
@@ -177,9 +177,9 @@ def _mention(server: harness.Server, made: seed.SeededGuild, sink: PinnedProcess
     for user_id in made.users:
         began = time.monotonic_ns()
         chat.request("POST", path, json.dumps({"content": f"<@{user_id}>"}), headers)
-        answer = chat.getresponse()
-        answer.read()
-        if answer.status != 200:
-            raise BenchmarkError(f"message refused with {answer.status}")
+        response = chat.getresponse()
+        response.read()
+        if response.status != 200:
+            raise BenchmarkError(f"message refused with {response.status}")
         found.append((int(sink.line(10)) - began) / 1e6)
     return found

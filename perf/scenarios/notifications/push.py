@@ -44,7 +44,7 @@ def push(scale: Scale) -> list[Result]:
                 f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.0f} µs" for k, v in out.items())
             )
     faster = ratios(out["plain"], out["hearth"])
-    rates = [1e6 / each for each in out["hearth"]]
+    rates = [1e6 / item for item in out["hearth"]]
     return [
         Result("push", format_spread(faster), "", None, dict(out)),
         Result("push.rate", format_spread(rates, 0), "", None),

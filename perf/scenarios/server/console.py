@@ -25,12 +25,12 @@ SEARCHES = {"console.page": ("", 50), "console.search": ("owne", 1)}
 
 async def _seed_accounts(made: seed.SeededGuild) -> None:
     """Make the guild's owner an operator, and give each user an account's row and a visit."""
-    directory = await SqlMetadataStore.open(made.data / seed.DATABASE)
-    owner, today = await directory.user_by_name("owner"), int(time.time() * 1000) // DAY_MS
+    store = await SqlMetadataStore.open(made.data / seed.DATABASE)
+    owner, today = await store.user_by_name("owner"), int(time.time() * 1000) // DAY_MS
     assert owner is not None
     rows = [Account(user_id=owner.id, operator=True), *(Account(user_id=i) for i in made.users)]
-    await directory.commit([*rows, *(LastSeen(user_id=i, day=today) for i in made.users)], [])
-    await directory.close()
+    await store.commit([*rows, *(LastSeen(user_id=i, day=today) for i in made.users)], [])
+    await store.close()
 
 
 def _request_ms(server: Server, made: seed.SeededGuild, query: str, results: int) -> float:
@@ -53,14 +53,14 @@ def _request_ms(server: Server, made: seed.SeededGuild, query: str, results: int
 @scenario(*SEARCHES, "console.pause")
 def console(scale: Scale) -> list[Result]:
     """Ask for the first page of users, and search a name that only one of them has."""
-    made = seed_guild(scale.of(100_000, 2000))
-    asyncio.run(_seed_accounts(made))
+    seeded = seed_guild(scale.of(100_000, 2000))
+    asyncio.run(_seed_accounts(seeded))
     times: dict[str, Values] = {key: [] for key in SEARCHES}
     pauses: Values = []
-    with servers.instrumented(made.data) as server:
+    with servers.instrumented(seeded.data) as server:
 
         def ask(key: str) -> None:
-            times[key].append(_request_ms(server, made, *SEARCHES[key]))
+            times[key].append(_request_ms(server, seeded, *SEARCHES[key]))
 
         for i in range(scale.rounds * 2):
             pauses += [max_loop_stall_ms(server, partial(ask, key)) for key in SEARCHES]

@@ -39,10 +39,10 @@ def build(scale: Scale) -> Path:
 def ready_seconds(program: Path) -> float:
     """Start a server, and return the time until `ready`."""
     port = free_port()
-    words = ["serve", "--data", str(OUTPUT_DIR / "data"), "--listen", f"127.0.0.1:{port}"]
+    args = ["serve", "--data", str(OUTPUT_DIR / "data"), "--listen", f"127.0.0.1:{port}"]
     environment = os.environ | {"HEARTH_UNPACKED": str(OUTPUT_DIR / "programs")}
     options = {"env": environment, "stderr": subprocess.DEVNULL}
-    with Server("hearth", [str(program), *words], port, **options) as server:
+    with Server("hearth", [str(program), *args], port, **options) as server:
         return server.ready_seconds
 
 
@@ -61,7 +61,7 @@ def package(scale: Scale) -> list[Result]:
         ratios.append(later["file"] / later["checkout"])
         progress(f"  round {number}: first {first[-1]:.2f} s, later {later['file']:.2f} s")
     file_mb = programs["file"].stat().st_size / 1e6
-    files = [each for each in (OUTPUT_DIR / "programs").rglob("*") if each.is_file()]
+    files = [path for path in (OUTPUT_DIR / "programs").rglob("*") if path.is_file()]
     unpacked_mb = sum(file.stat().st_size for file in files) / 1e6
     shutil.rmtree(OUTPUT_DIR)
     return [

@@ -51,7 +51,7 @@ def _message(rng: random.Random, words: list[str], id: int, before: int) -> dict
     """Return a message. One in ten is a reply, has a mention, or has two reactions."""
     content = " ".join(rng.choices(words, k=rng.randint(2, 25)))
     mentions = [_author(rng.randrange(AUTHORS))] if rng.random() < 0.1 else []
-    reacting = [_author(each) for each in rng.sample(range(AUTHORS), 2)]
+    reacting = [_author(item) for item in rng.sample(range(AUTHORS), 2)]
     reaction = {"emoji": {"id": "", "name": "👍"}, "count": 2, "users": reacting}
     reply = {"reference": {"messageId": str(before)}} if before and rng.random() < 0.1 else {}
     return {
@@ -81,18 +81,18 @@ def _export(messages: int) -> Path:
     draft.mkdir(parents=True)
     rng = random.Random(19)
     words = ["".join(rng.choices("etaoinshrdlucmfw", k=rng.randint(2, 9))) for _ in range(20_000)]
-    guild, each = {"id": str(first_id(BEGIN_MS)), "name": "Old"}, messages // CHANNELS
+    guild, item = {"id": str(first_id(BEGIN_MS)), "name": "Old"}, messages // CHANNELS
     for number in range(1, CHANNELS + 1):
         id = str(first_id(BEGIN_MS + number))
         channel = {"id": id, "type": "GuildTextChat", "name": f"old-{number}"}
         with (draft / f"Old - old-{number} [{id}].json").open("w") as file:
             file.write(json.dumps({"guild": guild, "channel": channel})[:-1] + ', "messages": [')
             before = 0
-            for i in range(1, each + 1):
-                made = first_id(BEGIN_MS + 1000 + i * (YEARS_MS // each)) + number
-                file.write(",\n" * bool(before) + json.dumps(_message(rng, words, made, before)))
-                before = made
-            file.write(f'], "messageCount": {each}}}')
+            for i in range(1, item + 1):
+                created = first_id(BEGIN_MS + 1000 + i * (YEARS_MS // item)) + number
+                file.write(",\n" * bool(before) + json.dumps(_message(rng, words, created, before)))
+                before = created
+            file.write(f'], "messageCount": {item}}}')
     return draft.rename(folder)
 
 
@@ -129,13 +129,13 @@ def _suspended(server: Server) -> Generator[None]:
 @contextmanager
 def _start_server(name: str) -> Generator[tuple[seed.SeededGuild, Server, LoadGenerator]]:
     """Start a server on all cores, with its users connected."""
-    made = seed.create_guild(harness.BUILD / name / "data", SESSIONS)
-    with server_with_load(servers.hearth_with_workers, made.data, ["127.0.0.1"], 1) as (
+    created = seed.create_guild(harness.BUILD / name / "data", SESSIONS)
+    with server_with_load(servers.hearth_with_workers, created.data, ["127.0.0.1"], 1) as (
         server,
         load,
     ):
-        load.open(SESSIONS, made.tokens)
-        yield made, server, load
+        load.open(SESSIONS, created.tokens)
+        yield created, server, load
 
 
 def _post(made: seed.SeededGuild, load: LoadGenerator, kind: str, seconds: float) -> float:
@@ -174,12 +174,12 @@ def importtime(scale: Scale) -> list[Result]:
     """Import without a stop, while users post."""
     over, kinds = threading.Event(), cycle(SEEDS)
     sizes_mb: Values = []
-    with _start_server("guild") as (made, server, load):
-        _post(made, load, "even", WARMUP_S)
+    with _start_server("guild") as (created, server, load):
+        _post(created, load, "even", WARMUP_S)
         threading.Thread(target=_watch_memory, args=(server, sizes_mb, over), daemon=True).start()
         try:
             taken_s = _run_import(
-                made, scale, lambda: _post(made, load, next(kinds), scale.of(10, 2))
+                created, scale, lambda: _post(created, load, next(kinds), scale.of(10, 2))
             )
         finally:
             over.set()
@@ -198,14 +198,14 @@ def imports(scale: Scale) -> list[Result]:
     turn_s, kinds = scale.of(10, 2), cycle(SEEDS)
     p99: dict[str, Values] = defaultdict(list)
     with (
-        _start_server("guild") as (made, server, load),
+        _start_server("guild") as (created, server, load),
         _start_server("twin") as (twin, _, twin_load),
     ):
 
         def turn() -> None:
             kind = next(kinds)
-            _post(made, load, kind, WARMUP_S)
-            busy = _post(made, load, kind, turn_s)
+            _post(created, load, kind, WARMUP_S)
+            busy = _post(created, load, kind, turn_s)
             with _suspended(server):
                 _post(twin, twin_load, kind, WARMUP_S)
                 quiet = _post(twin, twin_load, kind, turn_s)
@@ -213,9 +213,9 @@ def imports(scale: Scale) -> list[Result]:
             p99[f"quiet {kind}"].append(quiet)
             progress(f"  {kind}: {busy:.1f} ms, without import {quiet:.1f} ms")
 
-        _post(made, load, "even", turn_s)
+        _post(created, load, "even", turn_s)
         _post(twin, twin_load, "even", turn_s)
-        _run_import(made, scale, turn)
+        _run_import(created, scale, turn)
 
     def posting(key: str, kind: str) -> Result:
         quiet, busy = p99[f"quiet {kind}"], p99[f"import {kind}"]

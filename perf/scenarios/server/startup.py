@@ -54,16 +54,16 @@ def start(scale: Scale) -> list[Result]:
     messages, members = scale.of(10_000_000, 200_000), scale.of(50_000, 1000)
     if seed.under is not None:
         messages //= 10
-    made = large_dataset.load_or_create(messages, members, scale.of(500, 50))
+    created = large_dataset.load_or_create(messages, members, scale.of(500, 50))
     out: dict[str, list[tuple[float, float, float]]] = {"start.cold": [], "start": []}
     for i, order in enumerate(rotate_order(scale.rounds, list(out))):
         for key in order:
-            crash_under_load(made, scale.of(3, 1))
+            crash_under_load(created, scale.of(3, 1))
             if key == "start.cold":
-                evict_page_cache(made.data)
-            out[key].append(measure_startup(made))
+                evict_page_cache(created.data)
+            out[key].append(measure_startup(created))
             progress(
-                f"  round {i + 1}, {key}: " + ", ".join(f"{each:.2f} s" for each in out[key][-1])
+                f"  round {i + 1}, {key}: " + ", ".join(f"{item:.2f} s" for item in out[key][-1])
             )
     results: list[Result] = []
     for key, runs in out.items():

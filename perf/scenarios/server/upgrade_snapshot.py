@@ -48,14 +48,14 @@ def snapshot(scale: Scale) -> list[Result]:
     """Make the snapshot of a million messages and 50,000 files, which are not in the disk cache."""
     files, data = scale.of(50_000, 500), BUILD / "snapshot"
     shutil.rmtree(data, ignore_errors=True)
-    made = large_dataset.load_or_create(scale.of(1_000_000, 20_000), 200, 30)
+    created = large_dataset.load_or_create(scale.of(1_000_000, 20_000), 200, 30)
     needed = files * FILE_BYTES + (3 << 30)
     BUILD.mkdir(exist_ok=True)
     if shutil.disk_usage(BUILD).free < needed:
         raise BenchmarkError(f"the disk needs {needed / 1e9:.0f} GB of free space")
     times: list[float] = []
     try:
-        shutil.copytree(made.data, data, ignore=shutil.ignore_patterns("*.sock", "search.db*"))
+        shutil.copytree(created.data, data, ignore=shutil.ignore_patterns("*.sock", "search.db*"))
         if not (data / "key").exists():
             (data / "key").write_bytes(os.urandom(32))
         add_files(data, files)
@@ -64,10 +64,10 @@ def snapshot(scale: Scale) -> list[Result]:
             os.sync()
             harness.evict_page_cache(data)
             command = [sys.executable, "-c", PROGRAM, str(data)]
-            said = subprocess.run(command, capture_output=True, text=True).stderr
-            found = re.search(r"files=(\d+) seconds=(\S+)", said)
+            reported = subprocess.run(command, capture_output=True, text=True).stderr
+            found = re.search(r"files=(\d+) seconds=(\S+)", reported)
             if found is None or int(found[1]) < files:
-                raise BenchmarkError(f"the snapshot is not whole: {said}")
+                raise BenchmarkError(f"the snapshot is not whole: {reported}")
             times.append(float(found[2]))
             progress(f"  round {i + 1}: {times[-1]:.1f} s")
     finally:

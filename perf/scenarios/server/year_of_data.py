@@ -36,10 +36,10 @@ POSTS_PER_S = 200
 
 def copy_dataset(scale: Scale) -> tuple[YearDataset, Path]:
     """Return the year of data, and a copy to start a server on."""
-    made = year_dataset.load_or_create(scale.quick)
+    created = year_dataset.load_or_create(scale.quick)
     data = harness.BUILD / "guild" / "data"
-    seed.prepare_directory(data, made.data)
-    return made, data
+    seed.prepare_directory(data, created.data)
+    return created, data
 
 
 def write_requests(name: str, method: str, asked: list[tuple[str, str]]) -> Path:
@@ -50,16 +50,16 @@ def write_requests(name: str, method: str, asked: list[tuple[str, str]]) -> Path
 
 
 def write_posts(made: YearDataset, channels: list[int]) -> Path:
-    asked = [(f"/channels/{channel}/messages", made.owner_token) for channel in channels]
-    return write_requests("posts", "POST", asked)
+    requested = [(f"/channels/{channel}/messages", made.owner_token) for channel in channels]
+    return write_requests("posts", "POST", requested)
 
 
 def get(server: Server, path: str, token: str) -> tuple[int, bytes]:
     """Send one request on a connection of its own."""
     link = http.client.HTTPConnection(server.host, server.port, timeout=60)
     link.request("GET", path, headers={"Authorization": token})
-    answer = link.getresponse()
-    found = answer.status, answer.read()
+    response = link.getresponse()
+    found = response.status, response.read()
     link.close()
     return found
 
@@ -121,24 +121,24 @@ def write_queries(made: YearDataset) -> dict[str, Path]:
 
     The owner sees everything; staff and members see what their roles allow.
     """
-    dice = random.Random(5)
+    rng = random.Random(5)
     tokens = made.tokens.read_text().split()
     askers = [made.owner_token, *tokens[: year_dataset.STAFF], *tokens[year_dataset.STAFF :][:60]]
     found: dict[str, list[tuple[str, str]]] = {}
-    for kind, make in query_generators(made, dice).items():
-        asked = [urlencode(make(), doseq=True) for _ in range(QUERIES)]
+    for kind, make in query_generators(made, rng).items():
+        requested = [urlencode(make(), doseq=True) for _ in range(QUERIES)]
         path = f"/guilds/{made.guild}/messages/search"
-        found[kind] = [(f"{path}?{each}", dice.choice(askers)) for each in asked]
-    one = [f"/channels/{dice.choice(made.open)}/messages/search" for _ in range(QUERIES)]
-    words = [dice.choice(made.words[:3000]) for _ in one]
+        found[kind] = [(f"{path}?{item}", rng.choice(askers)) for item in requested]
+    one = [f"/channels/{rng.choice(made.open)}/messages/search" for _ in range(QUERIES)]
+    words = [rng.choice(made.words[:3000]) for _ in one]
     found["one channel"] = [
-        (f"{path}?{urlencode({'content': word})}", dice.choice(askers))
+        (f"{path}?{urlencode({'content': word})}", rng.choice(askers))
         for path, word in zip(one, words, strict=True)
     ]
-    found["all"] = [each for turn in zip(*found.values(), strict=True) for each in turn]
+    found["all"] = [item for turn in zip(*found.values(), strict=True) for item in turn]
     return {
-        kind: write_requests(f"search-{i}", "GET", asked)
-        for i, (kind, asked) in enumerate(found.items())
+        kind: write_requests(f"search-{i}", "GET", requested)
+        for i, (kind, requested) in enumerate(found.items())
     }
 
 
@@ -159,17 +159,17 @@ def wait_indexed(server: Server, made: YearDataset) -> None:
 @scenario("year.search", "year.search.kinds", "year.search.ack")
 def search(scale: Scale) -> list[Result]:
     """Search without pause while messages arrive, then each kind separately."""
-    made, data = copy_dataset(scale)
-    asked = write_queries(made)
-    posts = write_posts(made, made.channels)
+    created, data = copy_dataset(scale)
+    requested = write_queries(created)
+    posts = write_posts(created, created.channels)
     names = ("p50", "p95", "p99", "max", "ack", "alone", "rate")
     out: dict[str, list[float]] = {name: [] for name in names}
-    by_kind: dict[str, list[float]] = {kind: [] for kind in asked if kind != "all"}
+    by_kind: dict[str, list[float]] = {kind: [] for kind in requested if kind != "all"}
     with server_with_load(servers.hearth, data) as (server, load):
-        wait_indexed(server, made)
+        wait_indexed(server, created)
 
         def run(kind: str, seconds: float) -> dict[str, Any]:
-            side: dict[str, Any] = {"side": asked[kind], "side_conns": 1} if kind else {}
+            side: dict[str, Any] = {"side": requested[kind], "side_conns": 1} if kind else {}
             answer = load.run(
                 requests=posts, conns=4, rate=POSTS_PER_S, seconds=seconds, size=120, **side
             )
@@ -228,22 +228,22 @@ def search(scale: Scale) -> list[Result]:
 
 def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale: Scale) -> None:
     """Repeat an hour of use by 200 users: 3,600 messages, history, searches and files."""
-    dice = random.Random(6)
+    rng = random.Random(6)
     tokens = made.tokens.read_text().split()
     load.open(len(tokens), made.tokens)
-    pages = [(f"/channels/{dice.choice(made.open)}/messages?limit=50", dice.choice(tokens))
+    pages = [(f"/channels/{rng.choice(made.open)}/messages?limit=50", rng.choice(tokens))
              for _ in range(900)]  # fmt: skip
     far = [
-        (f"/channels/{dice.choice(made.open)}/messages?limit=50&before={before}", token)
+        (f"/channels/{rng.choice(made.open)}/messages?limit=50&before={before}", token)
         for before in (
-            first_id(int((time.time() - dice.random() * year_dataset.YEAR_S) * 1000))
+            first_id(int((time.time() - rng.random() * year_dataset.YEAR_S) * 1000))
             for _ in range(300)
         )
-        for token in dice.sample(tokens, 1)
+        for token in rng.sample(tokens, 1)
     ]
     looked = Path(write_queries(made)["all"]).read_text().splitlines()[:300]
-    side = write_requests("side", "GET", dice.sample(pages + far, len(pages + far)))
-    side.write_text(side.read_text() + "".join(f"{each}\n" for each in looked))
+    side = write_requests("side", "GET", rng.sample(pages + far, len(pages + far)))
+    side.write_text(side.read_text() + "".join(f"{item}\n" for item in looked))
     posts = write_posts(made, made.open)
     load.run(
         requests=posts, conns=4, rate=60, seconds=scale.of(60, 3), expect=len(tokens), size=120,
@@ -252,7 +252,7 @@ def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale:
     fetched = 0
     for channel in made.open:
         path = f"{seed.API}/guilds/{made.guild}/messages/search?has=file&channel_id={channel}"
-        status, text = get(server, path, dice.choice(tokens))
+        status, text = get(server, path, rng.choice(tokens))
         if status != 200:
             raise BenchmarkError(f"a search for files: {status}")
         for (message,) in json.loads(text)["messages"]:
@@ -273,12 +273,12 @@ def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale:
 @scenario("year.rss.start", "year.rss.used", "year.disk")
 def resource_usage(scale: Scale) -> list[Result]:
     """Measure memory after the start and after use, and the space on disk."""
-    made, data = copy_dataset(scale)
+    created, data = copy_dataset(scale)
     with server_with_load(servers.hearth, data) as (server, load):
-        wait_indexed(server, made)
+        wait_indexed(server, created)
         time.sleep(scale.of(10, 1))
         started = server.rss_bytes() / 1e6
-        simulate_hour(server, load, made, scale)
+        simulate_hour(server, load, created, scale)
         load.ask("idle", 60, seconds=scale.of(20, 1))
         used = server.rss_bytes() / 1e6
         own = harness.rss_bytes(server.pid, "RssAnon") / 1e6
@@ -288,7 +288,7 @@ def resource_usage(scale: Scale) -> list[Result]:
             ("messages", [data / "messages" / "data.mdb"]),
             ("metadata", [*data.glob("metadata.db*")]),
             ("search", [*data.glob("search.db*")]),
-            ("files", [each for each in (data / "blobs").rglob("*") if each.is_file()]),
+            ("files", [item for item in (data / "blobs").rglob("*") if item.is_file()]),
         )
     }
     disk = ", ".join(f"{name} {size / 1e6:.0f}" for name, size in parts.items())
@@ -324,18 +324,18 @@ def start_admin(data: Path, *words: str) -> subprocess.Popen[str]:
 
 def wait_for_output(child: subprocess.Popen[str]) -> str:
     """Return the output of a command. Raise BenchmarkError if it failed."""
-    out, said = child.communicate(timeout=900)
+    out, reported = child.communicate(timeout=900)
     if child.returncode:
-        raise BenchmarkError(f"{child.args}: {out} {said}")
+        raise BenchmarkError(f"{child.args}: {out} {reported}")
     return out
 
 
 @scenario("year.backup", "year.backup.ack", "year.backup.seconds", "year.restore")
 def restore(scale: Scale) -> list[Result]:
     """Make a backup while messages arrive, restore it elsewhere and check it."""
-    made, data = copy_dataset(scale)
+    created, data = copy_dataset(scale)
     place, other = data.parent / "backup", data.parent / "restored"
-    posts = write_posts(made, made.channels)
+    posts = write_posts(created, created.channels)
     run: dict[str, Any] = {"requests": posts, "conns": 4, "rate": POSTS_PER_S, "size": 120}
     barrier: list[float] = []
     took: list[float] = []
@@ -343,7 +343,7 @@ def restore(scale: Scale) -> list[Result]:
     ack: dict[str, list[float]] = {"before": [], "while": []}
     for i in range(min(scale.rounds, 3)):
         with server_with_load(servers.hearth, data) as (server, load):
-            wait_indexed(server, made)
+            wait_indexed(server, created)
             ack["before"].append(load.run(seconds=scale.of(10, 2), **run)["ack"]["p99"])
             shutil.rmtree(place, ignore_errors=True)
             begun = time.monotonic()
@@ -351,12 +351,12 @@ def restore(scale: Scale) -> list[Result]:
             worst: list[float] = []
             while child.poll() is None:
                 worst.append(load.run(seconds=scale.of(2, 1), **run)["ack"]["p99"])
-            told = json.loads(wait_for_output(child))
+            result = json.loads(wait_for_output(child))
             took.append(time.monotonic() - begun)
-            barrier.append(told["barrier_ms"])
+            barrier.append(result["barrier_ms"])
             ack["while"].append(max(worst))
-        if told["counts"]["blobs"] < made.files or told["lost"]:
-            raise BenchmarkError(f"the backup is not whole: {told}")
+        if result["counts"]["blobs"] < created.files or result["lost"]:
+            raise BenchmarkError(f"the backup is not whole: {result}")
         shutil.rmtree(other, ignore_errors=True)
         harness.evict_page_cache(place)
         begun = time.monotonic()
@@ -364,15 +364,15 @@ def restore(scale: Scale) -> list[Result]:
         back.append(time.monotonic() - begun)
         wait_for_output(start_admin(other, "check"))
         with servers.hearth(other) as server:
-            path = f"{seed.API}/channels/{made.channels[0]}/messages?limit=50"
-            status, text = get(server, path, made.owner_token)
+            path = f"{seed.API}/channels/{created.channels[0]}/messages?limit=50"
+            status, text = get(server, path, created.owner_token)
             if status != 200 or len(json.loads(text)) != 50:
                 raise BenchmarkError(f"what was restored cannot be read: {status}")
         progress(f"  round {i + 1}: stood still {barrier[-1]:.1f} ms, ack p99 "
         f"{ack['while'][-1]:.1f} ms,"
             f" backup {took[-1]:.0f} s, restored in {back[-1]:.0f} s")  # fmt: skip
-    for each in (place, other):
-        shutil.rmtree(each)
+    for item in (place, other):
+        shutil.rmtree(item)
     before = f"; {format_spread(ack['before'], 1)} before it"
     worst_s = max(back)
     return [

@@ -77,7 +77,7 @@ class StepResult:
 def summarize_ramp(name: str, steps: list[StepResult]) -> list[Result]:
     """Return the highest rate without loss, and the loss at 60 % of the core."""
     whole = [step for step in steps if not step.lost]
-    most = max((step.out for step in whole), default=0.0)
+    limit = max((step.out for step in whole), default=0.0)
     calm = [step for step in steps if step.core <= BUSY_PERCENT]
     if not calm:
         raise BenchmarkError("already the least load took more than 60 % of the core")
@@ -87,9 +87,9 @@ def summarize_ramp(name: str, steps: list[StepResult]) -> list[Result]:
     return [
         Result(
             f"capacity.{name}",
-            f"{most:.0f}",
+            f"{limit:.0f}",
             f"≥ {goal}",
-            most >= goal,
+            limit >= goal,
             detail,
         ),
         Result(
@@ -123,25 +123,25 @@ async def ramp_audio(seconds: float, most: int) -> list[StepResult]:
     """Ramp up the number of speakers in one room."""
     with ExitStack() as stack:
         room = HearthSfu(stack)
-        people: list[TestPeer] = []
+        users: list[TestPeer] = []
         try:
             for number in range(most):
                 peer = TestPeer(keep=False, audio_slots=most - 1)
-                people.append(await room.join(peer))
+                users.append(await room.join(peer))
                 if number >= COUNTING_LISTENERS:
                     peer.deafen()
             body = os.urandom(AUDIO_BYTES)
             steps: list[StepResult] = []
             for talking in range(most // 8, most - COUNTING_LISTENERS, most // 16 or 1):
                 # The users who count packets do not talk, so they receive everything.
-                speakers = people[COUNTING_LISTENERS : COUNTING_LISTENERS + talking]
+                speakers = users[COUNTING_LISTENERS : COUNTING_LISTENERS + talking]
 
                 def speak(number: int, speakers: list[TestPeer] = speakers) -> None:
                     speakers[number % len(speakers)].say(body, level=20)
 
                 rate = talking * 50.0
                 done = await measure_step(
-                    room.server, people[:COUNTING_LISTENERS], most - 1, 1, rate, seconds, speak
+                    room.server, users[:COUNTING_LISTENERS], most - 1, 1, rate, seconds, speak
                 )
                 progress(f"  {talking} talk: {done}")
                 steps.append(done)
@@ -149,7 +149,7 @@ async def ramp_audio(seconds: float, most: int) -> list[StepResult]:
                     break
             return steps
         finally:
-            for peer in people:
+            for peer in users:
                 peer.close()
 
 
@@ -167,7 +167,7 @@ async def ramp_video(seconds: float, rooms: int, viewers: int) -> list[StepResul
     with ExitStack() as stack:
         room = HearthSfu(stack)
         everybody: list[TestPeer] = []
-        made: list[tuple[TestPeer, TestPeer]] = []
+        created: list[tuple[TestPeer, TestPeer]] = []
         numbers = [count() for _ in range(rooms)]
 
         try:
@@ -179,18 +179,18 @@ async def ramp_video(seconds: float, rooms: int, viewers: int) -> list[StepResul
                     seen = TestPeer(keep=False, microphone=False, audio_slots=0, video_slots=1)
                     everybody.append(await room.join(seen, n + 1))
                     if number == 0:
-                        made.append((camera, seen))
+                        created.append((camera, seen))
                     else:
                         seen.deafen()
 
                 def all_show(number: int) -> None:
-                    at = number % len(made)
-                    send_video(made[at][0], next(numbers[at]))
+                    at = number % len(created)
+                    send_video(created[at][0], next(numbers[at]))
 
-                heard = [seen for _, seen in made]
-                rate = float(FRAMES_PER_S * FRAME_PACKETS * len(made))
+                heard = [seen for _, seen in created]
+                rate = float(FRAMES_PER_S * FRAME_PACKETS * len(created))
                 done = await measure_step(
-                    room.server, heard, viewers, len(made), rate, seconds, all_show
+                    room.server, heard, viewers, len(created), rate, seconds, all_show
                 )
                 progress(f"  {n + 1} cameras: {done}")
                 steps.append(done)
@@ -266,10 +266,10 @@ class VoiceGuild:
         """Create the voice channel."""
         owner = test_harness.Client(self.api, 0, self.made.owner_token, name="owner")
         body = {"name": "talk", "type": 2}
-        answer = await owner.post(f"/guilds/{self.made.guild}/channels", body)
-        if answer.status != 201:
-            raise BenchmarkError(f"no voice channel: {answer.body}")
-        self.channel = int(answer.body["id"])
+        response = await owner.post(f"/guilds/{self.made.guild}/channels", body)
+        if response.status != 201:
+            raise BenchmarkError(f"no voice channel: {response.body}")
+        self.channel = int(response.body["id"])
         await owner.close()
 
     async def join(self, stack: AsyncExitStack, number: int, **peer: Any) -> TestPeer:
@@ -283,29 +283,29 @@ class VoiceGuild:
 
 @scenario("participant.rss", "voice.rss")
 def participant(scale: Scale) -> list[Result]:
-    people = scale.of(200, 10)
-    made = seed_guild(people + 1)
+    users = scale.of(200, 10)
+    seeded = seed_guild(users + 1)
 
     async def measured(server: Server) -> tuple[float, float]:
-        guild = VoiceGuild(server, made)
+        guild = VoiceGuild(server, seeded)
         await guild.open()
         async with AsyncExitStack() as stack:
             await guild.join(stack, 0, audio_slots=AUDIO_SLOTS, video_slots=VIDEO_SLOTS)
             await asyncio.sleep(3)
             loaded = server.rss_bytes()
-            for number in range(1, people + 1):
+            for number in range(1, users + 1):
                 await guild.join(stack, number, audio_slots=AUDIO_SLOTS, video_slots=VIDEO_SLOTS)
             await asyncio.sleep(10)
-            return (server.rss_bytes() - loaded) / people / 1024, loaded / 1e6
+            return (server.rss_bytes() - loaded) / users / 1024, loaded / 1e6
 
-    with servers.hearth(made.data) as server:
-        each, loaded = asyncio.run(measured(server))
+    with servers.hearth(seeded.data) as server:
+        item, loaded = asyncio.run(measured(server))
     return [
         Result(
             "participant.rss",
-            f"{each:.0f}",
+            f"{item:.0f}",
             "≤ 400",
-            each <= 400,
+            item <= 400,
         ),
         Result("voice.rss", f"{loaded:.1f}", "< 130", loaded < 130),
     ]
@@ -330,13 +330,13 @@ async def report_bandwidth(voices: list[TestPeer]) -> None:
 @scenario("beside")
 def chat_during_call(scale: Scale) -> list[Result]:
     """Measure chat while the media server uses half of the core."""
-    people, online, seconds = scale.of(100, 6), scale.of(100, 10), scale.of(10, 2)
-    made = seed_guild(people + online)
+    users, online, seconds = scale.of(100, 6), scale.of(100, 10), scale.of(10, 2)
+    seeded = seed_guild(users + online)
     acks: dict[str, list[float]] = {"with": [], "without": []}
     cores: list[float] = []
 
     async def measured(server: Server, load: LoadGenerator) -> None:
-        guild = VoiceGuild(server, made)
+        guild = VoiceGuild(server, seeded)
         await guild.open()
         loop = asyncio.get_running_loop()
         async with AsyncExitStack() as stack:
@@ -348,7 +348,7 @@ def chat_during_call(scale: Scale) -> list[Result]:
                     video_slots=VIDEO_SLOTS,
                     camera=("",) if n < VIDEO_SLOTS else None,
                 )
-                for n in range(people)
+                for n in range(users)
             ]
             for voice in voices:
                 voice.deafen()
@@ -359,13 +359,13 @@ def chat_during_call(scale: Scale) -> list[Result]:
             sounds = 50 * AUDIO_SLOTS
             rate = sounds
             frames = [count() for _ in range(VIDEO_SLOTS)]
-            run: dict[str, Any] = {"requests": made.posts, "conns": 4, "size": 400}
+            run: dict[str, Any] = {"requests": seeded.posts, "conns": 4, "size": 400}
             chat: dict[str, Any] = {"rate": 20, "seconds": seconds, "expect": online, **run}
 
             def send(number: int) -> None:
                 turn = number * sounds // rate
                 if turn != (number + 1) * sounds // rate:
-                    voices[-1 - turn % min(AUDIO_SLOTS, people)].say(body, level=20)
+                    voices[-1 - turn % min(AUDIO_SLOTS, users)].say(body, level=20)
                 else:
                     at = number % VIDEO_SLOTS
                     send_video(voices[at], next(frames[at]))
@@ -381,14 +381,14 @@ def chat_during_call(scale: Scale) -> list[Result]:
                     await run_at_rate(rate, 2, send)
                     core = (server.cpu_ns() - cpu) / 1e7 / (time.monotonic() - clock)
                 for kind in acks:
-                    asked = loop.run_in_executor(None, lambda: load.run(**chat))
+                    requested = loop.run_in_executor(None, lambda: load.run(**chat))
                     cpu = server.cpu_ns()
                     begun = time.monotonic()
-                    while kind == "with" and not asked.done():
+                    while kind == "with" and not requested.done():
                         await run_at_rate(rate, 0.5, send)
                     if kind == "with":
                         cores.append((server.cpu_ns() - cpu) / 1e7 / (time.monotonic() - begun))
-                    acks[kind].append((await asked)["ack"]["p99"])
+                    acks[kind].append((await requested)["ack"]["p99"])
                 progress(
                     f"  {rate} packets in, core {cores[-1]:.0f} %: {acks['with'][-1]:.1f} ms, "
                     f"without {acks['without'][-1]:.1f} ms"
@@ -396,8 +396,8 @@ def chat_during_call(scale: Scale) -> list[Result]:
 
     # Keep the load generator off the server's core.
     os.sched_setaffinity(0, {LOAD_CORE})
-    with servers.hearth(made.data) as server, LoadGenerator(server) as load:
-        load.open(online, made.tokens)
+    with servers.hearth(seeded.data) as server, LoadGenerator(server) as load:
+        load.open(online, seeded.tokens)
         asyncio.run(measured(server, load))
     if median(cores) < 45 and not scale.quick:
         raise BenchmarkError(f"calls took only {median(cores):.0f} % of the core")

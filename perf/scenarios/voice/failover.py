@@ -115,7 +115,7 @@ class Call:
     async def _fail(
         self, bots: list[Caller], cat: Speaker, node: Node, outage: Outage
     ) -> tuple[float, float]:
-        others = [each for each in self.nodes if each is not node]
+        others = [item for item in self.nodes if item is not node]
         has_room = bots[0].host == node.host
         await cat.page.evaluate(TRACK_GAP_JS)
         for bot in bots:
@@ -144,7 +144,7 @@ async def _measure(
             except (AssertionError, ExceptionGroup, TimeoutError) as error:
                 raise BenchmarkError(f"{key}: {error!r}") from error
             found = found if proxy is None else found[1:]
-            shown = " / ".join(f"{each:.1f}" for each in found)
+            shown = " / ".join(f"{item:.1f}" for item in found)
             progress(f"  {key} {shown} s")
             results.append(Result(key, shown, f"≤ {GOAL_S}", max(found) <= GOAL_S))
         await browser.close()

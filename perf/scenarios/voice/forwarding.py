@@ -80,8 +80,8 @@ class HearthSfu:
         """Connect one user. `lead` adds the address to the answer."""
         self.users += 1
         assert self.server.child.stdin is not None
-        asked = {"room": room, "user": self.users, "offer": peer.offer()}
-        self.server.child.stdin.write(json.dumps(asked) + "\n")
+        request = {"room": room, "user": self.users, "offer": peer.offer()}
+        self.server.child.stdin.write(json.dumps(request) + "\n")
         peer.answered(lead(json.loads(self.server.line(30))["answer"]))
         await asyncio.wait_for(peer.connected.wait(), 30)
         return peer
@@ -180,25 +180,27 @@ transports: {{
 
     async def read(self) -> None:
         async for message in self.socket:
-            said = json.loads(message.data)
-            transaction = said.get("transaction", "")
-            if said["janus"] == "ack" or transaction not in self.waiting:
+            reported = json.loads(message.data)
+            transaction = reported.get("transaction", "")
+            if reported["janus"] == "ack" or transaction not in self.waiting:
                 continue
-            self.waiting.pop(transaction).set_result(said)
+            self.waiting.pop(transaction).set_result(reported)
 
     async def ask(self, what: str, **words: Any) -> dict[str, Any]:
         self.number += 1
         transaction = f"t{self.number}"
         self.waiting[transaction] = asyncio.get_running_loop().create_future()
-        asked = {"janus": what, "transaction": transaction, **words}
+        request = {"janus": what, "transaction": transaction, **words}
         if self.id:
-            asked["session_id"] = self.id
+            request["session_id"] = self.id
         waiting = self.waiting[transaction]
-        await self.socket.send_json(asked)
-        said = await asyncio.wait_for(waiting, 30)
-        if said["janus"] == "error" or "error" in said.get("plugindata", {}).get("data", {}):
-            raise BenchmarkError(f"janus: {json.dumps(said)[:300]}")
-        return said
+        await self.socket.send_json(request)
+        reported = await asyncio.wait_for(waiting, 30)
+        if reported["janus"] == "error" or "error" in reported.get("plugindata", {}).get(
+            "data", {}
+        ):
+            raise BenchmarkError(f"janus: {json.dumps(reported)[:300]}")
+        return reported
 
     async def attach(self) -> int:
         return (await self.ask("attach", plugin="janus.plugin.videoroom"))["data"]["id"]
@@ -206,17 +208,17 @@ transports: {{
     async def plugin(
         self, handle: int, body: dict[str, Any], jsep: dict[str, str] | None = None
     ) -> dict[str, Any]:
-        more = {"jsep": jsep} if jsep is not None else {}
-        return await self.ask("message", handle_id=handle, body=body, **more)
+        extra = {"jsep": jsep} if jsep is not None else {}
+        return await self.ask("message", handle_id=handle, body=body, **extra)
 
     async def publish(self, peer: TestPeer) -> int:
         handle = await self.attach()
         joined = await self.plugin(handle, {"request": "join", "ptype": "publisher", "room": 1})
         peer.setup = "active"
-        said = await self.plugin(
+        reported = await self.plugin(
             handle, {"request": "configure"}, {"type": "offer", "sdp": peer.offer()}
         )
-        peer.answered(said["jsep"]["sdp"])
+        peer.answered(reported["jsep"]["sdp"])
         await asyncio.wait_for(peer.connected.wait(), 30)
         return joined["plugindata"]["data"]["id"]
 
@@ -224,7 +226,7 @@ transports: {{
         peer = TestPeer(keep=False, host=self.host, microphone=False, audio_slots=0)
         peer.setup = "active"
         handle = await self.attach()
-        said = await self.plugin(
+        reported = await self.plugin(
             handle,
             {
                 "request": "join",
@@ -233,7 +235,7 @@ transports: {{
                 "streams": [{"feed": feed} for feed in feeds],
             },
         )
-        answer = peer.answer_to(said["jsep"]["sdp"])
+        answer = peer.answer_to(reported["jsep"]["sdp"])
         await self.plugin(handle, {"request": "start"}, {"type": "answer", "sdp": answer})
         await asyncio.wait_for(peer.connected.wait(), 30)
         return peer
@@ -394,14 +396,14 @@ def summarize(
     ours = runs["hearth"]
     detail = {
         name: {
-            "us": [run.each_us for run in each],
-            "lost": [run.wanted - run.out for run in each],
-            "p50_ms": [run.at(0.5) for run in each],
-            "p99_ms": [run.at(0.99) for run in each],
+            "us": [run.each_us for run in item],
+            "lost": [run.wanted - run.out for run in item],
+            "p50_ms": [run.at(0.5) for run in item],
+            "p99_ms": [run.at(0.99) for run in item],
         }
-        for name, each in runs.items()
+        for name, item in runs.items()
     }
-    said = [
+    reported = [
         Result(
             f"{key}.us",
             format_spread([run.each_us for run in ours]),
@@ -420,7 +422,7 @@ def summarize(
     if "janus" in runs:
         theirs = runs["janus"]
         ratios = [a.each_us / b.each_us for a, b in zip(ours, theirs, strict=True)]
-        said.insert(
+        reported.insert(
             0,
             Result(
                 f"{key}.janus",
@@ -432,7 +434,7 @@ def summarize(
         )
         delays = [a.at(0.99) / b.at(0.99) for a, b in zip(ours, theirs, strict=True)]
         middle = [a.at(0.5) / b.at(0.5) for a, b in zip(ours, theirs, strict=True)]
-        said.append(
+        reported.append(
             Result(
                 f"{key}.delay",
                 f"{format_spread(middle)}, {format_spread(delays)}",
@@ -441,13 +443,13 @@ def summarize(
                 {},
             )
         )
-    return said
+    return reported
 
 
 @scenario("room30.janus", "room30.us", "room30.lost", "room30.delay")
 def room30(scale: Scale) -> list[Result]:
-    people = scale.of(PARTICIPANTS, 6)
-    runs = compare_servers(scale, measure_audio, people)
+    users = scale.of(PARTICIPANTS, 6)
+    runs = compare_servers(scale, measure_audio, users)
     return summarize("room30", runs, 0.65, 0.5)
 
 

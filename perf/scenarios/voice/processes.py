@@ -80,12 +80,12 @@ async def measure_call(
         rate = talking * 50.0
         await run_at_rate(rate, 2, speak)
         await asyncio.sleep(SETTLE_S)
-        before = sum(each.packets for each in everybody)
+        before = sum(user.packets for user in everybody)
         cpu = server.cpu_ns()
         sent = await run_at_rate(rate, seconds, speak)
         took_us = (server.cpu_ns() - cpu) / 1000
         await asyncio.sleep(SETTLE_S)
-        out = sum(each.packets for each in everybody) - before
+        out = sum(user.packets for user in everybody) - before
         # There are enough audio slots, so everyone receives all speakers.
         wanted = sent * (people - 1)
         if out < wanted / 2:
@@ -100,15 +100,15 @@ async def measure_call(
 @scenario("voiceprocess.us", "voiceprocess.lost", "voiceprocess.memory", "voiceprocess.idle")
 def voiceprocess(scale: Scale) -> list[Result]:
     """Measure a call of thirty with eight speakers, in both arrangements."""
-    people, seconds = scale.of(30, 5), float(scale.of(6, 2))
-    made = seed_guild(people)
+    users, seconds = scale.of(30, 5), float(scale.of(6, 2))
+    seeded = seed_guild(users)
     os.sched_setaffinity(0, {LOAD_CORE})
     runs: dict[str, list[RoundResult]] = {name: [] for name in CONFIGURATIONS}
     for order in rotate_order(scale.rounds, list(CONFIGURATIONS)):
         for name in order:
-            with servers.hearth(made.data, **CONFIGURATIONS[name]) as server:
-                guild = VoiceGuild(server, made)
-                run = asyncio.run(measure_call(server, guild, people, seconds, name == "apart"))
+            with servers.hearth(seeded.data, **CONFIGURATIONS[name]) as server:
+                guild = VoiceGuild(server, seeded)
+                run = asyncio.run(measure_call(server, guild, users, seconds, name == "apart"))
             runs[name].append(run)
             progress(
                 f"  {name}: {run.us:.2f} us a packet, lost {run.lost}, RSS {run.server.rss:.0f}"
@@ -118,14 +118,14 @@ def voiceprocess(scale: Scale) -> list[Result]:
     ratios = [a.us / b.us for a, b in zip(apart, together, strict=True)]
     at = apart[-1]
     idle = [run.idle for run in apart]
-    detail = {name: [list(map(list, (run[3:]))) for run in each] for name, each in runs.items()}
+    detail = {name: [list(map(list, (run[3:]))) for run in item] for name, item in runs.items()}
     return [
         Result(
             "voiceprocess.us",
             f"{format_spread(ratios)}; {format_spread([run.us for run in apart])} us",
             "",
             None,
-            {name: [run.us for run in each] for name, each in runs.items()},
+            {name: [run.us for run in item] for name, item in runs.items()},
         ),
         Result(
             "voiceprocess.lost",

@@ -55,13 +55,13 @@ def run_with_server(work: Callable[[Server], Coroutine[Any, Any, Any]], **env: s
 
 async def create_voice_guild(server: Server, *names: str) -> tuple[int, int, dict[str, Client]]:
     """Create a guild with a voice channel. The first user owns it."""
-    people = {name: server.create_user(name, PASSWORD) for name in names}
+    users = {name: server.create_user(name, PASSWORD) for name in names}
     guild, _ = server.guild("Den", names[0])
     for name in names[1:]:
         server.join(guild, name)
     body = {"name": "Kitchen", "type": 2}
-    made = await people[names[0]].post(f"/guilds/{guild}/channels", body)
-    return guild, int(made.body["id"]), people
+    created = await users[names[0]].post(f"/guilds/{guild}/channels", body)
+    return guild, int(created.body["id"]), users
 
 
 # ---- permissions ----
@@ -71,8 +71,8 @@ ApiRequest = tuple[str, str, Any]
 
 async def measure_mute_delay(server: Server, count: int) -> dict[str, list[float]]:
     """Return the ms from request to first dropped packet, for each method of muting."""
-    guild, channel, people = await create_voice_guild(server, "ann", "bob", "cat")
-    ann, bob = people["ann"], people["bob"]
+    guild, channel, users = await create_voice_guild(server, "ann", "bob", "cat")
+    ann, bob = users["ann"], users["bob"]
     basic = P.VIEW_CHANNEL | P.CONNECT | P.USE_VAD
     await ann.patch(f"/guilds/{guild}/roles/{guild}", {"permissions": str(basic)})
     speaks = {"permissions": str(P.SPEAK)}
@@ -102,16 +102,16 @@ async def measure_mute_delay(server: Server, count: int) -> dict[str, list[float
             await asyncio.sleep(PACKET_INTERVAL_S)
 
     async def ask(method: str, path: str, body: Any) -> None:
-        answer = await ann.call(method, path, json=body)
-        if answer.status >= 300:
-            raise BenchmarkError(f"{method} {path}: {answer.body}")
+        response = await ann.call(method, path, json=body)
+        if response.status >= 300:
+            raise BenchmarkError(f"{method} {path}: {response.body}")
 
     async with AsyncExitStack() as stack:
-        for each in people.values():
-            stack.push_async_callback(each.close)
+        for item in users.values():
+            stack.push_async_callback(item.close)
         await ask("PUT", f"{member}/roles/{role}", None)
         talker = await join_voice(stack, bob, guild, channel)
-        listener = await join_voice(stack, people["cat"], guild, channel)
+        listener = await join_voice(stack, users["cat"], guild, channel)
         listener.keep, listener.on_packet = True, heard
         talking = asyncio.create_task(talk(talker))
         stack.callback(talking.cancel)
@@ -144,12 +144,12 @@ def mute_delay(scale: Scale) -> list[Result]:
             lambda server: measure_mute_delay(server, scale.of(10, 1)),
             HEARTH_VOICE_PROCESSES=processes,
         )
-        worst = max(max(each) for each in found.values())
-        each = ", ".join(f"{way} {median(times):.0f}" for way, times in found.items())
+        worst = max(max(item) for item in found.values())
+        item = ", ".join(f"{way} {median(times):.0f}" for way, times in found.items())
         results.append(
             Result(
                 key,
-                f"{worst:.0f}; {each}",
+                f"{worst:.0f}; {item}",
                 "≤ 200",
                 worst <= 200,
                 found,
@@ -164,15 +164,15 @@ def mute_delay(scale: Scale) -> list[Result]:
 @asynccontextmanager
 async def open_speakers(server: Server, **hertz: float) -> AsyncGenerator[list[Speaker]]:
     """Open a browser for each user, all in one voice channel. 0 Hz means no microphone."""
-    _, _, people = await create_voice_guild(server, *hertz)
-    for each in people.values():
-        await each.close()
+    _, _, users = await create_voice_guild(server, *hertz)
+    for item in users.values():
+        await item.close()
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         try:
             came = [await Speaker.come(browser, server, name, tone) for name, tone in hertz.items()]
-            for each in came:
-                await each.join("Kitchen")
+            for item in came:
+                await item.join("Kitchen")
             yield came
         finally:
             await browser.close()
@@ -180,7 +180,7 @@ async def open_speakers(server: Server, **hertz: float) -> AsyncGenerator[list[S
 
 async def measure_recovery(people: list[Speaker], end: Callable[[], Awaitable[object]]) -> float:
     """Return the seconds from a failure until everyone hears everyone through new connections."""
-    before = [await each.connections() for each in people]
+    before = [await user.connections() for user in people]
     began = time.monotonic()
 
     async def hears(person: Speaker, connections: int) -> None:
@@ -222,10 +222,10 @@ def call_recovery(scale: Scale) -> list[Result]:
                     await asyncio.to_thread(server.start)
 
             found: list[float] = []
-            async with open_speakers(server, ann=440, bob=880, cat=1320) as people:
+            async with open_speakers(server, ann=440, bob=880, cat=1320) as users:
                 for _ in range(scale.of(5, 1)):
                     await asyncio.sleep(scale.of(WARMUP_S, 0))
-                    found.append(await measure_recovery(people, again))
+                    found.append(await measure_recovery(users, again))
             return found
 
         found = run_with_server(measured, HEARTH_VOICE_PROCESSES=processes)

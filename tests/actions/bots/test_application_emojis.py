@@ -19,12 +19,12 @@ async def test_emojis_are_created_renamed_and_deleted(app: AppHarness) -> None:
     at = {"application_id": bot}
     tick = await app.call("create_application_emoji", bot, TICK, **at)
     cross = await app.call("create_application_emoji", BOB, TICK | {"name": "cross"}, **at)
-    assert [each["user"]["id"] for each in (tick, cross)] == [str(bot), str(BOB)]
+    assert [item["user"]["id"] for item in (tick, cross)] == [str(bot), str(BOB)]
     assert await app.call("list_application_emojis", bot, **at) == {"items": [tick, cross]}
     one = {**at, "emoji_id": int(cross["id"])}
     for name, place in (("create_application_emoji", at), ("update_application_emoji", one)):
-        refused = await app.expect_error(errors.INVALID_FORM, name, bot, TICK, **place)
-        assert field_errors(refused) == {"name": "APPLICATION_EMOJI_NAME_ALREADY_TAKEN"}
+        error = await app.expect_error(errors.INVALID_FORM, name, bot, TICK, **place)
+        assert field_errors(error) == {"name": "APPLICATION_EMOJI_NAME_ALREADY_TAKEN"}
     await app.call("update_application_emoji", bot, {"name": "no"}, **one)
     assert await app.call("get_application_emoji", bot, **one) == cross | {"name": "no"}
     assert await app.leader.metadata.asset(f"emojis/{cross['id']}") is not None
@@ -51,8 +51,8 @@ async def test_an_application_has_at_most_2000_emojis(app: AppHarness) -> None:
     await app.call("create_application_emoji", bot, TICK, application_id=bot)
     more = TICK | {"name": "more"}
     at = {"application_id": bot}
-    refused = await app.expect_error(errors.MAX_EMOJIS, "create_application_emoji", bot, more, **at)
-    assert refused.body["message"].endswith("(2000)")
+    error = await app.expect_error(errors.MAX_EMOJIS, "create_application_emoji", bot, more, **at)
+    assert error.body["message"].endswith("(2000)")
 
 
 async def test_only_the_bot_starts_a_reaction_with_its_emoji(app: AppHarness) -> None:

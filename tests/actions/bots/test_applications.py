@@ -41,8 +41,8 @@ async def test_each_new_application_has_its_own_key(app: AppHarness) -> None:
         operation = OPERATIONS["create_bot"]
         assert operation.body is not None
         form = decode(operation.body, b'{"username":"%s","owner":"ann"}' % name.encode())
-        made: Any = (await dispatch(app.entry, operation, OPERATOR, {"uid": 7}, form)).value
-        bot_id = int(made.user_id)
+        created: Any = (await dispatch(app.entry, operation, OPERATOR, {"uid": 7}, form)).value
+        bot_id = int(created.user_id)
         app.bots.add(bot_id)
         seen = {(await app.call(path, bot_id))["verify_key"] for path in PATHS}
         assert len(seen) == 1
@@ -54,7 +54,7 @@ async def test_each_new_application_has_its_own_key(app: AppHarness) -> None:
 async def test_an_old_application_gets_its_key_at_the_first_read(app: AppHarness) -> None:
     await old_application(app)
     shown = await asyncio.gather(*(app.call(path, BOT) for path in PATHS * 3))
-    (key,) = {each["verify_key"] for each in shown}
+    (key,) = {item["verify_key"] for item in shown}
     await can_sign(app, BOT, key)
     assert (await app.call("get_my_application", BOT))["verify_key"] == key
 
@@ -71,5 +71,5 @@ async def test_bots_can_log_in_while_the_disk_is_full(app: AppHarness) -> None:
         connection.execute(f"PRAGMA max_page_count = {pages}")
 
     await app.leader.metadata._database.write(fill)  # type: ignore[attr-defined]
-    shown = await app.call("get_my_oauth2_application", BOT)
-    assert (shown["id"], shown["verify_key"]) == (str(BOT), "0" * 64)
+    result = await app.call("get_my_oauth2_application", BOT)
+    assert (result["id"], result["verify_key"]) == (str(BOT), "0" * 64)

@@ -72,8 +72,8 @@ async def test_overwrites_are_stored_told_and_audited(guild_env: AppHarness) -> 
     rules = [rule(GUILD, allow=False), rule(CAT, allow=True), rule(HIDDEN, allow=False)]
     shown = await limit(guild_env, command["id"], *rules)
     assert shown["permissions"] == rules
-    told = [CHANGED, "APPLICATION_COMMAND_PERMISSIONS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    assert guild_env.take_events() == told
+    received = [CHANGED, "APPLICATION_COMMAND_PERMISSIONS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
+    assert guild_env.take_events() == received
     assert await guild_env.call(LIST, BOT, **HERE) == [shown]
     assert (await index(guild_env, BOB))["permissions"][0]["permissions"] == rules[:1]
     assert (await index(guild_env, CAT))["permissions"] == [shown]
@@ -155,8 +155,8 @@ async def test_options_name_only_things_that_the_member_sees(guild_env: AppHarne
     )
     assert (good.users, good.channels, good.roles) == ({ANN}, {TEXT}, {MODS, GUILD})
     bad = given(who=MODS, where=HIDDEN, role=ANN, any=TEXT, voice=TEXT)
-    refused = await refusal(guild_env, BOB, command, options=bad)
-    assert [*refused.extra["errors"]["data"]["options"]] == [*"01234"]
+    error = await refusal(guild_env, BOB, command, options=bad)
+    assert [*error.extra["errors"]["data"]["options"]] == [*"01234"]
     assert (await run(guild_env, BOB, menu, target_id=CAT)).users == {CAT}
     for target in (None, 77):
         assert (

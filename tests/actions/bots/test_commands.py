@@ -85,20 +85,20 @@ async def test_a_put_keeps_the_commands_that_stay(guild_env: AppHarness) -> None
     after = await put(guild_env, [slash("a"), slash("b", nsfw=True), slash("x", id=renamed["id"])])
     assert guild_env.take_events() == [CHANGED]
     assert after[0] == same
-    assert [each["id"] for each in after[1:]] == [changed["id"], renamed["id"]]
+    assert [item["id"] for item in after[1:]] == [changed["id"], renamed["id"]]
     assert after[1]["version"] != changed["version"]
     listed = await guild_env.call("list_application_commands", BOT, **APP)
-    assert [each["name"] for each in listed] == ["a", "b", "x"]
+    assert [item["name"] for item in listed] == ["a", "b", "x"]
 
 
 async def test_a_rejected_put_changes_nothing(guild_env: AppHarness) -> None:
     await put(guild_env, [slash("a")])
     guild_env.take_events()
     wrong = [slash("b"), slash("B"), slash("b")]
-    refused = await guild_env.expect_error(
+    error = await guild_env.expect_error(
         INVALID_FORM, "bulk_set_application_commands", BOT, wrong, **APP
     )
-    assert {at: [*each] for at, each in refused.extra["errors"].items()} == {
+    assert {at: [*item] for at, item in error.extra["errors"].items()} == {
         "1": ["name"],
         "2": ["name"],
     }
@@ -174,8 +174,8 @@ async def test_translations_come_on_request_and_in_the_language_of_the_index(
     names = {"de": "würfeln", "en-GB": "throw"}
     await put(guild_env, [slash("roll", options=[sides], name_localizations=names)])
     assert "local" not in str(await guild_env.call("list_application_commands", BOT, **APP))
-    asked = {"with_localizations": "1"}
-    (whole,) = await guild_env.call("list_application_commands", BOT, query=asked, **APP)
+    request = {"with_localizations": "1"}
+    (whole,) = await guild_env.call("list_application_commands", BOT, query=request, **APP)
     assert (whole["name_localizations"], whole["options"]) == (names, [sides])
     (german,) = (await index(guild_env, locale="de"))["application_commands"]
     assert german["name_localized"] == "würfeln"

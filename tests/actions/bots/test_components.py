@@ -45,8 +45,8 @@ async def edit(app: AppHarness, shown: Any, who: int = BOB, **body: Any) -> Any:
 
 async def wrong_edit(app: AppHarness, shown: Any, **body: Any) -> dict[str, str]:
     app.take_events()
-    refused = await app.expect_error(INVALID_FORM, "update_message", BOB, body, **at(shown))
-    return error_codes(refused.extra["errors"])
+    error = await app.expect_error(INVALID_FORM, "update_message", BOB, body, **at(shown))
+    return error_codes(error.extra["errors"])
 
 
 async def test_every_component_is_shown_as_discord_describes_it(app: AppHarness) -> None:
@@ -61,36 +61,36 @@ async def test_every_component_is_shown_as_discord_describes_it(app: AppHarness)
         row(select("user", 5, default_values=[{"id": ANN, "type": "user"}])),
         *(row(select(str(kind), kind)) for kind in (3, 6, 7, 8)),
     ]
-    shown = await post(app, chart, components=components, flags=V2)
-    assert response_errors("create_message", shown) == []
-    assert (shown["flags"], shown["attachments"]) == (V2, [])
-    outside, own = (item["media"] for item in shown["components"][1]["items"])
+    result = await post(app, chart, components=components, flags=V2)
+    assert response_errors("create_message", result) == []
+    assert (result["flags"], result["attachments"]) == (V2, [])
+    outside, own = (item["media"] for item in result["components"][1]["items"])
     assert outside["url"] == "https://a.example/a.png"
     assert "attachment_id" not in outside
     assert own["url"].startswith(f"http://localhost/cdn/attachments/{TEXT}/{own['attachment_id']}/")
     assert (own["width"], own["height"]) == (3, 2)
-    assert (shown["components"][2]["name"], shown["components"][2]["size"]) == ("chart.png", 5)
-    assert await app.call("list_messages", ANN, channel_id=TEXT) == [shown]
+    assert (result["components"][2]["name"], result["components"][2]["size"]) == ("chart.png", 5)
+    assert await app.call("list_messages", ANN, channel_id=TEXT) == [result]
     (event,) = (event for commit in app.commits for event in commit.events)
-    told = event.data(app.leader.aggregates[GUILD])
-    assert msgspec.json.decode(told.components) == shown["components"]
+    received = event.data(app.leader.aggregates[GUILD])
+    assert msgspec.json.decode(received.components) == result["components"]
 
 
 async def test_numbers_in_options_become_texts(app: AppHarness) -> None:
     numbered = select(options=[{"label": 1, "value": 0}, {"label": "Ann", "value": ANN}])
-    shown = await post(app, components=[row(numbered)])
-    stored = shown["components"][0]["components"][0]["options"]
+    result = await post(app, components=[row(numbered)])
+    stored = result["components"][0]["components"][0]["options"]
     assert stored == [{"label": "1", "value": "0"}, {"label": "Ann", "value": str(ANN)}]
     twice = select(options=[{"label": "a", "value": 1}, {"label": "b", "value": "1"}])
-    assert await wrong_edit(app, shown, components=[row(twice)])
+    assert await wrong_edit(app, result, components=[row(twice)])
 
 
 async def test_an_edit_replaces_keeps_or_removes_components(app: AppHarness) -> None:
-    shown = await post(app, components=[row(button())])
-    assert (await edit(app, shown, content="Hi"))["components"] == shown["components"]
-    edited = await edit(app, shown, components=[row(button(disabled=True))])
+    result = await post(app, components=[row(button())])
+    assert (await edit(app, result, content="Hi"))["components"] == result["components"]
+    edited = await edit(app, result, components=[row(button(disabled=True))])
     assert edited["components"][0]["components"][0]["disabled"] is True
-    assert (await edit(app, shown, components=None))["components"] == []
+    assert (await edit(app, result, components=None))["components"] == []
     only = await post(app, components=[row(button())])
     assert (await edit(app, only, components=[row(link())]))["edited_timestamp"]
     app.take_events()
@@ -98,12 +98,12 @@ async def test_an_edit_replaces_keeps_or_removes_components(app: AppHarness) -> 
 
 
 async def test_version_2_replaces_the_content_for_good(app: AppHarness) -> None:
-    shown = await post(app, content="Hi", embeds=[{"title": "a"}])
+    result = await post(app, content="Hi", embeds=[{"title": "a"}])
     body = {"flags": V2, "components": [text()]}
-    assert await wrong_edit(app, shown, **body) == {"content": LEGACY, "embeds": LEGACY}
-    assert (await edit(app, shown, **body, content=None, embeds=[]))["flags"] == V2
-    assert (await edit(app, shown, flags=0, components=[text("Still")]))["flags"] == V2
-    assert await wrong_edit(app, shown, content="Back") == {"content": LEGACY}
+    assert await wrong_edit(app, result, **body) == {"content": LEGACY, "embeds": LEGACY}
+    assert (await edit(app, result, **body, content=None, embeds=[]))["flags"] == V2
+    assert (await edit(app, result, flags=0, components=[text("Still")]))["flags"] == V2
+    assert await wrong_edit(app, result, content="Back") == {"content": LEGACY}
     hidden = [await uploaded_file(app)]
     await app.expect_error(
         EMPTY_MESSAGE, "create_message", BOB, {"flags": V2}, uploads=hidden, channel_id=TEXT
@@ -113,46 +113,46 @@ async def test_version_2_replaces_the_content_for_good(app: AppHarness) -> None:
 async def test_only_the_bot_itself_sets_components(app: AppHarness) -> None:
     body = {"components": [row(link())]}
     await app.expect_error(INVALID_FORM, "create_message", ANN, body, channel_id=TEXT)
-    shown = await post(app, **body)
+    result = await post(app, **body)
     app.take_events()
     app.bots.add(CAT)
-    await app.expect_error(NOT_THE_AUTHOR, "update_message", CAT, {"components": []}, **at(shown))
-    assert (await edit(app, shown, CAT, flags=V2 | 4))["flags"] == 4
+    await app.expect_error(NOT_THE_AUTHOR, "update_message", CAT, {"components": []}, **at(result))
+    assert (await edit(app, result, CAT, flags=V2 | 4))["flags"] == 4
 
 
 async def test_a_file_stays_as_long_as_a_component_shows_it(app: AppHarness) -> None:
-    shown = await post(
+    result = await post(
         app, await uploaded_file(app), components=[file("attachment://a.txt")], flags=V2
     )
-    file_id = shown["components"][0]["file"]["attachment_id"]
+    file_id = result["components"][0]["file"]["attachment_id"]
     # A bot sends the components back as it received them, and knows of no attachments.
-    edited = await edit(app, shown, components=[*shown["components"], text()], attachments=[])
-    assert edited["components"][0] == shown["components"][0]
-    edited = await edit(app, shown, components=[file("attachment://a.txt")], attachments=[])
+    edited = await edit(app, result, components=[*result["components"], text()], attachments=[])
+    assert edited["components"][0] == result["components"][0]
+    edited = await edit(app, result, components=[file("attachment://a.txt")], attachments=[])
     assert edited["components"][0]["file"]["attachment_id"] == file_id
     app.clock.seconds += 7200
-    later = await app.call("get_message", ANN, **at(shown))
-    assert later["components"][0]["file"]["url"] != shown["components"][0]["file"]["url"]
-    assert (await edit(app, shown, components=[text()], attachments=[]))["attachments"] == []
+    later = await app.call("get_message", ANN, **at(result))
+    assert later["components"][0]["file"]["url"] != result["components"][0]["file"]["url"]
+    assert (await edit(app, result, components=[text()], attachments=[]))["attachments"] == []
     assert await app.leader.metadata.file(int(file_id)) is None
 
 
 async def test_texts_mention_notify_and_are_found(app: AppHarness) -> None:
-    words = [text(f"**Lunch** for <@{ANN}>"), container(text("at https://menu.example/"))]
-    words.append(container(text("and ||cake||"), spoiler=True))
-    shown = await post(app, components=words, flags=V2)
-    assert [mention["id"] for mention in shown["mentions"]] == [str(ANN)]
-    assert await result_ids(app, content="lunch", has="link") == [int(shown["id"])]
-    message = try_decode_message(app.leader.log.get(TEXT, int(shown["id"])))
+    args = [text(f"**Lunch** for <@{ANN}>"), container(text("at https://menu.example/"))]
+    args.append(container(text("and ||cake||"), spoiler=True))
+    result = await post(app, components=args, flags=V2)
+    assert [mention["id"] for mention in result["mentions"]] == [str(ANN)]
+    assert await result_ids(app, content="lunch", has="link") == [int(result["id"])]
+    message = try_decode_message(app.leader.log.get(TEXT, int(result["id"])))
     assert message is not None
     notice = render_plain_text(message, lambda kind, _: kind, ENGLISH.notifications)
     assert notice == f"Lunch for @user at https://menu.example/ {ENGLISH.notifications.spoiler}"
-    edited = await edit(app, shown, components=[text(f"Dinner, <@{CAT}>")])
+    edited = await edit(app, result, components=[text(f"Dinner, <@{CAT}>")])
     assert [mention["id"] for mention in edited["mentions"]] == [str(CAT)]
     assert await result_ids(app, content="lunch") == []
-    quiet = await post(app, components=words, flags=V2, allowed_mentions={})
+    quiet = await post(app, components=args, flags=V2, allowed_mentions={})
     assert quiet["mentions"] == []
-    assert (await edit(app, quiet, components=[*words, row(button())]))["mentions"] == []
+    assert (await edit(app, quiet, components=[*args, row(button())]))["mentions"] == []
 
 
 async def test_search_finds_only_the_files_that_a_layout_shows(app: AppHarness) -> None:
@@ -161,16 +161,16 @@ async def test_search_finds_only_the_files_that_a_layout_shows(app: AppHarness) 
         for at, name in enumerate(("menu.txt", "spare.txt"))
     ]
     body = {"components": [file("attachment://menu.txt")], "flags": V2}
-    shown = await app.call("create_message", BOB, body, channel_id=TEXT, uploads=files)
-    assert await result_ids(app, content="menu") == [int(shown["id"])]
+    result = await app.call("create_message", BOB, body, channel_id=TEXT, uploads=files)
+    assert await result_ids(app, content="menu") == [int(result["id"])]
     assert await result_ids(app, content="spare") == []
 
 
 async def test_components_need_the_message_content_intent(app: AppHarness) -> None:
     app.principals[CAT] = Principal(kind="bot", user_id=CAT, content=False)
-    shown = await post(app, components=[text()], flags=V2)
+    result = await post(app, components=[text()], flags=V2)
     (event,) = (event for commit in app.commits for event in commit.events)
     assert event.redacted_data(app.leader.aggregates[GUILD]).components == ()
-    assert (await app.call("get_message", CAT, **at(shown)))["components"] == []
+    assert (await app.call("get_message", CAT, **at(result)))["components"] == []
     named = await post(app, components=[text(f"<@{CAT}>")], flags=V2)
     assert (await app.call("get_message", CAT, **at(named)))["components"] == named["components"]

@@ -32,9 +32,9 @@ async def log_in(app: AppHarness, user_id: int) -> None:
 async def create(app: AppHarness, name: str = "Pinger", owner: int = BOB) -> int:
     """Create an application, and return its ID."""
     await log_in(app, owner)
-    made = int((await app.call("create_application", owner, {"name": name}))["id"])
-    app.bots.add(made)
-    return made
+    created = int((await app.call("create_application", owner, {"name": name}))["id"])
+    app.bots.add(created)
+    return created
 
 
 def field_errors(refused: ApiError) -> dict[str, Any]:
@@ -50,23 +50,23 @@ def field_errors(refused: ApiError) -> dict[str, Any]:
 
 async def test_a_bot_keeps_the_capitals_of_its_name(app: AppHarness) -> None:
     await log_in(app, ANN)
-    made = await app.call("create_application", ANN, {"name": "Pizza Bot"})
-    assert (made["bot"]["username"], made["bot"]["global_name"]) == ("pizza bot", "Pizza Bot")
+    created = await app.call("create_application", ANN, {"name": "Pizza Bot"})
+    assert (created["bot"]["username"], created["bot"]["global_name"]) == ("pizza bot", "Pizza Bot")
     for wish, shown in (("pizza bot", "Pizza Bot"), ("PIZZA bot", "PIZZA bot"), ("pasta", None)):
         bot = await app.call(
-            "update_application_bot", ANN, {"username": wish}, application_id=int(made["id"])
+            "update_application_bot", ANN, {"username": wish}, application_id=int(created["id"])
         )
         assert (bot["username"], bot["global_name"]) == (wish.lower(), shown)
 
 
 async def test_a_new_application_is_private_and_has_no_secrets(app: AppHarness) -> None:
-    made = await create(app)
+    created = await create(app)
     (shown,) = await app.call("list_applications", BOB)
-    assert (shown["id"], shown["name"], shown["owner"]["id"]) == (str(made), "Pinger", str(BOB))
-    assert (shown["bot"]["id"], shown["bot"]["username"]) == (str(made), "pinger")
+    assert (shown["id"], shown["name"], shown["owner"]["id"]) == (str(created), "Pinger", str(BOB))
+    assert (shown["bot"]["id"], shown["bot"]["username"]) == (str(created), "pinger")
     assert not any(shown[key] for key in ("flags", "bot_public", "has_token", "has_secret"))
     assert await app.call("list_applications", ANN) == []
-    await app.call("reset_application_token", BOB, PROOF, application_id=made)
+    await app.call("reset_application_token", BOB, PROOF, application_id=created)
     assert await app.call("list_applications", BOB) == [shown | {"has_token": True}]
 
 
@@ -77,8 +77,8 @@ async def test_a_bot_cannot_take_a_persons_or_the_servers_name(
     app: AppHarness, name: str, code: str
 ) -> None:
     await log_in(app, BOB)
-    refused = await app.expect_error(errors.INVALID_FORM, "create_application", BOB, {"name": name})
-    assert field_errors(refused) == {"name": code}
+    error = await app.expect_error(errors.INVALID_FORM, "create_application", BOB, {"name": name})
+    assert field_errors(error) == {"name": code}
 
 
 async def test_the_operator_limits_applications(app: AppHarness) -> None:
@@ -112,12 +112,12 @@ async def test_changes_are_stored_and_can_be_undone(app: AppHarness) -> None:
     }
     images = {"icon": data_uri(still()), "cover_image": data_uri(still())}
     await app.call("update_application", BOB, plain | images, **at)
-    shown = await app.call("get_my_application", at["application_id"])
-    assert plain.items() <= shown.items()
-    assert shown["integration_types_config"]["0"]["oauth2_install_params"]["scopes"] == ["bot"]
+    result = await app.call("get_my_application", at["application_id"])
+    assert plain.items() <= result.items()
+    assert result["integration_types_config"]["0"]["oauth2_install_params"]["scopes"] == ["bot"]
     icon = await app.leader.metadata.asset(f"app-icons/{at['application_id']}")
     assert icon is not None
-    assert icon.hash == shown["icon"] == shown["cover_image"]
+    assert icon.hash == result["icon"] == result["cover_image"]
     undo = dict.fromkeys([*plain, *images])
     undo |= {"name": "Pinger", "bot_public": False, "bot_require_code_grant": False}
     assert await app.call("update_application", BOB, undo, **at) == fresh
@@ -134,12 +134,12 @@ async def test_a_bot_changes_its_description_and_intents_only(app: AppHarness) -
 
     assert not await reads_content()
     wish = {"description": {"default": "Hi"}, "flags": 1 << 18 | 1 << 16, "bot_public": False}
-    shown = await app.call("update_my_application", bot, wish)
-    assert (shown["description"], shown["flags"]) == ("Hi", 1 << 19)
+    result = await app.call("update_my_application", bot, wish)
+    assert (result["description"], result["flags"]) == ("Hi", 1 << 19)
     assert await reads_content()
     wish = {"bot_public": True, "redirect_uris": ["https://example.org/"]}
-    refused = await app.expect_error(errors.INVALID_FORM, "update_my_application", bot, wish)
-    assert field_errors(refused) == dict.fromkeys(wish, "APPLICATION_OWNER_ONLY")
+    error = await app.expect_error(errors.INVALID_FORM, "update_my_application", bot, wish)
+    assert field_errors(error) == dict.fromkeys(wish, "APPLICATION_OWNER_ONLY")
 
 
 async def test_each_wrong_address_is_named(app: AppHarness) -> None:
@@ -157,8 +157,8 @@ async def test_each_wrong_address_is_named(app: AppHarness) -> None:
         "integration_types_config": {"0": {}, "1": {}},
     }
     at = {"application_id": await create(app)}
-    refused = await app.expect_error(errors.INVALID_FORM, "update_application", BOB, wish, **at)
-    assert field_errors(refused) == {
+    error = await app.expect_error(errors.INVALID_FORM, "update_application", BOB, wish, **at)
+    assert field_errors(error) == {
         "redirect_uris": {str(i): "URL_TYPE_INVALID_URL" for i in range(len(bad))},
         "custom_install_url": "URL_TYPE_INVALID_URL",
         "integration_types_config": "NOT_SUPPORTED_YET",
@@ -168,10 +168,10 @@ async def test_each_wrong_address_is_named(app: AppHarness) -> None:
 async def test_an_endpoint_that_cannot_be_tested_is_not_saved(app: AppHarness) -> None:
     bot = await create(app)
     wish = {"interactions_endpoint_url": "http://127.0.0.1:9/", "description": "Hi"}
-    refused = await app.expect_error(errors.INVALID_FORM, "update_my_application", bot, wish)
-    assert [*field_errors(refused)] == ["interactions_endpoint_url"]
-    shown = await app.call("get_my_application", bot)
-    assert (shown["interactions_endpoint_url"], shown["description"]) == (None, "")
+    error = await app.expect_error(errors.INVALID_FORM, "update_my_application", bot, wish)
+    assert [*field_errors(error)] == ["interactions_endpoint_url"]
+    result = await app.call("get_my_application", bot)
+    assert (result["interactions_endpoint_url"], result["description"]) == (None, "")
 
 
 async def test_other_users_and_bots_have_no_access(app: AppHarness) -> None:
@@ -188,8 +188,8 @@ async def test_secrets_and_deletion_need_the_owners_proof(app: AppHarness, name:
     bot = await create(app)
     before = await app.call("list_applications", BOB)
     guess = {"password": "wrong horse"}
-    refused = await app.expect_error(errors.INVALID_FORM, name, BOB, guess, application_id=bot)
-    assert field_errors(refused) == {"password": "PASSWORD_DOES_NOT_MATCH"}
+    error = await app.expect_error(errors.INVALID_FORM, name, BOB, guess, application_id=bot)
+    assert field_errors(error) == {"password": "PASSWORD_DOES_NOT_MATCH"}
     await app.expect_error(errors.USERS_ONLY, name, bot, PROOF, application_id=bot)
     assert await app.call("list_applications", BOB) == before
 
@@ -202,7 +202,7 @@ async def test_a_reset_ends_the_old_token(app: AppHarness) -> None:
     new = (await app.call("reset_application_token", BOB, PROOF, **at))["token"]
     assert await app.entry.tokens.authenticate(old) is None
     # The request log still knows the old token, but not one that only names the bot.
-    found = [await find_application_by_token(app.entry, each) for each in (new, old, old + "x")]
+    found = [await find_application_by_token(app.entry, item) for item in (new, old, old + "x")]
     assert found == [bot, bot, None]
     await app.leader.write([Account(user_id=bot, disabled=SUSPENDED)])
     await app.expect_error(errors.ACCOUNT_DISABLED, "reset_application_token", BOB, PROOF, **at)
@@ -214,16 +214,16 @@ async def test_a_reset_ends_the_old_client_secret(app: AppHarness) -> None:
     new = (await app.call("reset_application_secret", BOB, PROOF, **at))["secret"]
     stored = await app.entry.applications.find(at["application_id"])
     assert stored is not None
-    assert [is_client_secret(stored, each) for each in (new, old, "")] == [True, False, False]
+    assert [is_client_secret(stored, item) for item in (new, old, "")] == [True, False, False]
     assert new not in repr(stored)
 
 
 async def test_the_owner_changes_the_bots_profile(app: AppHarness) -> None:
     bot = await create(app)
     wish = {"username": "Ponger", "avatar": data_uri(still())}
-    shown = await app.call("update_application_bot", BOB, wish, application_id=bot)
-    assert (shown["username"], shown["avatar"] is None) == ("ponger", False)
-    assert shown.items() <= (await app.call("get_my_user", bot)).items()
+    result = await app.call("update_application_bot", BOB, wish, application_id=bot)
+    assert (result["username"], result["avatar"] is None) == ("ponger", False)
+    assert result.items() <= (await app.call("get_my_user", bot)).items()
 
 
 @pytest.mark.parametrize("with_owner", [False, True])
@@ -238,10 +238,10 @@ async def test_a_deletion_leaves_nothing_behind(app: AppHarness, with_owner: boo
         await dispatch(app.entry, OPERATIONS["erase_user"], SYSTEM, {"user_id": BOB})
     else:
         await app.call("delete_application", BOB, PROOF, **at)
-    directory = app.leader.metadata
+    store = app.leader.metadata
     assert await app.entry.applications.find(bot) is None
     assert await app.entry.tokens.authenticate(token) is None
-    assert await directory.get_application_emoji(int(emoji["id"])) is None
-    assert await directory.referenced_blobs(b"", 10) == []
-    assert await directory.check() == []
+    assert await store.get_application_emoji(int(emoji["id"])) is None
+    assert await store.referenced_blobs(b"", 10) == []
+    assert await store.check() == []
     await create(app, owner=ANN)  # The name is free again.

@@ -95,10 +95,10 @@ class InteractionEnv:
 
     async def command(self, form: Json | None = None) -> Json:
         """Register a command, and return the `data` that runs it."""
-        made = await self.app.call(
+        created = await self.app.call(
             "create_application_command", BOT, form or slash("ping"), application_id=BOT
         )
-        return {"id": made["id"], "version": made["version"]}
+        return {"id": created["id"], "version": created["version"]}
 
     async def run(self) -> Json:
         """Run /ping."""
@@ -151,9 +151,9 @@ class InteractionEnv:
 
     async def restart(self) -> None:
         """Let the owner forget what it has in memory about interactions."""
-        owner = self.app.leader
-        await owner.interactions.flush()
-        owner.interactions = InteractionState(owner.metadata, owner.tasks)
+        leader = self.app.leader
+        await leader.interactions.flush()
+        leader.interactions = InteractionState(leader.metadata, leader.tasks)
 
 
 @pytest.fixture
@@ -246,12 +246,15 @@ async def test_a_bot_answers_with_a_voice_message_if_it_may_send_them(play: Inte
 
 
 async def test_menu_commands_hand_over_their_target(play: InteractionEnv) -> None:
-    said = await play.app.call("create_message", CAT, {"content": "secret"}, channel_id=TEXT)
-    quote = await play.command({"name": "Quote", "type": 3}) | {"target_id": said["id"]}
+    reported = await play.app.call("create_message", CAT, {"content": "secret"}, channel_id=TEXT)
+    quote = await play.command({"name": "Quote", "type": 3}) | {"target_id": reported["id"]}
     got = await play.start(2, quote)
-    assert got["data"]["resolved"]["messages"][said["id"]]["content"] == "secret"
+    assert got["data"]["resolved"]["messages"][reported["id"]]["content"] == "secret"
     shown = await play.say(got)
-    assert (shown["type"], shown["interaction_metadata"]["target_message_id"]) == (23, said["id"])
+    assert (shown["type"], shown["interaction_metadata"]["target_message_id"]) == (
+        23,
+        reported["id"],
+    )
     got = await play.start(2, await play.command({"name": "Hug", "type": 2}) | {"target_id": CAT})
     assert (await play.say(got))["interaction_metadata"]["target_user"]["username"] == "cat"
     await allow(play.app, DEFAULT_PERMISSIONS & ~P.READ_MESSAGE_HISTORY)
@@ -328,7 +331,7 @@ async def test_a_rejected_callback_leaves_the_interaction_open(play: Interaction
         assert [*await expect_error(INVALID_FORM, play.answer(got, kind, data))] == [path]
     assert await play.events() == []
     both = await asyncio.gather(play.say(got), play.say(got), return_exceptions=True)
-    assert sorted(isinstance(each, ApiError) for each in both) == [False, True]
+    assert sorted(isinstance(item, ApiError) for item in both) == [False, True]
 
 
 async def test_a_token_lasts_15_minutes_and_survives_a_restart(play: InteractionEnv) -> None:
@@ -352,12 +355,12 @@ async def test_only_the_token_itself_counts(play: InteractionEnv) -> None:
     remade = create_interaction_token(
         play.app.leader.settings.key, parse_claims(got["token"]), bytes(16)
     )
-    wrong = [got | {"token": each} for each in (remade, got["token"][:-4] + "AAAA", "x")]
-    for each in (*wrong, got | {"token": other["token"]}):
-        await expect_error(UNKNOWN_INTERACTION, play.say(each))
+    wrong = [got | {"token": item} for item in (remade, got["token"][:-4] + "AAAA", "x")]
+    for item in (*wrong, got | {"token": other["token"]}):
+        await expect_error(UNKNOWN_INTERACTION, play.say(item))
     await play.say(got)
-    for each in wrong[:2]:
-        await expect_error(INVALID_WEBHOOK_TOKEN, play.follow(each))
+    for item in wrong[:2]:
+        await expect_error(INVALID_WEBHOOK_TOKEN, play.follow(item))
     at = {"webhook_id": OTHER}
     await expect_error(INVALID_WEBHOOK_TOKEN, play.hook("get_original_webhook_message", got, **at))
     foreign = int((await play.say(other))["id"])
@@ -422,7 +425,7 @@ async def test_an_ephemeral_message_reaches_its_reader_only(play: InteractionEnv
     assert (public["type"], "message_reference" in public) == (0, False)
     await play.events()
     await play.hook("delete_original_webhook_message", got)
-    assert [each[:2] for each in await play.events()] == [("MESSAGE_DELETE", BOB)]
+    assert [event[:2] for event in await play.events()] == [("MESSAGE_DELETE", BOB)]
     await play.restart()
     await expect_error(UNKNOWN_MESSAGE, play.click(shown))
 
@@ -469,10 +472,10 @@ async def test_a_click_updates_its_message_or_gets_a_reply(play: InteractionEnv)
     assert got["data"] == {"id": 2, "component_type": 2, "custom_id": "b"}
     assert schema_errors("MessageResponse", got["message"], "message") == []
     assert (await play.answer(got, 7, {"content": "New"}))["resource"]["type"] == 7
-    assert [each[0] for each in await play.events()] == ["MESSAGE_UPDATE", "INTERACTION_SUCCESS"]
+    assert [event[0] for event in await play.events()] == ["MESSAGE_UPDATE", "INTERACTION_SUCCESS"]
     got = await play.click(message)
     await play.answer(got, 6)
-    assert [each[0] for each in await play.events()] == ["INTERACTION_SUCCESS"]
+    assert [event[0] for event in await play.events()] == ["INTERACTION_SUCCESS"]
     await play.hook("update_original_webhook_message", got, {"content": "Later"})
     reply = await play.say(await play.click(message))
     assert (reply["type"], reply["referenced_message"]["content"]) == (19, "Later")
@@ -483,7 +486,7 @@ async def test_a_select_resolves_its_values(play: InteractionEnv) -> None:
     message = await play.buttons(select("s", 7, max_values=2))
     data = {"component_type": 7, "custom_id": "s", "values": [str(CAT), str(MODS)]}
     resolved = (await play.start(3, data, message_id=message["id"]))["data"]["resolved"]
-    assert {kind: [*each] for kind, each in resolved.items()} == {
+    assert {kind: [*item] for kind, item in resolved.items()} == {
         "users": [str(CAT)],
         "members": [str(CAT)],
         "roles": [str(MODS)],

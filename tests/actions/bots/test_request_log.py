@@ -20,7 +20,7 @@ def test_a_repeated_rejection_does_not_push_others_out() -> None:
 
 def test_the_oldest_rejections_are_dropped() -> None:
     log = merge_log_entries(refusal(str(i), i) for i in range(MAX_LOG_ENTRIES + 5))
-    assert [each.at_ms for each in log] == [*range(MAX_LOG_ENTRIES + 4, 4, -1)]
+    assert [entry.at_ms for entry in log] == [*range(MAX_LOG_ENTRIES + 4, 4, -1)]
 
 
 async def test_rejections_are_stored_until_they_are_cleared(

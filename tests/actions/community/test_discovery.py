@@ -86,7 +86,7 @@ async def test_outsiders_find_public_stages_only(app: AppHarness) -> None:
         await app.call("create_stage_instance", ANN, stage | {"privacy_level": level})
 
     async def topics(who: int) -> list[str]:
-        return [each["instance"]["topic"] for each in await app.call("list_live_stages", who)]
+        return [item["instance"]["topic"] for item in await app.call("list_live_stages", who)]
 
     assert (await topics(BOB), await topics(DAN)) == (["open", "inner", "locked"], [])
     await listed(app)
@@ -100,7 +100,7 @@ async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness
 
     await app.expect_error(WIDGET_DISABLED, "get_guild_widget", DAN, guild_id=GUILD)
     rooms = {BOB: await room(app, "open", 2), ANN: await room(app, "locked", 2, LOCKED)}
-    seat: Any = {
+    participant: Any = {
         "home_id": GUILD,
         "session_id": "",
         "session": "",
@@ -110,15 +110,15 @@ async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness
     await settings(enabled=True, channel_id=TEXT)
     for who, channel in rooms.items():
         online = Presence(user_id=who, status="idle", activities=b"[]", clients={})
-        there = VoiceState(user_id=who, channel_id=channel, **seat)
+        there = VoiceState(user_id=who, channel_id=channel, **participant)
         app.leader.publish(await app.leader.load_aggregate(GUILD), [online, there])
-    shown = await app.call("get_guild_widget", DAN, guild_id=GUILD)
-    assert [channel["name"] for channel in shown["channels"]] == ["open"]
+    result = await app.call("get_guild_widget", DAN, guild_id=GUILD)
+    assert [channel["name"] for channel in result["channels"]] == ["open"]
     members = [
-        (member["id"], member["username"], member.get("channel_id")) for member in shown["members"]
+        (member["id"], member["username"], member.get("channel_id")) for member in result["members"]
     ]
     assert members == [("0", "bob", str(rooms[BOB])), ("1", "ann", None)]
-    code = shown["instant_invite"].rpartition("/")[2]
+    code = result["instant_invite"].rpartition("/")[2]
     assert (await app.call("invite_resolve", DAN, code=code))["channel"]["id"] == str(TEXT)
     await settings(enabled=False)
     await app.expect_error(UNKNOWN_INVITE, "invite_resolve", DAN, code=code)
@@ -134,8 +134,10 @@ async def test_the_widget_has_five_images(app: AppHarness) -> None:
     await app.call("update_guild_widget_settings", ANN, {"enabled": True}, guild_id=GUILD)
     heights: list[int] = []
     for style in ("shield", "banner1", "banner2", "banner3", "banner4"):
-        made = await app.call("get_guild_widget_png", DAN, query={"style": style}, guild_id=GUILD)
-        with Image.open(io.BytesIO(base64.b64decode(made["data"])), formats=["PNG"]) as image:
+        created = await app.call(
+            "get_guild_widget_png", DAN, query={"style": style}, guild_id=GUILD
+        )
+        with Image.open(io.BytesIO(base64.b64decode(created["data"])), formats=["PNG"]) as image:
             heights.append(image.height)
             if style == "banner2":
                 assert image.getpixel((20, 38)) != (0xC2, 0x41, 0x0C, 255), "the icon is missing"

@@ -70,10 +70,10 @@ async def test_a_pending_member_reads_until_the_rules_are_accepted(app: AppHarne
 
 async def test_pending_members_are_let_in_by_flag_or_with_the_end_of_rules(app: AppHarness) -> None:
     code = await gate(app, RULES)
-    for each in (DAN, EVE):
-        await app.call("accept_invite", each, code=code)
+    for item in (DAN, EVE):
+        await app.call("accept_invite", item, code=code)
     await call_in_guild(app, "update_guild_member", ANN, {"flags": 4}, user_id=DAN)
-    assert [(await get_member(app, each))["pending"] for each in (DAN, EVE)] == [False, True]
+    assert [(await get_member(app, item))["pending"] for item in (DAN, EVE)] == [False, True]
     await call_in_guild(app, "update_member_verification", ANN, {"enabled": False})
     assert not (await get_member(app, EVE))["pending"]
     assert (await call_in_guild(app, "get_member_verification", BOB))["form_fields"] == []
@@ -158,7 +158,7 @@ async def test_a_rejection_lasts_a_day_and_a_ban_stops_an_approval(app: AppHarne
 
 
 def offer(*role_ids: Any, **prompt: Any) -> dict[str, Any]:
-    options = [{"title": f"Role {i}", "role_ids": [each]} for i, each in enumerate(role_ids)]
+    options = [{"title": f"Role {i}", "role_ids": [item]} for i, item in enumerate(role_ids)]
     return {"enabled": True, "prompts": [{"id": 0, "title": "Pick", "options": options, **prompt}]}
 
 
@@ -166,10 +166,10 @@ async def test_members_choose_roles_and_change_their_mind(app: AppHarness) -> No
     tea, coffee, other = await role(app), await role(app), await role(app)
     await call_in_guild(app, "add_guild_member_role", user_id=BOB, role_id=int(other))
     body = offer(tea, coffee, single_select=True, required=True)
-    made = await call_in_guild(app, "put_guilds_onboarding", ANN, body)
-    assert response_errors("put_guilds_onboarding", made) == []
-    assert await call_in_guild(app, "put_guilds_onboarding", ANN, made) == made, "IDs stay"
-    ids = [option["id"] for option in made["prompts"][0]["options"]]
+    created = await call_in_guild(app, "put_guilds_onboarding", ANN, body)
+    assert response_errors("put_guilds_onboarding", created) == []
+    assert await call_in_guild(app, "put_guilds_onboarding", ANN, created) == created, "IDs stay"
+    ids = [option["id"] for option in created["prompts"][0]["options"]]
     name = "put_onboarding_responses"
     for wrong in ([], ids, [7]):
         await form_errors(app, name, BOB, {"onboarding_responses": wrong})
@@ -187,11 +187,11 @@ async def test_members_choose_roles_and_change_their_mind(app: AppHarness) -> No
 
 async def test_nobody_chooses_a_role_that_moderates_one_channel(app: AppHarness) -> None:
     tea = await role(app)
-    made = await call_in_guild(app, "put_guilds_onboarding", ANN, offer(tea))
+    created = await call_in_guild(app, "put_guilds_onboarding", ANN, offer(tea))
     power = {"type": 0, "allow": P.MANAGE_MESSAGES}
     at = {"channel_id": TEXT, "overwrite_id": int(tea)}
     await app.call("set_channel_permission_overwrite", ANN, power, **at)
-    answers = {"onboarding_responses": [made["prompts"][0]["options"][0]["id"]]}
+    answers = {"onboarding_responses": [created["prompts"][0]["options"][0]["id"]]}
     await call_in_guild(app, "put_onboarding_responses", BOB, answers)
     assert (await get_member(app, BOB))["roles"] == []
 
@@ -212,7 +212,7 @@ async def test_editors_offer_only_roles_that_they_could_give(app: AppHarness) ->
 
 
 async def test_the_welcome_screen_and_the_guide_name_only_visible_channels(app: AppHarness) -> None:
-    signs = [{"channel_id": each, "description": "Go", "title": "Go"} for each in (TEXT, HIDDEN)]
+    signs = [{"channel_id": item, "description": "Go", "title": "Go"} for item in (TEXT, HIDDEN)]
     name = "update_guild_welcome_screen"
     bad = {"welcome_channels": [{**signs[0], "channel_id": 7, "emoji_name": "x"}]}
     wrong = await form_errors(app, name, ANN, bad)

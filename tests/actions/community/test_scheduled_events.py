@@ -49,9 +49,9 @@ def picnic(**more: Any) -> dict[str, Any]:
 
 
 async def plan(app: AppHarness, who: int = ANN, **more: Any) -> At:
-    made = await app.call(CREATE, who, picnic(**more), guild_id=GUILD)
+    created = await app.call(CREATE, who, picnic(**more), guild_id=GUILD)
     app.take_events()
-    return {"guild_id": GUILD, "guild_scheduled_event_id": int(made["id"])}
+    return {"guild_id": GUILD, "guild_scheduled_event_id": int(created["id"])}
 
 
 async def room(app: AppHarness, kind: int = 2, overwrites: Any = ()) -> int:
@@ -65,7 +65,7 @@ async def read(app: AppHarness, at: At, who: int = ANN) -> Any:
 
 async def listed(app: AppHarness, who: int) -> list[str]:
     found = await app.call("list_guild_scheduled_events", who, guild_id=GUILD)
-    return [each["name"] for each in found]
+    return [item["name"] for item in found]
 
 
 async def wrong(app: AppHarness, name: str, body: Any, **at: Any) -> set[str]:
@@ -89,8 +89,8 @@ async def advance_to(app: AppHarness, after_s: int) -> list[tuple[int, str]]:
     app.clock.seconds += START + after_s - app.clock.wall()
     await advance_events(app.leader)
     await asyncio.sleep(0)
-    told = [event for commit in app.commits for event in commit.events]
-    return [(each.user, each.notice.body) for each in told if isinstance(each, EventReminder)]
+    received = [event for commit in app.commits for event in commit.events]
+    return [(item.user, item.notice.body) for item in received if isinstance(item, EventReminder)]
 
 
 async def state(app: AppHarness, at: At, after_s: int) -> tuple[int, str]:
@@ -103,9 +103,13 @@ async def test_an_event_is_created_changed_and_deleted(app: AppHarness) -> None:
     at = await plan(app, image=data_uri(still()))
     cover = f"guild-events/{at['guild_scheduled_event_id']}"
     asset = await app.leader.metadata.asset(cover)
-    shown = await app.call(UPDATE, ANN, {"name": "Lunch"}, **at)
+    result = await app.call(UPDATE, ANN, {"name": "Lunch"}, **at)
     assert asset is not None
-    assert (shown["name"], shown["image"], shown["creator"]["id"]) == ("Lunch", asset.hash, "1001")
+    assert (result["name"], result["image"], result["creator"]["id"]) == (
+        "Lunch",
+        asset.hash,
+        "1001",
+    )
     assert schema_errors("ExternalScheduledEventResponse", await first_told(app), "") == []
     assert app.take_events() == ["GUILD_SCHEDULED_EVENT_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
@@ -170,9 +174,9 @@ async def test_creators_change_their_own_events_only(app: AppHarness) -> None:
 async def test_an_event_in_a_hidden_channel_is_hidden(app: AppHarness) -> None:
     at = await plan(app)
     invite = await app.call("create_channel_invite", ANN, channel_id=TEXT)
-    asked = {"guild_scheduled_event_id": str(at["guild_scheduled_event_id"])}
-    shown = await app.call("invite_resolve", BOB, query=asked, code=invite["code"])
-    assert shown["guild_scheduled_event"]["name"] == "Picnic"
+    request = {"guild_scheduled_event_id": str(at["guild_scheduled_event_id"])}
+    result = await app.call("invite_resolve", BOB, query=request, code=invite["code"])
+    assert result["guild_scheduled_event"]["name"] == "Picnic"
     for who in (BOB, CAT):
         await app.call("attend_scheduled_event", who, **at)
     secret = {"entity_type": 2, "channel_id": await room(app, 2, SECRET)}
@@ -181,8 +185,8 @@ async def test_an_event_in_a_hidden_channel_is_hidden(app: AppHarness) -> None:
     assert (await listed(app, BOB), await listed(app, CAT)) == ([], ["Picnic"])
     for name in ("get_guild_scheduled_event", "list_guild_scheduled_event_users"):
         await app.expect_error(UNKNOWN_SCHEDULED_EVENT, name, BOB, **at)
-    shown = await app.call("invite_resolve", BOB, query=asked, code=invite["code"])
-    assert "guild_scheduled_event" not in shown
+    result = await app.call("invite_resolve", BOB, query=request, code=invite["code"])
+    assert "guild_scheduled_event" not in result
     assert [who for who, _ in await advance_to(app, -60)] == [CAT]
 
 
@@ -212,7 +216,7 @@ async def test_a_voice_event_follows_the_users_in_its_channel(app: AppHarness) -
     at = await plan(app, entity_type=2, channel_id=channel, scheduled_end_time=None)
     unvisited = await plan(app, entity_type=2, channel_id=await room(app))
     aggregate = await app.leader.load_aggregate(GUILD)
-    seat = VoiceState(
+    participant = VoiceState(
         home_id=GUILD,
         user_id=BOB,
         channel_id=channel,
@@ -222,10 +226,10 @@ async def test_a_voice_event_follows_the_users_in_its_channel(app: AppHarness) -
         joined_at_ms=0,
     )
     assert (await state(app, at, 60))[0] == 1
-    apply_voice_changes(app.leader, aggregate, [(None, seat)])
+    apply_voice_changes(app.leader, aggregate, [(None, participant)])
     assert (await state(app, at, 65))[0] == 2
     assert (await state(app, unvisited, HOUR))[0] == 4
-    apply_voice_changes(app.leader, aggregate, [(seat, None)])
+    apply_voice_changes(app.leader, aggregate, [(participant, None)])
     assert [(await state(app, at, HOUR + s))[0] for s in (5, 304, 305)] == [2, 2, 3]
 
 
@@ -279,10 +283,10 @@ async def test_a_series_follows_its_exceptions(app: AppHarness) -> None:
         "scheduled_start_time": time(DAY + 2 * HOUR),
         "scheduled_end_time": time(DAY + 3 * HOUR),
     }
-    shown = await app.call(UPDATE, ANN, same, **at)
-    assert (len(shown["guild_scheduled_event_exceptions"]), app.take_events()[2:]) == (1, [])
-    shown = await app.call(UPDATE, ANN, {"recurrence_rule": DAILY | {"end": time(8 * DAY)}}, **at)
-    assert len(shown["guild_scheduled_event_exceptions"]) == 1
+    result = await app.call(UPDATE, ANN, same, **at)
+    assert (len(result["guild_scheduled_event_exceptions"]), app.take_events()[2:]) == (1, [])
+    result = await app.call(UPDATE, ANN, {"recurrence_rule": DAILY | {"end": time(8 * DAY)}}, **at)
+    assert len(result["guild_scheduled_event_exceptions"]) == 1
     over = {"recurrence_rule": DAILY | {"end": time(HOUR)}}
     assert await wrong(app, UPDATE, over, **at) == {"recurrence_rule"}
     assert await state(app, at, DAY + HOUR) == (1, time(DAY + 2 * HOUR))
@@ -314,17 +318,17 @@ async def test_users_attend_a_series_or_single_dates(app: AppHarness) -> None:
 
     async def users(name: str, place: At, **query: Any) -> list[int]:
         found = await app.call(name, ANN, query={k: str(v) for k, v in query.items()}, **place)
-        return [int(each["user"]["id"]) for each in found]
+        return [int(item["user"]["id"]) for item in found]
 
     assert await users("list_guild_scheduled_event_exception_users", first) == [ANN, CAT]
     assert await users("list_guild_scheduled_event_users", at) == [ANN, BOB]
     assert await users("list_guild_scheduled_event_users", at, after=ANN) == [BOB]
     assert await users("list_guild_scheduled_event_users", at, before=CAT, limit=1) == [BOB]
-    asked = {"guild_scheduled_event_exception_ids": ids[0]}
-    counts = await app.call("count_guild_scheduled_event_users", ANN, query=asked, **at)
+    request = {"guild_scheduled_event_exception_ids": ids[0]}
+    counts = await app.call("count_guild_scheduled_event_users", ANN, query=request, **at)
     assert counts["guild_scheduled_event_exception_counts"] == {ids[0]: 2}
     dates = await app.call("list_scheduled_event_occurrences", BOB, **at)
-    assert [each["attends"] for each in dates[:2]] == [False, True]
+    assert [item["attends"] for item in dates[:2]] == [False, True]
     assert [who for who, _ in await advance_to(app, 0)] == [ANN, CAT]
     await advance_to(app, HOUR)
     assert await app.leader.metadata.occurrence_attendances(at["guild_scheduled_event_id"]) == []

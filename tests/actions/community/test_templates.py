@@ -23,8 +23,8 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     posts = await channel(app, name="pics", type=16, default_sort_order=1, **forum)
     await app.call("update_channel", ANN, {"flags": 16}, channel_id=int(posts))
     await app.call("update_guild", ANN, {"system_channel_id": TEXT}, guild_id=GUILD)
-    made = await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD)
-    source = made["serialized_source_guild"]
+    created = await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD)
+    source = created["serialized_source_guild"]
     assert [role["name"] for role in source["roles"]] == ["@everyone", "Guests", "mods"]
     channels = {channel["name"]: channel for channel in source["channels"]}
     assert [overwrite["id"] for overwrite in channels["hidden"]["permission_overwrites"]] == [
@@ -34,32 +34,32 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     assert (channels["Stage"]["type"], channels["Stage"]["permission_overwrites"]) == (2, [])
     assert [tag["name"] for tag in channels["pics"]["available_tags"]] == ["bug", "done"]
     assert (channels["pics"]["exact_type"], channels["pics"]["flags"]) == (16, 16)
-    guild = await app.call("create_guild_from_template", BOB, {"name": "Den"}, code=made["code"])
+    guild = await app.call("create_guild_from_template", BOB, {"name": "Den"}, code=created["code"])
     assert guild["owner_id"] == str(BOB)
     again = await app.call("create_guild_template", BOB, {"name": "x"}, guild_id=int(guild["id"]))
     assert again["serialized_source_guild"] == source
-    shown = await app.call("get_guild_template", CAT, code=made["code"])
-    assert (shown["usage_count"], shown["is_dirty"]) == (1, None)
+    result = await app.call("get_guild_template", CAT, code=created["code"])
+    assert (result["usage_count"], result["is_dirty"]) == (1, None)
     app.take_events()
-    foreign = {"guild_id": int(guild["id"]), "code": made["code"]}
+    foreign = {"guild_id": int(guild["id"]), "code": created["code"]}
     await app.expect_error(UNKNOWN_GUILD_TEMPLATE, "delete_guild_template", BOB, **foreign)
 
 
 async def test_a_template_is_synced_changed_and_deleted(app: AppHarness) -> None:
-    made = await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD)
-    at = {"guild_id": GUILD, "code": made["code"]}
+    created = await app.call("create_guild_template", ANN, {"name": "Club"}, guild_id=GUILD)
+    at = {"guild_id": GUILD, "code": created["code"]}
     await app.expect_error(
         HAS_TEMPLATE, "create_guild_template", ANN, {"name": "x"}, guild_id=GUILD
     )
     await channel(app, name="more")
     changed = await app.call("update_guild_template", ANN, {"description": "For clubs"}, **at)
-    assert (made["is_dirty"], changed["is_dirty"], changed["name"]) == (False, True, "Club")
+    assert (created["is_dirty"], changed["is_dirty"], changed["name"]) == (False, True, "Club")
     synced = await app.call("sync_guild_template", ANN, **at)
     assert (synced["is_dirty"], synced["description"]) == (False, "For clubs")
     assert await app.call("list_guild_templates", ANN, guild_id=GUILD) == [synced]
     await app.call("delete_guild_template", ANN, **at)
     app.take_events()
-    await app.expect_error(UNKNOWN_GUILD_TEMPLATE, "get_guild_template", ANN, code=made["code"])
+    await app.expect_error(UNKNOWN_GUILD_TEMPLATE, "get_guild_template", ANN, code=created["code"])
 
 
 async def test_a_template_reveals_no_channel_to_its_creator(app: AppHarness) -> None:
@@ -68,8 +68,8 @@ async def test_a_template_reveals_no_channel_to_its_creator(app: AppHarness) -> 
     await channel(app, name="open", parent_id=parent, permission_overwrites=[{"id": GUILD}])
     rights = {"permissions": P.MANAGE_GUILD}
     await app.call("update_guild_role", ANN, rights, guild_id=GUILD, role_id=MODS)
-    made = await app.call("create_guild_template", CAT, {"name": "Club"}, guild_id=GUILD)
-    channels = made["serialized_source_guild"]["channels"]
+    created = await app.call("create_guild_template", CAT, {"name": "Club"}, guild_id=GUILD)
+    channels = created["serialized_source_guild"]["channels"]
     assert {channel["name"]: channel["parent_id"] for channel in channels} == dict.fromkeys(
         ("text", "hidden", "open")
     )

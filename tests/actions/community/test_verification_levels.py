@@ -74,10 +74,10 @@ async def test_bots_given_roles_and_the_flag_are_exempt(app: AppHarness) -> None
     await create_application(app)
     await add_bot(app, ANN, 0)
     assert await unmet(app, APP) is None
-    made = await call_in_guild(
+    created = await call_in_guild(
         app, "put_guilds_onboarding", ANN, offer(await create_role(app, "tea"))
     )
-    answers = {"onboarding_responses": [made["prompts"][0]["options"][0]["id"]]}
+    answers = {"onboarding_responses": [created["prompts"][0]["options"][0]["id"]]}
     await call_in_guild(app, "put_onboarding_responses", BOB, answers)
     assert await unmet(app, BOB) == "membership", "a self-assigned role does not count"
     await set_member(app, BOB, roles=(MODS,))

@@ -86,15 +86,15 @@ async def test_users_learn_of_password_links(app: AppHarness, box: Mailbox) -> N
     await register_confirmed(app, box, "eve")
     console = await ConsoleClient.open(app)
     assert await names(console, query=ADDRESS.upper()) == ["eve"]
-    made = await console.call("recover_user", user="eve", remove={"password": True})
+    created = await console.call("recover_user", user="eve", remove={"password": True})
     await send_due_emails(app.leader)
     assert "operator dan" in text_of(await box.next("password link"))
-    body = {"token": made["link"].partition("#reset=")[2], "password": "another one"}
+    body = {"token": created["link"].partition("#reset=")[2], "password": "another one"}
     token = (await call_with_token(app, None, "reset_password", body))["token"]
     (reset,) = (await call_with_token(app, token, "get_ways_in"))["operator_resets"]
     assert reset["operator"] == "dan"
-    made = await console.call("create_person", username="fay")
-    body["token"] = made["link"].partition("#reset=")[2]
+    created = await console.call("create_person", username="fay")
+    body["token"] = created["link"].partition("#reset=")[2]
     await call_with_token(app, None, "reset_password", body)
     token = (await log_in(app, "fay", "another one"))["token"]
     assert "operator_resets" not in await call_with_token(app, token, "get_ways_in")
@@ -117,7 +117,7 @@ async def test_the_last_operator_cannot_delete_their_own_account(app: AppHarness
     await expect_error(app, LAST_OPERATOR, dan.token, "delete_my_account", proof)
     await dan.call("add_operator", user="bob")
     await call_with_token(app, dan.token, "delete_my_account", proof)
-    assert [each.id for each in await app.leader.metadata.operators()] == [BOB]
+    assert [item.id for item in await app.leader.metadata.operators()] == [BOB]
 
 
 async def test_an_operator_manages_authors_without_being_a_member(app: AppHarness) -> None:
@@ -174,19 +174,19 @@ async def test_a_link_creates_one_operator_while_its_maker_is_one(app: AppHarnes
         return {"username": name, "password": PASSWORD, "claim": made["link"].partition("=")[2]}
 
     replaced = await run_admin(app, "create_claim_link")
-    made = await console.call("create_claim_link")
+    created = await console.call("create_claim_link")
     assert (await log(console))[0] == "Create a link for a new operator"
     await expect_error(app, INVALID_LINK, None, "register", form(replaced, "eve"))
-    await call_with_token(app, None, "register", form(made, "eve"))
-    await expect_error(app, INVALID_LINK, None, "register", form(made, "fay"))
+    await call_with_token(app, None, "register", form(created, "eve"))
+    await expect_error(app, INVALID_LINK, None, "register", form(created, "fay"))
     assert await names(console, only="operators") == ["eve", "dan"]
     assert (await log(console))[0] == "Make eve an operator, with a link from dan"
-    made = await console.call("create_claim_link")
+    created = await console.call("create_claim_link")
     await run_admin(app, "remove_operator", user="dan")
-    await expect_error(app, INVALID_LINK, None, "register", form(made, "fay"))
+    await expect_error(app, INVALID_LINK, None, "register", form(created, "fay"))
     await run_admin(app, "add_operator", user="dan")
     await run_admin(app, "suspend_user", user="dan")
-    await expect_error(app, INVALID_LINK, None, "register", form(made, "fay"))
+    await expect_error(app, INVALID_LINK, None, "register", form(created, "fay"))
 
 
 async def test_all_obstacles_to_a_deletion_come_at_once(app: AppHarness) -> None:
@@ -233,7 +233,7 @@ async def test_communities_their_members_and_invites(app: AppHarness) -> None:
 
     async def guilds(**search: Any) -> list[tuple[str, str, int]]:
         found = (await console.call("find_guilds", **search))["guilds"]
-        return [(each["name"], each["owner"], each["file_bytes"]) for each in found]
+        return [(item["name"], item["owner"], item["file_bytes"]) for item in found]
 
     assert await guilds() == [("Nest", "bob", 0), ("Den", "ann", 7)]
     assert await guilds(by_size=True, limit=1) == await guilds(skip=1) == await guilds(query="dE")
@@ -274,8 +274,8 @@ async def test_operators_decide_reports_that_are_not_about_themselves(app: AppHa
     await console.call("add_member", guild="Den", user="dan")
     about = {"category": "spam"}
     on_bob, on_dan = [
-        await app.call("report_member", CAT, about, guild_id=GUILD, user_id=each)
-        for each in (BOB, console.id)
+        await app.call("report_member", CAT, about, guild_id=GUILD, user_id=item)
+        for item in (BOB, console.id)
     ]
     (report,) = (await console.call("list_reports_as_operator"))["reports"]
     assert (report["id"], report["guild_name"]) == (on_bob["id"], "Den")
@@ -286,7 +286,7 @@ async def test_operators_decide_reports_that_are_not_about_themselves(app: AppHa
     (report,) = (await console.call("list_reports_as_operator", decided=True))["reports"]
     assert (report["moderator"], report["answer"]) == (None, "Thanks")
     mine = (await app.call("get_my_cases", CAT))["reports"]
-    assert [each["state"] for each in mine] == ["open", "actioned"]
+    assert [item["state"] for item in mine] == ["open", "actioned"]
     sent = await app.call("create_message", BOB, {"content": "buy"}, channel_id=TEXT)
     await app.call("report_message", CAT, about, channel_id=TEXT, message_id=int(sent["id"]))
     (report,) = (await console.call("list_reports_as_operator"))["reports"]

@@ -44,7 +44,7 @@ SECRET = re.compile("token|secret|password|private_key")
 
 def test_each_operation_of_the_operator_is_offered_or_left_out_with_a_reason() -> None:
     scopes = OperatorScope | OperatorGuildScope
-    wanted = {name for name, each in OPERATIONS.items() if issubclass(each.scope, scopes)}
+    wanted = {name for name, item in OPERATIONS.items() if issubclass(item.scope, scopes)}
     assert {*ALLOWED_OPERATIONS, *EXCLUDED_OPERATIONS} == wanted
     assert not ALLOWED_OPERATIONS.keys() & EXCLUDED_OPERATIONS.keys()
     assert all(issubclass(OPERATIONS[name].scope, OperatorScope) for name in ALLOWED_OPERATIONS)
@@ -113,10 +113,10 @@ async def test_a_passkey_stands_for_the_password(app: AppHarness) -> None:
     other = await ConsoleClient.of(app, (await log_in(app, "dan"))["token"])
     device, _ = await add_passkey(app, console.token)
     app.clock.seconds += PROOF_TTL_S
-    asked = await call_with_token(app, console.token, "start_passkey_proof")
-    proof = (await call_with_token(app, console.token, "prove_with_passkey", device.get(asked)))[
-        "proof"
-    ]
+    requested = await call_with_token(app, console.token, "start_passkey_proof")
+    proof = (
+        await call_with_token(app, console.token, "prove_with_passkey", device.get(requested))
+    )["proof"]
     with pytest.raises(ApiError):
         await other.prove(password=proof)
     await console.prove(password=proof)
@@ -149,5 +149,5 @@ async def test_each_change_has_one_entry_with_the_user(app: AppHarness) -> None:
     assert created.summary.startswith("Create the community < @1> Nest for <@")
     assert (suspended.summary, suspended.target_id) == (f"Disable <@{BOB}>", BOB)
     assert refused.summary == f"Give <@{console.id}> the role mods in Den"
-    assert [each.refused for each in (refused, suspended, created)] == [True, False, False]
-    assert {each.person_id for each in (refused, suspended, created)} == {console.id}
+    assert [item.refused for item in (refused, suspended, created)] == [True, False, False]
+    assert {item.person_id for item in (refused, suspended, created)} == {console.id}

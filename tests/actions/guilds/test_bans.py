@@ -52,9 +52,9 @@ async def test_a_banned_member_can_return_after_an_unban(app: AppHarness) -> Non
     assert BOB not in (await app.snapshot()).members
     await app.expect_error(MISSING_ACCESS, "get_channel", BOB, channel_id=TEXT)
     where = {"guild_id": GUILD, "user_id": BOB}
-    shown = await app.call("get_guild_ban", ANN, **where)
-    assert (shown["user"]["username"], shown["reason"]) == ("bob", "spam")
-    assert await app.call("list_guild_bans", ANN, guild_id=GUILD) == [shown]
+    result = await app.call("get_guild_ban", ANN, **where)
+    assert (result["user"]["username"], result["reason"]) == ("bob", "spam")
+    assert await app.call("list_guild_bans", ANN, guild_id=GUILD) == [result]
     entry = (await app.leader.metadata.audit_entries(GUILD, 1))[0]
     assert (entry.action_type, entry.target_id, entry.reason) == (22, BOB, "spam")
     await ban(app, ANN, BOB)
@@ -120,14 +120,14 @@ async def test_bulk_bans(app: AppHarness) -> None:
 
 
 async def test_pages_of_bans(app: AppHarness) -> None:
-    people = [User(id=5000 + i, username=f"p{i}") for i in range(5)]
-    await app.leader.save(people)
-    wish = {"user_ids": [user.id for user in people]}
+    users = [User(id=5000 + i, username=f"p{i}") for i in range(5)]
+    await app.leader.save(users)
+    wish = {"user_ids": [user.id for user in users]}
     await app.call("bulk_ban_users_from_guild", ANN, wish, guild_id=GUILD)
 
     async def page(**query: int) -> list[int]:
-        asked = {name: str(value) for name, value in query.items()}
-        bans = await app.call("list_guild_bans", ANN, query=asked, guild_id=GUILD)
+        requested = {name: str(value) for name, value in query.items()}
+        bans = await app.call("list_guild_bans", ANN, query=requested, guild_id=GUILD)
         return [int(ban["user"]["id"]) for ban in bans]
 
     assert await page() == [5000, 5001, 5002, 5003, 5004]
@@ -228,7 +228,7 @@ async def test_a_finished_deletion_is_removed_from_the_journal(app: AppHarness) 
     kept: list[Any] = []
 
     async def watched(save: list[Any], delete: list[Any]) -> None:
-        kept.extend(each for each in save if isinstance(each, BanSweep))
+        kept.extend(item for item in save if isinstance(item, BanSweep))
         await commit(save, delete)
 
     directory.commit = watched

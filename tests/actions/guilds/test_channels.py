@@ -18,8 +18,8 @@ SILENCE = {"id": str(GUILD), "type": 0, "deny": str(P.SEND_MESSAGES)}
 
 async def make(app: AppHarness, name: str, **body: Any) -> int:
     form = {"name": name, **body}
-    made = await app.call("create_guild_channel", ANN, form, guild_id=GUILD)
-    return int(made["id"])
+    created = await app.call("create_guild_channel", ANN, form, guild_id=GUILD)
+    return int(created["id"])
 
 
 async def patch(app: AppHarness, category: int, *overwrites: dict[str, Any]) -> None:
@@ -47,8 +47,8 @@ class Category:
 
     async def build(self, *overwrites: dict[str, Any]) -> None:
         """Create the channels. Synced channels get the overwrites of the category."""
-        more = {"permission_overwrites": overwrites}
-        self.id = await make(self.app, "staff", type=ChannelType.GUILD_CATEGORY, **more)
+        extra = {"permission_overwrites": overwrites}
+        self.id = await make(self.app, "staff", type=ChannelType.GUILD_CATEGORY, **extra)
         inside = {"parent_id": str(self.id)}
         self.text = await make(self.app, "text", **inside)
         # The order of overwrites does not matter.
@@ -57,7 +57,7 @@ class Category:
             self.app, "voice", type=ChannelType.GUILD_VOICE, **inside, **backwards
         )
         self.other = await make(self.app, "other", **inside, permission_overwrites=[SILENCE])
-        self.outside = await make(self.app, "outside", **more)
+        self.outside = await make(self.app, "outside", **extra)
         self.app.commits.clear()
 
     async def channels(self) -> dict[int, Channel]:
@@ -69,73 +69,75 @@ class Category:
 async def test_a_change_of_a_category_changes_its_synced_channels(
     app: AppHarness, way: str
 ) -> None:
-    made = Category(app)
-    await made.build(HIDE, SHOW_MODS)
-    before = await made.channels()
+    created = Category(app)
+    await created.build(HIDE, SHOW_MODS)
+    before = await created.channels()
     match way:
         case "patch":
-            await patch(app, made.id, HIDE)
+            await patch(app, created.id, HIDE)
         case "put":
-            await put(app, made.id, {**HIDE, "deny": "0"})
+            await put(app, created.id, {**HIDE, "deny": "0"})
         case _:
-            await delete(app, made.id, GUILD)
-    after = await made.channels()
-    wanted = frozenset(after[made.id].overwrites)
-    assert wanted != frozenset(before[made.id].overwrites)
-    for synced in (made.text, made.voice):
+            await delete(app, created.id, GUILD)
+    after = await created.channels()
+    wanted = frozenset(after[created.id].overwrites)
+    assert wanted != frozenset(before[created.id].overwrites)
+    for synced in (created.text, created.voice):
         assert frozenset(after[synced].overwrites) == wanted
-    for kept in (made.other, made.outside):
+    for kept in (created.other, created.outside):
         assert after[kept] == before[kept]
     (commit,) = [commit for commit in app.commits if commit.save]
-    changed = {made.id, made.text, made.voice}
-    assert {each.id for each in commit.save if isinstance(each, Channel)} == changed
+    changed = {created.id, created.text, created.voice}
+    assert {item.id for item in commit.save if isinstance(item, Channel)} == changed
     assert [event.name for event in commit.events].count("CHANNEL_UPDATE") == len(changed)
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
     newest = log["audit_log_entries"][: len(changed)]
-    assert {int(each["target_id"]) for each in newest} == changed
-    assert len({each["action_type"] for each in newest}) == 1
+    assert {int(item["target_id"]) for item in newest} == changed
+    assert len({item["action_type"] for item in newest}) == 1
 
 
 async def test_a_category_made_private_hides_its_channels(app: AppHarness) -> None:
-    made = Category(app)
-    await made.build()
-    shown = await app.call("list_guild_channels", BOB, guild_id=GUILD)
-    assert {made.id, made.text, made.voice} <= {int(each["id"]) for each in shown}
-    await put(app, made.id, HIDE)
-    shown = await app.call("list_guild_channels", BOB, guild_id=GUILD)
-    ids = {int(each["id"]) for each in shown}
-    assert ids.isdisjoint({made.id, made.text, made.voice})
-    assert {made.other, made.outside} <= ids
+    created = Category(app)
+    await created.build()
+    result = await app.call("list_guild_channels", BOB, guild_id=GUILD)
+    assert {created.id, created.text, created.voice} <= {int(item["id"]) for item in result}
+    await put(app, created.id, HIDE)
+    result = await app.call("list_guild_channels", BOB, guild_id=GUILD)
+    ids = {int(item["id"]) for item in result}
+    assert ids.isdisjoint({created.id, created.text, created.voice})
+    assert {created.other, created.outside} <= ids
 
 
 async def test_empty_overwrites_do_not_count(app: AppHarness) -> None:
-    made = Category(app)
-    await made.build()
+    created = Category(app)
+    await created.build()
     # A client that resets a permission can leave an overwrite without effect behind.
     nothing = {**HIDE, "deny": "0"}
-    await put(app, made.text, nothing)
-    await put(app, made.id, {**nothing, "id": str(MODS)})
-    await put(app, made.id, HIDE)
-    shown = await app.call("list_guild_channels", BOB, guild_id=GUILD)
-    assert {int(each["id"]) for each in shown}.isdisjoint({made.id, made.text, made.voice})
+    await put(app, created.text, nothing)
+    await put(app, created.id, {**nothing, "id": str(MODS)})
+    await put(app, created.id, HIDE)
+    result = await app.call("list_guild_channels", BOB, guild_id=GUILD)
+    assert {int(item["id"]) for item in result}.isdisjoint(
+        {created.id, created.text, created.voice}
+    )
 
 
 async def test_a_new_name_of_a_category_changes_no_other_channel(app: AppHarness) -> None:
-    made = Category(app)
-    await made.build(HIDE)
-    await app.call("update_channel", ANN, {"name": "crew"}, channel_id=made.id)
+    created = Category(app)
+    await created.build(HIDE)
+    await app.call("update_channel", ANN, {"name": "crew"}, channel_id=created.id)
     (commit,) = [commit for commit in app.commits if commit.save]
-    assert [each.id for each in commit.save if isinstance(each, Channel)] == [made.id]
+    assert [item.id for item in commit.save if isinstance(item, Channel)] == [created.id]
 
 
 async def test_changing_a_text_channel_changes_no_other_channel(app: AppHarness) -> None:
-    made = Category(app)
-    await made.build()
-    await put(app, made.text, HIDE)
-    after = await made.channels()
-    assert after[made.text].overwrites
-    assert not after[made.id].overwrites
-    assert not after[made.voice].overwrites
+    created = Category(app)
+    await created.build()
+    await put(app, created.text, HIDE)
+    after = await created.channels()
+    assert after[created.text].overwrites
+    assert not after[created.id].overwrites
+    assert not after[created.voice].overwrites
 
 
 # Names and topics of channels
@@ -154,9 +156,9 @@ async def test_changing_a_text_channel_changes_no_other_channel(app: AppHarness)
 async def test_channel_names_are_normalized_by_channel_type(
     app: AppHarness, kind: int, kept: str
 ) -> None:
-    made = await make(app, "General  Chat", type=kind)
-    assert (await app.snapshot()).channels[made].name == kept
-    changed = await app.call("update_channel", ANN, {"name": "New Name"}, channel_id=made)
+    created = await make(app, "General  Chat", type=kind)
+    assert (await app.snapshot()).channels[created].name == kept
+    changed = await app.call("update_channel", ANN, {"name": "New Name"}, channel_id=created)
     assert changed["name"] == ("new-name" if kept == "general-chat" else "New Name")
 
 
@@ -172,11 +174,11 @@ async def test_a_channel_keeps_its_old_name_until_a_rename(app: AppHarness) -> N
 
 
 async def test_topics_of_text_channels_have_up_to_1024_characters(app: AppHarness) -> None:
-    made = await make(app, "a", topic="x" * 1024)
-    await app.call("update_channel", ANN, {"topic": "y" * 1024}, channel_id=made)
+    created = await make(app, "a", topic="x" * 1024)
+    await app.call("update_channel", ANN, {"topic": "y" * 1024}, channel_id=created)
     body = {"topic": "y" * 1025}
     with pytest.raises(ApiError) as caught:
-        await app.call("update_channel", ANN, body, channel_id=made)
+        await app.call("update_channel", ANN, body, channel_id=created)
     assert list(caught.value.extra["errors"]) == ["topic"]
 
 

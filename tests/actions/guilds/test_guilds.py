@@ -38,8 +38,8 @@ async def change(app: AppHarness, who: int = ANN, **body: Any) -> Any:
 
 async def wrong(app: AppHarness, **body: Any) -> dict[str, str]:
     """Return the first error code of each rejected field."""
-    refused = await app.expect_error(INVALID_FORM, "update_guild", ANN, body, guild_id=GUILD)
-    return {name: leaf["_errors"][0]["code"] for name, leaf in refused.extra["errors"].items()}
+    error = await app.expect_error(INVALID_FORM, "update_guild", ANN, body, guild_id=GUILD)
+    return {name: leaf["_errors"][0]["code"] for name, leaf in error.extra["errors"].items()}
 
 
 async def mods(app: AppHarness, permissions: int) -> None:
@@ -221,9 +221,9 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
         if task.get_name().startswith("purge-"):
             await task
     assert await app.leader.log.channels() == []
-    directory = app.leader.metadata
-    assert await directory.guild_invites(GUILD) == []
-    assert await directory.check() == []
+    store = app.leader.metadata
+    assert await store.guild_invites(GUILD) == []
+    assert await store.check() == []
     assert GUILD not in app.entry.aggregates
 
 
@@ -232,19 +232,19 @@ async def found(app: AppHarness, who: int = BOB, **body: Any) -> Any:
 
 
 async def test_users_can_create_guilds(app: AppHarness) -> None:
-    made = await found(app, verification_level=1, preferred_locale="fr")
-    assert (made["name"], made["owner_id"]) == ("New", str(BOB))
-    assert (made["verification_level"], made["preferred_locale"]) == (1, "fr")
-    where = {"guild_id": int(made["id"])}
-    assert await app.call("get_guild", BOB, **where) == made
+    created = await found(app, verification_level=1, preferred_locale="fr")
+    assert (created["name"], created["owner_id"]) == ("New", str(BOB))
+    assert (created["verification_level"], created["preferred_locale"]) == (1, "fr")
+    where = {"guild_id": int(created["id"])}
+    assert await app.call("get_guild", BOB, **where) == created
     channels = await app.call("list_guild_channels", BOB, **where)
     assert [channel["type"] for channel in channels] == [4, 4, 0, 2]
-    assert made["system_channel_id"] == channels[2]["id"]
+    assert created["system_channel_id"] == channels[2]["id"]
     assert await app.leader.metadata.check() == []
 
 
 async def test_a_guild_can_be_created_with_roles_and_channels(app: AppHarness) -> None:
-    made = await found(
+    created = await found(
         app,
         roles=[
             {"id": 1, "name": "ignored", "permissions": str(P.VIEW_CHANNEL)},
@@ -266,16 +266,16 @@ async def test_a_guild_can_be_created_with_roles_and_channels(app: AppHarness) -
         system_channel_id=11,
         afk_channel_id=12,
     )
-    where = {"guild_id": int(made["id"])}
-    everyone, crew = made["roles"]
-    assert (everyone["id"], everyone["name"]) == (made["id"], "@everyone")
+    where = {"guild_id": int(created["id"])}
+    everyone, team = created["roles"]
+    assert (everyone["id"], everyone["name"]) == (created["id"], "@everyone")
     assert everyone["permissions"] == str(P.VIEW_CHANNEL)
-    assert (crew["name"], crew["hoist"], crew["position"]) == ("crew", True, 1)
+    assert (team["name"], team["hoist"], team["position"]) == ("crew", True, 1)
     rooms, talk, rest = await app.call("list_guild_channels", BOB, **where)
-    assert (talk["parent_id"], made["system_channel_id"]) == (rooms["id"], talk["id"])
-    assert made["afk_channel_id"] == rest["id"]
+    assert (talk["parent_id"], created["system_channel_id"]) == (rooms["id"], talk["id"])
+    assert created["afk_channel_id"] == rest["id"]
     ids = [overwrite["id"] for overwrite in talk["permission_overwrites"]]
-    assert ids == [everyone["id"], crew["id"]]
+    assert ids == [everyone["id"], team["id"]]
 
 
 async def test_placeholder_ids_must_refer_to_parts_of_the_request(app: AppHarness) -> None:
@@ -305,9 +305,9 @@ async def test_a_user_can_be_in_a_hundred_guilds(app: AppHarness) -> None:
     await app.leader.metadata.commit(entities, [])
     await app.expect_error(MAX_GUILDS, "create_my_guild", BOB, {"name": "New"})
     await app.leader.save([User(id=1004, username="dan")])
-    made = await found(app, 1004)
+    created = await found(app, 1004)
     invite = await app.call(
-        "create_channel_invite", 1004, {}, channel_id=int(made["system_channel_id"])
+        "create_channel_invite", 1004, {}, channel_id=int(created["system_channel_id"])
     )
     app.take_events()
     await app.expect_error(MAX_GUILDS, "accept_invite", BOB, code=invite["code"])

@@ -37,9 +37,9 @@ ACCEPTED = ["GUILD_MEMBER_ADD", "MESSAGE_CREATE"]
 
 
 async def make(app: AppHarness, who: int = ANN, channel: int = TEXT, **body: Any) -> Any:
-    made = await app.call("create_channel_invite", who, body, channel_id=channel)
+    created = await app.call("create_channel_invite", who, body, channel_id=channel)
     app.clock.seconds += 60
-    return made
+    return created
 
 
 async def strangers(app: AppHarness) -> None:
@@ -59,36 +59,36 @@ async def settle() -> None:
 
 
 async def test_an_invite_is_created_and_listed(app: AppHarness) -> None:
-    made = await make(app, BOB, max_age=60, max_uses=5, temporary=True)
-    assert len(made["code"]) >= 8
-    assert made["code"].isalnum()
-    assert made["inviter"]["username"] == "bob"
-    assert made["channel"] == {"id": str(TEXT), "type": 0, "name": "text"}
-    assert made["guild"]["name"] == "Den"
-    assert (made["uses"], made["max_uses"], made["max_age"]) == (0, 5, 60)
-    assert made["temporary"] is True
-    assert made["expires_at"] is not None
+    created = await make(app, BOB, max_age=60, max_uses=5, temporary=True)
+    assert len(created["code"]) >= 8
+    assert created["code"].isalnum()
+    assert created["inviter"]["username"] == "bob"
+    assert created["channel"] == {"id": str(TEXT), "type": 0, "name": "text"}
+    assert created["guild"]["name"] == "Den"
+    assert (created["uses"], created["max_uses"], created["max_age"]) == (0, 5, 60)
+    assert created["temporary"] is True
+    assert created["expires_at"] is not None
     assert app.take_events() == ["INVITE_CREATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     app.clock.seconds -= 60
-    assert await app.call("list_channel_invites", ANN, channel_id=TEXT) == [made]
-    assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == [made]
-    plain = await app.call("invite_resolve", DAN, code=made["code"])
+    assert await app.call("list_channel_invites", ANN, channel_id=TEXT) == [created]
+    assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == [created]
+    plain = await app.call("invite_resolve", DAN, code=created["code"])
     assert not plain.keys() & {"uses", "max_uses", "max_age", "temporary", "created_at"}
     assert "approximate_member_count" not in plain
     counted = await app.call(
-        "invite_resolve", DAN, query={"with_counts": "true"}, code=made["code"]
+        "invite_resolve", DAN, query={"with_counts": "true"}, code=created["code"]
     )
     assert (counted["approximate_member_count"], counted["approximate_presence_count"]) == (3, 0)
 
 
 async def test_anyone_can_resolve_an_invite(app: AppHarness) -> None:
-    made = await make(app)
+    created = await make(app)
     operation = OPERATIONS["invite_resolve"]
     assert operation.query is not None
     reply = await dispatch(
-        app.entry, operation, ANONYMOUS, {"code": made["code"]}, None, operation.query()
+        app.entry, operation, ANONYMOUS, {"code": created["code"]}, None, operation.query()
     )
-    assert msgspec.json.decode(msgspec.json.encode(reply.value))["code"] == made["code"]
+    assert msgspec.json.decode(msgspec.json.encode(reply.value))["code"] == created["code"]
 
 
 async def test_a_similar_invite_is_reused_unless_unique_is_set(app: AppHarness) -> None:
@@ -104,59 +104,59 @@ async def test_a_similar_invite_is_reused_unless_unique_is_set(app: AppHarness) 
 
 async def test_accepting_an_invite_adds_a_member(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app, max_uses=2)
+    created = await make(app, max_uses=2)
     app.take_events()
-    joined = await app.call("accept_invite", DAN, code=made["code"])
+    joined = await app.call("accept_invite", DAN, code=created["code"])
     assert (joined["guild_id"], joined["new_member"]) == (str(GUILD), True)
     assert app.take_events() == ACCEPTED
     (message,) = await app.call("list_messages", DAN, channel_id=TEXT)
     assert (message["type"], message["author"]["username"]) == (7, "dan")
     assert (await app.snapshot()).members[DAN].temporary is False
     # Accepting again as a member uses nothing up.
-    assert (await app.call("accept_invite", DAN, code=made["code"]))["new_member"] is False
+    assert (await app.call("accept_invite", DAN, code=created["code"]))["new_member"] is False
     assert app.take_events() == []
     assert (await app.call("list_channel_invites", ANN, channel_id=TEXT))[0]["uses"] == 1
 
 
 async def test_only_one_of_two_simultaneous_users_gets_the_last_use(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app, max_uses=1)
+    created = await make(app, max_uses=1)
     results = await asyncio.gather(
-        *(app.call("accept_invite", who, code=made["code"]) for who in (DAN, EVE)),
+        *(app.call("accept_invite", who, code=created["code"]) for who in (DAN, EVE)),
         return_exceptions=True,
     )
     refusals = [result for result in results if isinstance(result, ApiError)]
-    assert [refusal.error for refusal in refusals] == [UNKNOWN_INVITE]
+    assert [rejection.error for rejection in refusals] == [UNKNOWN_INVITE]
     assert len(set((await app.snapshot()).members) & {DAN, EVE}) == 1
     app.take_events()
-    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", DAN, code=made["code"])
+    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", DAN, code=created["code"])
 
 
 async def test_welcome_messages_can_be_turned_off(app: AppHarness) -> None:
     await strangers(app)
     body = {"system_channel_flags": 1}
     await app.call("update_guild", ANN, body, guild_id=GUILD)
-    made = await make(app)
+    created = await make(app)
     app.take_events()
-    await app.call("accept_invite", DAN, code=made["code"])
+    await app.call("accept_invite", DAN, code=created["code"])
     assert app.take_events() == ["GUILD_MEMBER_ADD"]
 
 
 async def test_members_can_join_while_the_disk_is_full(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app)
+    created = await make(app)
     app.leader.log.full = True  # pyright: ignore[reportAttributeAccessIssue]
-    assert (await app.call("accept_invite", DAN, code=made["code"]))["new_member"] is True
+    assert (await app.call("accept_invite", DAN, code=created["code"]))["new_member"] is True
 
 
 async def test_banned_users_and_bots_cannot_accept_invites(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app)
+    created = await make(app)
     await app.leader.metadata.commit([Ban(guild_id=GUILD, user_id=DAN)], [])
     app.take_events()
-    await app.expect_error(BANNED, "accept_invite", DAN, code=made["code"])
+    await app.expect_error(BANNED, "accept_invite", DAN, code=created["code"])
     await app.expect_error(UNKNOWN_INVITE, "accept_invite", EVE, code="nothing")
-    operation, params = OPERATIONS["accept_invite"], {"code": made["code"]}
+    operation, params = OPERATIONS["accept_invite"], {"code": created["code"]}
     for who, error in (
         (ANONYMOUS, UNAUTHORIZED),
         (Principal(kind="bot", user_id=EVE), USERS_ONLY),
@@ -167,42 +167,42 @@ async def test_banned_users_and_bots_cannot_accept_invites(app: AppHarness) -> N
         assert caught.value.error is error
     await app.call("update_guild", ANN, {"features": ["INVITES_DISABLED"]}, guild_id=GUILD)
     app.take_events()
-    await app.expect_error(UNKNOWN_INVITE, "accept_invite", EVE, code=made["code"])
+    await app.expect_error(UNKNOWN_INVITE, "accept_invite", EVE, code=created["code"])
 
 
 async def test_a_full_guild_has_the_code_of_discord(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await strangers(app)
-    made = await make(app)
+    created = await make(app)
     app.take_events()
     monkeypatch.setattr("hearth.actions.guilds.join.MAX_GUILD_MEMBERS", 3)
-    refused = await app.expect_error(MAX_MEMBERS, "accept_invite", DAN, code=made["code"])
-    assert refused.body["code"] == 30019
+    error = await app.expect_error(MAX_MEMBERS, "accept_invite", DAN, code=created["code"])
+    assert error.body["code"] == 30019
 
 
 async def test_expired_invites_are_deleted(app: AppHarness) -> None:
-    made = await make(app, max_age=120)
+    created = await make(app, max_age=120)
     app.take_events()
     app.clock.seconds += 61
-    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", BOB, code=made["code"])
-    await app.expect_error(UNKNOWN_INVITE, "accept_invite", DAN, code=made["code"])
+    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", BOB, code=created["code"])
+    await app.expect_error(UNKNOWN_INVITE, "accept_invite", DAN, code=created["code"])
     assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == []
     await make(app)
-    assert await app.leader.metadata.invite(made["code"]) is None
+    assert await app.leader.metadata.invite(created["code"]) is None
 
 
 async def test_invites_can_be_revoked(app: AppHarness) -> None:
-    made = await make(app)
+    created = await make(app)
     hidden = await make(app, channel=HIDDEN)
     app.take_events()
-    await app.expect_error(MISSING_PERMISSIONS, "invite_revoke", BOB, code=made["code"])
-    await app.expect_error(MISSING_ACCESS, "invite_revoke", DAN, code=made["code"])
-    gone = await app.call("invite_revoke", CAT, code=made["code"])
-    assert gone["code"] == made["code"]
+    await app.expect_error(MISSING_PERMISSIONS, "invite_revoke", BOB, code=created["code"])
+    await app.expect_error(MISSING_ACCESS, "invite_revoke", DAN, code=created["code"])
+    gone = await app.call("invite_revoke", CAT, code=created["code"])
+    assert gone["code"] == created["code"]
     assert app.take_events() == ["INVITE_DELETE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", BOB, code=made["code"])
-    await app.expect_error(UNKNOWN_INVITE, "invite_revoke", ANN, code=made["code"])
+    await app.expect_error(UNKNOWN_INVITE, "invite_resolve", BOB, code=created["code"])
+    await app.expect_error(UNKNOWN_INVITE, "invite_revoke", ANN, code=created["code"])
     # Deleting a channel deletes its invites.
     await app.call("delete_channel", ANN, channel_id=HIDDEN)
     app.take_events()
@@ -226,14 +226,14 @@ async def test_listing_invites_needs_a_permission(app: AppHarness) -> None:
 
 
 async def test_listing_invites_works_while_a_channel_is_created(app: AppHarness) -> None:
-    made = await make(app)
+    created = await make(app)
     # A channel and an invite to it were committed after the call began.
     late = Channel(id=2999, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name="late")
     invite = Invite(
         code="late", guild_id=GUILD, channel_id=late.id, inviter_id=None, created_at_ms=1
     )
     await app.leader.metadata.commit([late, invite], [])
-    assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == [made]
+    assert await app.call("list_guild_invites", ANN, guild_id=GUILD) == [created]
     app.leader.publish(await app.leader.load_aggregate(GUILD), [late])
 
 
@@ -255,10 +255,12 @@ async def test_a_guild_has_up_to_a_thousand_invites(app: AppHarness) -> None:
 
 
 async def test_categories_cannot_have_invites(app: AppHarness) -> None:
-    made = await app.call("create_guild_channel", ANN, {"name": "more", "type": 4}, guild_id=GUILD)
+    created = await app.call(
+        "create_guild_channel", ANN, {"name": "more", "type": 4}, guild_id=GUILD
+    )
     app.take_events()
     with pytest.raises(ApiError) as caught:
-        await make(app, channel=int(made["id"]))
+        await make(app, channel=int(created["id"]))
     assert caught.value.error.code == 50024
     assert caught.value.error is not NOT_A_TEXT_CHANNEL
 
@@ -273,9 +275,9 @@ async def presence(app: AppHarness, user: int, session: str, status: str | None)
 
 async def test_temporary_members_are_removed_when_their_last_session_ends(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app, temporary=True)
+    created = await make(app, temporary=True)
     for who in (DAN, EVE):
-        await app.call("accept_invite", who, code=made["code"])
+        await app.call("accept_invite", who, code=created["code"])
         await presence(app, who, "a", "online")
         await presence(app, who, "b", "invisible")
     app.take_events()
@@ -296,8 +298,8 @@ async def test_temporary_members_are_removed_when_their_last_session_ends(app: A
 
 async def test_an_owner_is_never_a_temporary_member(app: AppHarness) -> None:
     await strangers(app)
-    made = await make(app, temporary=True)
-    await app.call("accept_invite", DAN, code=made["code"])
+    created = await make(app, temporary=True)
+    await app.call("accept_invite", DAN, code=created["code"])
     await presence(app, DAN, "a", "online")
     await app.call("update_guild", ANN, {"owner_id": str(DAN)}, guild_id=GUILD)
     await presence(app, DAN, "a", None)
@@ -308,9 +310,9 @@ async def test_temporary_members_without_a_session_are_removed_after_a_restart(
     app: AppHarness,
 ) -> None:
     await strangers(app)
-    made = await make(app, temporary=True)
+    created = await make(app, temporary=True)
     for who in (DAN, EVE):
-        await app.call("accept_invite", who, code=made["code"])
+        await app.call("accept_invite", who, code=created["code"])
     # Both were connected when the server was killed. One has reconnected.
     await presence(app, EVE, "a", "invisible")
     app.take_events()
@@ -321,12 +323,12 @@ async def test_temporary_members_without_a_session_are_removed_after_a_restart(
 
 
 async def test_resolving_invites_is_limited_per_unknown_address(app: AppHarness) -> None:
-    made = await make(app)
+    created = await make(app)
     operation = OPERATIONS["invite_resolve"]
     assert operation.query is not None
 
     async def resolve(address: str) -> Any:
-        at = {"code": made["code"], "address": address}
+        at = {"code": created["code"], "address": address}
         return await dispatch(app.entry, operation, ANONYMOUS, at, None, operation.query())
 
     for left in reversed(range(operation.rate.limit)):

@@ -26,8 +26,8 @@ BOT = 1009
 
 
 async def people(app: AppHarness, name: str, who: int = BOB, **query: Any) -> list[int]:
-    asked = {key: str(value) for key, value in query.items()}
-    found = await app.call(name, who, query=asked, guild_id=GUILD)
+    requested = {key: str(value) for key, value in query.items()}
+    found = await app.call(name, who, query=requested, guild_id=GUILD)
     return [int(member["user"]["id"]) for member in found]
 
 
@@ -69,10 +69,10 @@ async def test_a_long_member_search_does_not_block_other_calls(app: AppHarness, 
         for i in range(4 * SEARCH_BATCH_SIZE)
     ]
     app.leader.publish(aggregate, save=many)
-    asked: dict[str, Any] = {"query": {"query": "zzz"}}
+    request: dict[str, Any] = {"query": {"query": "zzz"}}
     if name == "request_guild_members":
-        asked = {"body": {"guild_id": GUILD, "query": "zzz"}}
-    search = asyncio.create_task(app.call(name, BOB, **asked, guild_id=GUILD))
+        request = {"body": {"guild_id": GUILD, "query": "zzz"}}
+    search = asyncio.create_task(app.call(name, BOB, **request, guild_id=GUILD))
     turns = 0
     while not search.done():
         await asyncio.sleep(0)
@@ -118,8 +118,8 @@ async def test_members_change_their_own_nickname_and_bio(app: AppHarness) -> Non
 
 async def test_unsupported_fields_are_named_in_the_error(app: AppHarness) -> None:
     body, name = {"target_application_id": "5"}, "create_channel_invite"
-    refused = await app.expect_error(FEATURE_DISABLED, name, ANN, body, channel_id=TEXT)
-    assert list(refused.extra["errors"]) == list(body)
+    error = await app.expect_error(FEATURE_DISABLED, name, ANN, body, channel_id=TEXT)
+    assert list(error.extra["errors"]) == list(body)
     where = {"guild_id": GUILD, "user_id": 5}
     await app.expect_error(BOTS_ONLY, "add_guild_member", ANN, {"access_token": "x"}, **where)
 
@@ -128,8 +128,8 @@ async def test_unsupported_fields_are_named_in_the_error(app: AppHarness) -> Non
 
 
 async def log(app: AppHarness, who: int = ANN, **query: Any) -> Any:
-    asked = {key: str(value) for key, value in query.items()}
-    return await app.call("list_guild_audit_log_entries", who, query=asked, guild_id=GUILD)
+    requested = {key: str(value) for key, value in query.items()}
+    return await app.call("list_guild_audit_log_entries", who, query=requested, guild_id=GUILD)
 
 
 async def test_the_audit_log_is_read(app: AppHarness) -> None:

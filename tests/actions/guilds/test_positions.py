@@ -17,9 +17,9 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, 
 
 async def role(app: AppHarness) -> int:
     app.clock.seconds += 1
-    made = await app.call("create_guild_role", ANN, {"permissions": "0"}, guild_id=GUILD)
+    created = await app.call("create_guild_role", ANN, {"permissions": "0"}, guild_id=GUILD)
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def places(app: AppHarness) -> dict[int, int]:
@@ -63,11 +63,11 @@ async def test_members_can_move_only_roles_below_their_own(app: AppHarness) -> N
 
 async def test_errors_name_invalid_positions_by_index(app: AppHarness) -> None:
     body = [{"id": MODS, "position": 1}, {"id": "x", "position": -1}]
-    refused = await app.expect_error(
+    error = await app.expect_error(
         INVALID_FORM, "bulk_update_guild_roles", ANN, body, guild_id=GUILD
     )
-    assert list(refused.extra["errors"]) == ["1"]
-    assert sorted(refused.extra["errors"]["1"]) == ["id", "position"]
+    assert list(error.extra["errors"]) == ["1"]
+    assert sorted(error.extra["errors"]["1"]) == ["id", "position"]
 
 
 async def test_a_request_cannot_move_more_channels_than_a_guild_can_have(app: AppHarness) -> None:
@@ -91,9 +91,9 @@ async def test_members_of_roles_are_counted(app: AppHarness) -> None:
 
 async def category(app: AppHarness, **more: Any) -> int:
     body = {"name": "rooms", "type": 4, **more}
-    made = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    created = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def test_channels_move_in_one_commit(app: AppHarness) -> None:
@@ -126,8 +126,8 @@ async def test_invalid_channel_moves_are_rejected(app: AppHarness) -> None:
     await app.expect_error(UNKNOWN_CHANNEL, name, ANN, [{"id": 5, "position": 1}], **where)
     for parent in (TEXT, 5):
         body = [{"id": HIDDEN, "position": 0}, {"id": HIDDEN, "parent_id": parent}]
-        refused = await app.expect_error(INVALID_FORM, name, ANN, body, **where)
-        assert list(refused.extra["errors"]["1"]) == ["parent_id"]
+        error = await app.expect_error(INVALID_FORM, name, ANN, body, **where)
+        assert list(error.extra["errors"]["1"]) == ["parent_id"]
     # Moving a channel needs the permission to manage that channel.
     body = {"type": 0, "deny": str(P.MANAGE_CHANNELS)}
     await app.call(
@@ -157,11 +157,11 @@ async def test_moving_many_channels_cannot_overfill_a_category(app: AppHarness) 
     for index in range(51):
         app.clock.seconds += 10
         body = {"name": f"c{index}"}
-        made = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
-        ids.append(int(made["id"]))
+        created = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+        ids.append(int(created["id"]))
     app.take_events()
     name, where = "bulk_update_guild_channels", {"guild_id": GUILD}
-    body = [{"id": each, "parent_id": rooms} for each in ids]
+    body = [{"id": item, "parent_id": rooms} for item in ids]
     await app.expect_error(INVALID_FORM, name, ANN, body, **where)
     await app.call(name, ANN, body[:50], **where)
     # A channel can move in if another one moves out.

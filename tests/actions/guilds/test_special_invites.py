@@ -39,8 +39,8 @@ async def test_a_vanity_address_leads_into_the_guild(app: AppHarness) -> None:
         "code": "the-den",
         "uses": 0,
     }
-    shown = await app.call("accept_invite", DAN, code="THE-den")
-    assert (shown["channel"]["name"], shown["guild"]["vanity_url_code"]) == ("text", "the-den")
+    result = await app.call("accept_invite", DAN, code="THE-den")
+    assert (result["channel"]["name"], result["guild"]["vanity_url_code"]) == ("text", "the-den")
     assert (
         response_errors("invite_resolve", await app.call("invite_resolve", EVE, code="the-den"))
         == []
@@ -63,8 +63,8 @@ async def test_only_listed_users_accept_a_targeted_invite(app: AppHarness) -> No
     blob = await store_blob(app.leader, f"Name;User ID\r\nDan;{DAN}\r\n".encode("utf-16"))
     file = Upload(part="target_users_file", filename="a.csv", blob=blob.hash, size=blob.size)
     plain = await app.call("create_channel_invite", CAT, channel_id=TEXT)
-    made = await app.call("create_channel_invite", CAT, channel_id=TEXT, uploads=[file])
-    code = made["code"]
+    created = await app.call("create_channel_invite", CAT, channel_id=TEXT, uploads=[file])
+    code = created["code"]
     assert code != plain["code"]
     assert await app.call("get_invite_target_users", CAT, code=code) == f"user_id\r\n{DAN}\r\n"
     job = await app.call("get_invite_target_users_job_status", ANN, code=code)
@@ -105,13 +105,13 @@ async def test_an_invite_gives_roles_while_its_inviter_could(app: AppHarness) ->
         await app.expect_error(
             MISSING_PERMISSIONS, name, who, {"role_ids": [role_id]}, channel_id=TEXT
         )
-    made = await app.call(name, CAT, {"role_ids": f"{guest}, {guest}"}, channel_id=TEXT)
-    assert response_errors(name, made) == []
-    assert [role["name"] for role in made["roles"]] == ["guest"]
-    await app.call("accept_invite", DAN, code=made["code"])
+    created = await app.call(name, CAT, {"role_ids": f"{guest}, {guest}"}, channel_id=TEXT)
+    assert response_errors(name, created) == []
+    assert [role["name"] for role in created["roles"]] == ["guest"]
+    await app.call("accept_invite", DAN, code=created["code"])
     await set_mod_permissions(app, 0)
-    await app.call("accept_invite", EVE, code=made["code"])
-    assert [(await get_member(app, each))["roles"] for each in (DAN, EVE)] == [[guest], []]
+    await app.call("accept_invite", EVE, code=created["code"])
+    assert [(await get_member(app, item))["roles"] for item in (DAN, EVE)] == [[guest], []]
 
 
 async def test_a_new_list_needs_the_right_to_give_the_invites_roles(app: AppHarness) -> None:

@@ -54,7 +54,7 @@ async def another(app: AppHarness, foreign_id: int = OTHER) -> ImportedGuild:
         Guild(id=OTHER, name="Other", owner_id=ANN),
         Role(id=OTHER, guild_id=OTHER, name="@everyone", permissions=DEFAULT_PERMISSIONS),
         Channel(id=OTHER_TEXT, guild_id=OTHER, type=0, name="text"),
-        *(Member(guild_id=OTHER, user_id=each, joined_at_ms=1) for each in (ANN, BOB)),
+        *(Member(guild_id=OTHER, user_id=item, joined_at_ms=1) for item in (ANN, BOB)),
     ]
     await app.leader.save(guild, aggregate_id=OTHER)
     return await ImportedGuild.open(app, OTHER, OTHER_TEXT, foreign_id=foreign_id)
@@ -66,7 +66,7 @@ async def test_messages_show_the_old_name_and_image(app: AppHarness) -> None:
     await old.write(ForeignUser(id=77, username="a\u202e\0b" + "c" * 40, avatar_url="text"))
     await old.authors.resolve([ForeignUser(id=GUS.id)])  # Only the ID is known at first.
     await old.write(replace(GUS, avatar_url="lost"))
-    eve, odd, gus = (each["author"] for each in await old.read())
+    eve, odd, gus = (item["author"] for item in await old.read())
     assert (eve["id"], eve["username"], eve["global_name"]) == (str(EVE.id), "eve", "Evie")
     assert eve["imported"] is True
     image = await app.leader.metadata.asset(f"avatars/{EVE.id}")
@@ -80,7 +80,7 @@ async def test_messages_show_the_old_name_and_image(app: AppHarness) -> None:
 async def test_an_id_that_is_not_free_is_replaced_by_a_stable_one(app: AppHarness) -> None:
     old = await ImportedGuild.open(app)
     unfree = [BOB, GUILD, TEXT, 0, -5, MAX_ID, 1 << 70]
-    users = [ForeignUser(id=each, username="bob") for each in unfree]
+    users = [ForeignUser(id=item, username="bob") for item in unfree]
     ids = (await old.authors.resolve(users)).ids
     assert len({*ids.values()} - {*unfree}) == len(unfree)
     assert max(ids.values()) < app.leader.make_id()
@@ -124,7 +124,7 @@ async def test_a_claim_moves_messages_and_mentions_and_can_be_undone(app: AppHar
     await app.call("delete_message", BOB, channel_id=TEXT, message_id=later)
 
     await old.steer("release", by=BOB)
-    assert [each | {"edited_timestamp": None} for each in await old.read()] == before
+    assert [item | {"edited_timestamp": None} for item in await old.read()] == before
     app.take_events()
     await app.expect_error(NOT_THE_AUTHOR, "update_message", BOB, {"content": "mine"}, **at)
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
@@ -152,7 +152,7 @@ async def test_a_forged_import_reaches_nothing_in_another_guild(app: AppHarness)
     await old.write(EVE)
     forged = await another(app)
     await forged.write(EVE)
-    (copy,) = [int(each["author"]["id"]) for each in await forged.read()]
+    (copy,) = [int(item["author"]["id"]) for item in await forged.read()]
     with pytest.raises(ApiError) as caught:
         await forged.steer("assign", BOB)
     assert caught.value.error is UNKNOWN_AUTHOR
@@ -218,7 +218,7 @@ async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHa
     await app.call("delete_message", CAT, channel_id=TEXT, message_id=kept)
     await old.steer("assign", BOB)
     await sweep_all(app.leader)
-    assert [each.id for each in await directory.list_retained_messages_by_author(BOB, 0, 9)] == [
+    assert [item.id for item in await directory.list_retained_messages_by_author(BOB, 0, 9)] == [
         kept
     ]
     await app.call("create_message", BOB, {"content": "new"}, channel_id=TEXT)
@@ -295,7 +295,7 @@ async def test_a_restored_author_stays_out_until_the_objection_is_lifted(
     await resumed.write(GUS, "other")
     await run_admin(app, "record_objection", id=EVE.id, lift=True)
     await (await ImportedGuild.open(app)).write(EVE, "lifted")
-    assert [each["content"] for each in await resumed.read()] == ["restored", "other", "lifted"]
+    assert [item["content"] for item in await resumed.read()] == ["restored", "other", "lifted"]
 
 
 @single_process
@@ -321,9 +321,9 @@ async def test_a_user_of_slack_is_kept_out_by_member_id(app: AppHarness, tmp_pat
     found = await read_all(SlackSource(ImportArchive(tmp_path), None))
     await run_admin(app, "record_objection", slack_id="U012AB3CD")
     old = await ImportedGuild.open(app)
-    for each in found.of("general"):
-        await old.write(each.author, each.content)
-    assert [each["content"] for each in await old.read()] == ["in"]
+    for item in found.of("general"):
+        await old.write(item.author, item.content)
+    assert [item["content"] for item in await old.read()] == ["in"]
     assert (
         await form_error_code(run_admin(app, "record_objection", slack_id="ursulabee"))
         == "SLACK_ID_INVALID"

@@ -46,9 +46,9 @@ async def old(app: AppHarness, discord: FakeDiscord) -> AsyncIterator[ImportedGu
     """Return a guild with a bot, in which dan from the fake has written one message."""
     app.leader.imports.discord = discord.service
     app.principals[NOBODY] = ANONYMOUS
-    made = await ImportedGuild.open(app, foreign_id=discord.guild_id, token=discord.token)
-    await made.write(ForeignUser(id=discord.community.id("dan"), username="dan"))
-    yield made
+    created = await ImportedGuild.open(app, foreign_id=discord.guild_id, token=discord.token)
+    await created.write(ForeignUser(id=discord.community.id("dan"), username="dan"))
+    yield created
     assert discord.violations == []
 
 
@@ -104,7 +104,7 @@ async def test_a_bot_that_cannot_write_is_explained(
     old.app.clock.seconds += 90 * 86_400
     assert await form_error_code(send_code(old, discord)) == "PROOF_NOT_OFFERED"
     await delete_expired_bot_tokens(old.runtime)
-    assert [each.bot_token for each in await old.runtime.metadata.list_import_origins()] == [None]
+    assert [item.bot_token for item in await old.runtime.metadata.list_import_origins()] == [None]
 
 
 async def test_a_login_belongs_to_its_session(old: ImportedGuild, discord: FakeDiscord) -> None:

@@ -59,24 +59,24 @@ async def run_import(move: ImportEnv) -> dict[str, int]:
 async def read(move: ImportEnv, channel_id: int) -> list[Any]:
     """Return the messages of a channel, the oldest first. They must have the API's form."""
     query = {"limit": "100"}
-    shown = await move.app.call("list_messages", move.owner, query=query, channel_id=channel_id)
+    result = await move.app.call("list_messages", move.owner, query=query, channel_id=channel_id)
     assert [
-        each for each in response_errors("list_messages", shown) if ".imported" not in each
+        item for item in response_errors("list_messages", result) if ".imported" not in item
     ] == []
-    return shown[::-1]
+    return result[::-1]
 
 
 async def test_a_structure_is_cut_to_fit_and_fails_closed(move: ImportEnv) -> None:
-    old, told = move.old, move.old.community
+    old, received = move.old, move.old.community
     old.said.clear()
     low, category = OLD + 1000, OLD + 50
-    told.roles[1] = ForeignRole(
+    received.roles[1] = ForeignRole(
         id=ROLE, name="a\0\ud800" * 50, position=999, permissions=1 << 70 | 8
     )
-    told.roles += [ForeignRole(id=low + n, name="r", position=n, color=-1) for n in range(249)]
-    told.roles += [ForeignRole(id=id, name="bad") for id in (ROLE, -1, MAX_ID, 1 << 80)]
+    received.roles += [ForeignRole(id=low + n, name="r", position=n, color=-1) for n in range(249)]
+    received.roles += [ForeignRole(id=id, name="bad") for id in (ROLE, -1, MAX_ID, 1 << 80)]
     rules = [ForeignOverwrite(id=low, type=0, deny=P.VIEW_CHANNEL)]
-    told.channels += [
+    received.channels += [
         ForeignChannel(id=category, type=4, name="\u202e", parent_id=category, position=-4),
         replace(channel(OLD + 51, "Not For All"), permission_overwrites=rules, topic="t" * 2000),
         ForeignChannel(id=OLD + 52, type=14, name="directory"),
@@ -88,9 +88,9 @@ async def test_a_structure_is_cut_to_fit_and_fails_closed(move: ImportEnv) -> No
         ForeignChannel(id=TALK, type=11, name="as its channel", parent_id=TALK),
     ]
     old.files = {"png": still(), "torn": b"no picture"}
-    told.emojis = [ForeignEmoji(id=OLD + 3000 + n, name="é", url="png") for n in range(52)]
-    told.emojis += [ForeignEmoji(id=OLD + 70, name="torn", url="torn")]
-    told.stickers = [ForeignSticker(id=OLD + 71, name="lottie", format_type=3, url="png")]
+    received.emojis = [ForeignEmoji(id=OLD + 3000 + n, name="é", url="png") for n in range(52)]
+    received.emojis += [ForeignEmoji(id=OLD + 70, name="torn", url="torn")]
+    received.stickers = [ForeignSticker(id=OLD + 71, name="lottie", format_type=3, url="png")]
     foreseen = losses((await move.check())["check"])
     lost = await run_import(move)
     expected = {
@@ -116,7 +116,7 @@ async def test_a_structure_is_cut_to_fit_and_fails_closed(move: ImportEnv) -> No
             (OLD, P.VIEW_CHANNEL)
         ]
     assert (snapshot.channels[TALK].type, snapshot.channels[OLD + 51].name) == (0, "not-for-all")
-    assert [each.available for each in snapshot.emojis.values()] == [True] * 50 + [False] * 2
+    assert [item.available for item in snapshot.emojis.values()] == [True] * 50 + [False] * 2
 
 
 @single_process
@@ -129,7 +129,7 @@ async def test_nothing_reaches_into_another_community(move: ImportEnv) -> None:
         "create_message", ANN, {"content": "Secret"}, uploads=files, channel_id=HIDDEN
     )
     await attachments.step(move.runtime)
-    file_id, den = int(secret["attachments"][0]["id"]), await directory.guild(GUILD)
+    file_id, guild = int(secret["attachments"][0]["id"]), await directory.guild(GUILD)
     stored = await directory.file(file_id), await directory.asset(f"emojis/{emoji}")
     old.files = {"a": b"theirs", "png": still(width=7)}
     old.community.roles.append(ForeignRole(id=MODS, name="theirs", permissions=8))
@@ -150,7 +150,7 @@ async def test_nothing_reaches_into_another_community(move: ImportEnv) -> None:
     posing = ForeignUser(id=BOB, username="bob", avatar_url="png")
     old.say(TALK, [132], webhook_id=BOB, author=posing, content=f"<@{ANN}>")
     assert (await run_import(move))["id_taken"] == 4
-    assert await directory.guild(GUILD) == den
+    assert await directory.guild(GUILD) == guild
     assert (await directory.file(file_id), await directory.asset(f"emojis/{emoji}")) == stored
     shown = msgspec.json.encode([await read(move, NEWS), await read(move, THREAD)])
     assert [text in shown for text in (b"Secret", b"private", b"word101")] == [0, 0, 1]
@@ -181,7 +181,7 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
     stickers = [ForeignSticker(id=1, name="wave", url="png"), ForeignSticker(id=2, name="gone")]
     old.say(TALK, [5], content="", sticker_items=stickers)
     emojis = [ForeignEmoji(name="❤"), ForeignEmoji(name="123"), ForeignEmoji(id=5, name="old")]
-    reactions = [ForeignReaction(emoji=each, count=3, users=[eve, eve]) for each in emojis]
+    reactions = [ForeignReaction(emoji=item, count=3, users=[eve, eve]) for item in emojis]
     old.say(TALK, [6], reactions=reactions)
     answers = [{"answer_id": id, "poll_media": {"text": "a"}} for id in (7, 9)]
     results = {"answer_counts": [{"id": 9, "count": 4}]}
@@ -220,7 +220,7 @@ async def test_messages_keep_what_fits_and_name_the_rest(move: ImportEnv) -> Non
     for message, count in ((over, 4), (running, 1)):
         counts = message["poll"]["results"]["answer_counts"]
         assert counts == [{"id": 2, "count": count, "me_voted": False}]
-    assert [each.message_id for each in await move.runtime.metadata.open_polls(5)] == [old_id(8)]
+    assert [item.message_id for item in await move.runtime.metadata.open_polls(5)] == [old_id(8)]
     assert boost["type"] == 8
 
 
@@ -287,33 +287,33 @@ def garbage(dice: random.Random, depth: int = 3) -> dict[str, Any]:
 
 @single_process
 async def test_garbage_never_stops_an_import_or_a_reader(move: ImportEnv) -> None:
-    dice = random.Random(19)
+    rng = random.Random(19)
     numbers, texts = [-1, 0, 5, 1 << 70], [value for value in _VALUES if isinstance(value, str)]
 
     def user() -> ForeignUser:
-        return ForeignUser(id=dice.choice(numbers), username=dice.choice(texts))
+        return ForeignUser(id=rng.choice(numbers), username=rng.choice(texts))
 
     def message(number: int) -> ForeignMessage:
-        emoji = ForeignEmoji(id=dice.choice(numbers), name=dice.choice(texts))
-        poll = {"question": {"text": "?"}, "answers": [{"poll_media": garbage(dice)}]}
+        emoji = ForeignEmoji(id=rng.choice(numbers), name=rng.choice(texts))
+        poll = {"question": {"text": "?"}, "answers": [{"poll_media": garbage(rng)}]}
         parts: dict[str, Any] = {
-            "type": dice.randrange(25),
-            "flags": dice.choice(numbers),
-            "webhook_id": dice.choice(numbers),
-            "edited_timestamp": dice.choice(texts),
+            "type": rng.randrange(25),
+            "flags": rng.choice(numbers),
+            "webhook_id": rng.choice(numbers),
+            "edited_timestamp": rng.choice(texts),
             "mentions": [user()],
             "mention_roles": numbers,
-            "attachments": [ForeignAttachment(id=-1, filename=dice.choice(texts), url="a")],
-            "sticker_items": [ForeignSticker(id=dice.choice(numbers), name=dice.choice(texts))],
-            "reactions": [ForeignReaction(emoji=emoji, count=dice.choice(numbers), users=[user()])],
-            "message_reference": ForeignReference(message_id=dice.choice(numbers), channel_id=None),
-            "embeds": [garbage(dice)],
-            "components": [garbage(dice)],
-            "message_snapshots": [{"message": garbage(dice, 1)}],
-            "poll": garbage(dice) | dice.choice([poll, {}]),
+            "attachments": [ForeignAttachment(id=-1, filename=rng.choice(texts), url="a")],
+            "sticker_items": [ForeignSticker(id=rng.choice(numbers), name=rng.choice(texts))],
+            "reactions": [ForeignReaction(emoji=emoji, count=rng.choice(numbers), users=[user()])],
+            "message_reference": ForeignReference(message_id=rng.choice(numbers), channel_id=None),
+            "embeds": [garbage(rng)],
+            "components": [garbage(rng)],
+            "message_snapshots": [{"message": garbage(rng, 1)}],
+            "poll": garbage(rng) | rng.choice([poll, {}]),
         }
-        some = dict(dice.sample(list(parts.items()), 5))
-        return ForeignMessage(id=old_id(number), author=user(), content=dice.choice(texts), **some)
+        some = dict(rng.sample(list(parts.items()), 5))
+        return ForeignMessage(id=old_id(number), author=user(), content=rng.choice(texts), **some)
 
     move.old.files["a"] = b"a"
     move.old.said = {id: [message(id % 10 * 100 + n) for n in range(100)] for id in (TALK, NEWS)}

@@ -47,7 +47,7 @@ async def test_a_later_run_adds_lost_files_but_undoes_nothing(move: ImportEnv, s
     for number in range(4):
         old.say(NEWS, [50 + number], content="", attachments=file(number, flags=IS_SPOILER))
     await move.whole(**source)
-    assert [each["content"] for each in await read(move, NEWS)] == [r"||[\_a\_.txt]||"] * 4
+    assert [item["content"] for item in await read(move, NEWS)] == [r"||[\_a\_.txt]||"] * 4
     await claim(move)
     await sweep_all(move.runtime)
     await call("delete_message", move.owner, channel_id=NEWS, message_id=old_id(51))
@@ -107,11 +107,11 @@ async def test_pins_keep_their_times_across_pages(move: ImportEnv) -> None:
 async def test_details_survive_an_import_and_an_export(move: ImportEnv, tmp_path: Path) -> None:
     old, bot, emoji_id = move.old, ForeignUser(id=OLD + 8, username="dice", bot=True), OLD + 77
     answer = {"author": bot, "webhook_id": bot.id, "application_id": bot.id}
-    asked = ForeignInteraction(id=OLD + 9, user=eve, name="Greet", target_user=eve)
+    requested = ForeignInteraction(id=OLD + 9, user=eve, name="Greet", target_user=eve)
     published = ForeignReference(message_id=5, channel_id=6, guild_id=7)
     old.community.explicit_content_filter, old.community.mfa_level = 2, 1
     old.files, old.side[0].id = {"png": still()}, old_id(60)
-    old.say(NEWS, [50], type=23, interaction=asked, **answer)
+    old.say(NEWS, [50], type=23, interaction=requested, **answer)
     old.say(NEWS, [51], tts=True, pinned=True, pinned_at="2021-01-01T00:00:00+00:00", **answer)
     old.say(NEWS, [52], flags=2, message_reference=published, parts_left_out=1)
     old.say(NEWS, [53], content=f"<:hi:{emoji_id}>", emojis=[ForeignEmoji(id=emoji_id, url="png")])

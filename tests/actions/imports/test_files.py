@@ -55,16 +55,16 @@ async def listed(console: ConsoleClient) -> dict[str, tuple[int, bool]]:
 
 
 async def test_an_upload_takes_each_byte_once(console: ConsoleClient, tmp_path: Path) -> None:
-    asked = {"name": "a.zip", "size": 9, "fingerprint": "1"}
-    key = (await console.call("begin_import_upload", **asked))["upload"]
+    request = {"name": "a.zip", "size": 9, "fingerprint": "1"}
+    key = (await console.call("begin_import_upload", **request))["upload"]
     for offset in 0, 0, 5:
         assert await put(console, key, offset, b"abc") == 3
-    assert (await console.call("begin_import_upload", **asked))["received"] == 3
-    other = await console.call("begin_import_upload", **asked | {"fingerprint": "2"})
+    assert (await console.call("begin_import_upload", **request))["received"] == 3
+    other = await console.call("begin_import_upload", **request | {"fingerprint": "2"})
     assert (other["name"], other["received"]) == ("a (2).zip", 0)
 
     console.proof = ""  # The proof expires long before a large upload ends.
-    await console.expect_error(PROOF_NEEDED, "begin_import_upload", **asked)
+    await console.expect_error(PROOF_NEEDED, "begin_import_upload", **request)
     await expect_error(INVALID_FORM, console, key, 3, b"too many bytes")
     for damaged in b"junk", zlib.compress(bytes(MAX_CHUNK_BYTES + 1)):
         await expect_error(INVALID_FORM, console, key, 3, damaged, deflated=True)

@@ -90,7 +90,7 @@ class ImportEnv:
     async def ids(self, channel_id: int) -> list[int]:
         """Return the stored messages of a channel, the oldest first."""
         return sorted(
-            decode_record(each).id for each in await self.runtime.log.page(channel_id, 1000)
+            decode_record(item).id for item in await self.runtime.log.page(channel_id, 1000)
         )
 
     async def consume(self) -> None:
@@ -144,13 +144,13 @@ async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Impor
     done = await move.rested()
     assert (done["state"], done["percent"], done["losses"]) == ("done", 100, [])
     assert done["done"] == checked["check"]["counts"] | {"files": 1, "file_bytes": 7, "members": 1}
-    assert [each.token for each in await runtime.metadata.list_import_runs()] == [None]
+    assert [item.token for item in await runtime.metadata.list_import_runs()] == [None]
     await move.consume()
     assert "MESSAGE_CREATE" not in app.take_events()
     assert await unread.derive(runtime, await runtime.log.journal(0, 100)) == ([], [])
     (news,) = await app.call("list_messages", move.owner, channel_id=NEWS)
     assert (news["pinned"], news["reactions"][0]["count"]) == (True, 1)
-    assert [each.size for each in await runtime.metadata.message_files([old_id(50)])] == [7]
+    assert [item.size for item in await runtime.metadata.message_files([old_id(50)])] == [7]
     assert (await app.call("get_channel", move.owner, channel_id=THREAD))["message_count"] == 3
     assert runtime.search.index is not None
     assert await runtime.search.index.count() == 39
@@ -180,7 +180,7 @@ async def test_running_again_adds_only_what_is_new(move: ImportEnv) -> None:
         "roles": 1,
         "messages": 3,
     }  # fmt: skip
-    assert await move.ids(TALK) == [old_id(each) for each in (*range(34), 41)]
+    assert await move.ids(TALK) == [old_id(item) for item in (*range(34), 41)]
     channels = await app.call("list_guild_channels", me, guild_id=OLD)
     assert {channel["name"] for channel in channels} == {"chat", "later"}
     roles = await app.call("list_guild_roles", me, guild_id=OLD)
@@ -196,22 +196,22 @@ async def test_a_paused_import_goes_on_where_it_was(move: ImportEnv) -> None:
     move.old.pages_left = 2  # Reading from the start would need more.
     await move.step("resume")
     assert (await move.rested())["done"]["messages"] == 35
-    assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
+    assert await move.ids(TALK) == [old_id(number) for number in range(35) if number != 19]
 
 
 @single_process
 async def test_the_next_owner_goes_on_with_an_interrupted_import(move: ImportEnv) -> None:
     reaction = ForeignReaction(emoji=ForeignEmoji(name="👍"), count=1, users=[ForeignUser(id=EVE)])
     for number in (16, 17, 18):
-        told = move.old.said[TALK][number]
-        told.pinned, told.reactions = number == 17, [reaction] * (number != 17)
+        received = move.old.said[TALK][number]
+        received.pinned, received.reactions = number == 17, [reaction] * (number != 17)
     await move.held_after(2)
     before = await move.runtime.metadata.list_import_runs()
     await tasks.stop_import_tasks(move.runtime)
     # After a crash, the log has messages that SQL does not know of.
-    directory = move.runtime.metadata
-    pages = await directory.list_imported_pages(TALK, 0, 1 << 62)
-    await directory.commit(before, [*pages, *await directory.list_import_cursors(int(move.id))])
+    store = move.runtime.metadata
+    pages = await store.list_imported_pages(TALK, 0, 1 << 62)
+    await store.commit(before, [*pages, *await store.list_import_cursors(int(move.id))])
     await move.app.call("delete_message", move.owner, channel_id=TALK, message_id=old_id(19))
     await move.app.call("delete_pin", move.owner, channel_id=TALK, message_id=old_id(17))
     place = {"channel_id": TALK, "message_id": old_id(18)}
@@ -223,7 +223,7 @@ async def test_the_next_owner_goes_on_with_an_interrupted_import(move: ImportEnv
     move.runtime.imports.has_indexer = False
     move.old.released.set()
     assert (await move.rested())["done"]["messages"] == 32  # The three changed ones are skipped.
-    assert await move.ids(TALK) == [old_id(each) for each in range(35) if each != 19]
+    assert await move.ids(TALK) == [old_id(item) for item in range(35) if item != 19]
     assert [*await move.runtime.log.load_marks(TALK, await move.ids(TALK), 0)] == [old_id(16)]
     keeper.cancel()
 
@@ -241,7 +241,7 @@ async def test_a_revoked_token_stops_the_import_until_a_new_one_comes(move: Impo
     with pytest.raises(ApiError) as unused:
         await move.step("finish", token="second")
     assert unused.value.error == INVALID_FORM
-    assert [each.key for each in move.runtime.alerts.active()] == ["import"]
+    assert [thread.key for thread in move.runtime.alerts.active()] == ["import"]
     await move.step("resume", token="second")
     assert move.runtime.alerts.active() == []
     done = await move.rested()
@@ -288,7 +288,7 @@ async def test_following_fetches_new_messages_until_the_finish(move: ImportEnv) 
     await move.step("finish")
     done = await move.rested()
     assert (done["state"], done["done"]["messages"]) == ("done", 37)
-    assert [each.token for each in await move.runtime.metadata.list_import_runs()] == [None]
+    assert [run.token for run in await move.runtime.metadata.list_import_runs()] == [None]
 
 
 async def test_an_undo_counts_first_and_leaves_nothing(move: ImportEnv) -> None:
@@ -307,7 +307,7 @@ async def test_an_undo_counts_first_and_leaves_nothing(move: ImportEnv) -> None:
     assert since == {"members": 1, "messages": 1, "exact": True}
     await move.step("undo")
     await asyncio.gather(*runtime.imports.tasks.values())
-    assert [each.state for each in await runtime.metadata.list_import_runs()] == ["undone"] * 2
+    assert [run.state for run in await runtime.metadata.list_import_runs()] == ["undone"] * 2
     assert await runtime.metadata.guild_ids() == [GUILD]
     assert await runtime.metadata.users([EVE]) == []
     assert runtime.search.index is not None
@@ -321,9 +321,9 @@ async def test_ids_of_other_messages_and_of_the_future_stay_out(move: ImportEnv)
     await move.consume()
     # The search index does not have this one yet.
     poll = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
-    asked = await move.app.call("create_message", ANN, {"poll": poll}, channel_id=TEXT)
-    for each in (own, asked):
-        move.old.say(TALK, [0], id=int(each["id"]))
+    requested = await move.app.call("create_message", ANN, {"poll": poll}, channel_id=TEXT)
+    for item in (own, requested):
+        move.old.say(TALK, [0], id=int(item["id"]))
     move.old.say(TALK, [0], id=first_id(move.runtime.wall_ms() + 86_400_000))
     assert losses(await move.whole()) == {"message_id_taken": 2, "message_from_future": 1}
     assert len(await move.ids(TALK)) == 35
@@ -348,7 +348,7 @@ async def test_an_import_never_enters_another_community(move: ImportEnv) -> None
     move.old.community = replace(move.old.community, id=GUILD)
     failed = await move.check()
     assert (failed["state"], failed["problem"]["reason"]) == ("failed", "guild_id_taken")
-    assert [each.token for each in await move.runtime.metadata.list_import_runs()] == [None]
+    assert [run.token for run in await move.runtime.metadata.list_import_runs()] == [None]
     for step in ("start", "resume", "undo"):
         with pytest.raises(ApiError) as caught:
             await move.step(step, owner="dan")
@@ -364,7 +364,7 @@ async def test_deleting_the_community_stops_its_import(move: ImportEnv) -> None:
     assert "resume" not in (await move.shown())["steps"]
     assert await move.runtime.metadata.guild_ids() == [GUILD]
     await move.whole()
-    assert [each.state for each in await move.runtime.metadata.list_import_runs()] == [
+    assert [run.state for run in await move.runtime.metadata.list_import_runs()] == [
         "undone",
         "done",
     ]
@@ -377,7 +377,7 @@ async def test_a_check_from_before_a_deletion_fails_at_its_start(move: ImportEnv
     await move.app.call("delete_guild", move.owner, guild_id=OLD)
     stale = await move.step("start")
     assert (stale["state"], stale["problem"]["reason"]) == ("failed", "community_deleted")
-    assert [each.token for each in await move.runtime.metadata.list_import_runs()] == [None, None]
+    assert [run.token for run in await move.runtime.metadata.list_import_runs()] == [None, None]
 
 
 @single_process
@@ -415,7 +415,7 @@ async def test_only_the_import_that_created_a_community_undoes_it(move: ImportEn
     for move.id in (early, stale):
         await move.step("undo")
         await move.rested()
-    states = [each.state for each in await move.runtime.metadata.list_import_runs()]
+    states = [run.state for run in await move.runtime.metadata.list_import_runs()]
     assert states == ["undone", "undone", "done", "done"]
     assert len(await move.ids(TALK)) == 35
 
@@ -444,7 +444,7 @@ async def test_nothing_of_a_deleted_community_is_in_its_next_import(move: Import
     async with aggregate.call_state.lock:
         await move.runtime.commit(aggregate, [], [aggregate.snapshot.required_guild], [])
     await move.whole()
-    assert await move.ids(TALK) == [old_id(each) for each in range(35)]
+    assert await move.ids(TALK) == [old_id(number) for number in range(35)]
 
 
 @single_process
@@ -463,5 +463,5 @@ async def test_the_report_names_a_missing_file_with_its_advice(
     move: ImportEnv, foreseen: list[str], reported: list[str]
 ) -> None:
     move.old.say(NEWS, [40], attachments=[ForeignAttachment(id=old_id(41), filename="a.txt")])
-    move.old.foreseen = [ImportLoss(reason=each) for each in (*foreseen, "json_torn")]
+    move.old.foreseen = [ImportLoss(reason=item) for item in (*foreseen, "json_torn")]
     assert losses(await move.whole()) == dict.fromkeys([*reported, "json_torn"], 1)

@@ -54,8 +54,8 @@ OPERATIONS_ON_MESSAGES = sorted(
 def test_every_operation_on_messages_has_the_scope_that_checks_access() -> None:
     expected = {
         name
-        for name, each in OPERATIONS.items()
-        if each.path.startswith("/channels/") and any(part in each.path for part in ABOUT_MESSAGES)
+        for name, item in OPERATIONS.items()
+        if item.path.startswith("/channels/") and any(part in item.path for part in ABOUT_MESSAGES)
     }
     assert len(expected) > 20
     assert expected <= {*OPERATIONS_ON_MESSAGES}
@@ -76,9 +76,9 @@ async def voice_channel(app: AppHarness, kind: int, *, deny: int) -> int:
         "type": kind,
         "permission_overwrites": [{"id": str(GUILD), "type": 0, "deny": str(deny)}],
     }
-    made = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    created = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 @pytest.mark.parametrize("name", OPERATIONS_ON_MESSAGES)
@@ -89,8 +89,8 @@ async def test_no_operation_on_messages_works_without_connect(app: AppHarness, n
         params["emoji_name"] = "👍"
     for kind in (ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE):
         params["channel_id"] = await voice_channel(app, kind, deny=P.CONNECT)
-        more: dict[str, Any] = {**params}
-        await app.expect_error(MISSING_ACCESS, name, BOB, FORMS.get(name), **more)
+        extra: dict[str, Any] = {**params}
+        await app.expect_error(MISSING_ACCESS, name, BOB, FORMS.get(name), **extra)
 
 
 @pytest.mark.parametrize(

@@ -42,8 +42,8 @@ class AnnouncementEnv:
 
     async def publish(self, *uploads: Any, **body: Any) -> Any:
         """Publish a new message of Ann, and return its place."""
-        made = await post(self.app, ANN, self.news, body or {"content": "News"}, *uploads)
-        at: Any = {"channel_id": self.news, "message_id": int(made["id"])}
+        created = await post(self.app, ANN, self.news, body or {"content": "News"}, *uploads)
+        at: Any = {"channel_id": self.news, "message_id": int(created["id"])}
         assert (await self.app.call("crosspost_message", ANN, **at))["flags"] == 1
         assert self.app.take_events() == ["MESSAGE_UPDATE"]
         return at
@@ -55,7 +55,7 @@ class AnnouncementEnv:
         found = await self.app.call("list_messages", BOB, channel_id=self.inbox)
         assert response_errors("list_messages", found) == []
         self.app.take_events()
-        return [each for each in found if each["flags"] & 2]
+        return [item for item in found if item["flags"] & 2]
 
     async def shown(self) -> Json:
         """Return the webhook."""
@@ -66,22 +66,20 @@ class AnnouncementEnv:
 
 @pytest.fixture
 async def news_env(app: AppHarness) -> AnnouncementEnv:
-    made = AnnouncementEnv(app)
+    env = AnnouncementEnv(app)
     news = {"name": "news", "type": 5}
-    made.news = int((await app.call("create_guild_channel", ANN, news, guild_id=GUILD))["id"])
-    made.inbox = int(
-        (await app.call("create_my_guild", BOB, {"name": "Club"}))["system_channel_id"]
-    )
-    body = {"webhook_channel_id": made.inbox}
-    followed = await app.call("follow_channel", BOB, body, channel_id=made.news)
-    assert followed["channel_id"] == str(made.news)
-    made.webhook = int(followed["webhook_id"])
+    env.news = int((await app.call("create_guild_channel", ANN, news, guild_id=GUILD))["id"])
+    env.inbox = int((await app.call("create_my_guild", BOB, {"name": "Club"}))["system_channel_id"])
+    body = {"webhook_channel_id": env.inbox}
+    followed = await app.call("follow_channel", BOB, body, channel_id=env.news)
+    assert followed["channel_id"] == str(env.news)
+    env.webhook = int(followed["webhook_id"])
     assert app.take_events()[-3:] == [
         "WEBHOOKS_UPDATE",
         "GUILD_AUDIT_LOG_ENTRY_CREATE",
         "MESSAGE_CREATE",
     ]
-    return made
+    return env
 
 
 async def test_following_creates_one_webhook_without_a_token(news_env: AnnouncementEnv) -> None:
@@ -145,7 +143,7 @@ async def test_a_crash_neither_loses_nor_repeats_a_copy(news_env: AnnouncementEn
     (row,) = await runtime.metadata.list_crossposts([at["message_id"]])
     await runtime.write([replace(row, copy_id=None)])
     await news_env.app.call("update_message", ANN, {"content": "Later"}, **at)
-    assert [each["content"] for each in await news_env.copies()] == ["Later"]
+    assert [item["content"] for item in await news_env.copies()] == ["Later"]
     assert await runtime.metadata.list_crossposts([at["message_id"]]) == [row]
 
 
@@ -165,7 +163,7 @@ async def test_only_deletions_arrive_after_following_has_stopped(news_env: Annou
     await app.call("update_message", ANN, {"content": "Buy now"}, **at)
     assert await news_env.copies() == before
     await app.call("delete_message", ANN, **at)
-    assert [each["flags"] for each in await news_env.copies()] == [2 | 8]
+    assert [item["flags"] for item in await news_env.copies()] == [2 | 8]
 
 
 async def test_a_closed_channel_reaches_only_followers_who_see_it(
@@ -187,7 +185,7 @@ async def test_a_closed_channel_reaches_only_followers_who_see_it(
     await rule(GUILD, 0)
     await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
     await news_env.publish(content="For all")
-    assert [each["content"] for each in await news_env.copies()] == ["For Bob"]
+    assert [item["content"] for item in await news_env.copies()] == ["For Bob"]
 
 
 @pytest.mark.parametrize("listed", [False, True])
@@ -245,8 +243,8 @@ async def test_publishing_has_its_rules(news_env: AnnouncementEnv) -> None:
     await app.expect_error(ALREADY_CROSSPOSTED, "crosspost_message", ANN, **at)
 
     async def place(who: int, channel: int, body: Json) -> Any:
-        made = await post(app, who, channel, body)
-        return {"channel_id": channel, "message_id": int(made["id"])}
+        created = await post(app, who, channel, body)
+        return {"channel_id": channel, "message_id": int(created["id"])}
 
     for error, who, channel, body in (
         (MISSING_PERMISSIONS, BOB, news_env.news, {"content": "x"}),

@@ -35,10 +35,10 @@ DAN, EVE = 1004, 1005
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    await made.leader.save([User(id=DAN, username="dan"), User(id=EVE, username="eve")])
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    await env.leader.save([User(id=DAN, username="dan"), User(id=EVE, username="eve")])
+    yield env
+    await env.close()
 
 
 async def expect_error(
@@ -50,13 +50,13 @@ async def expect_error(
 
 
 async def dm(app: AppHarness, one: int, other: int) -> int:
-    made = await app.call("create_dm", one, {"recipient_id": str(other)})
-    return int(made["id"])
+    created = await app.call("create_dm", one, {"recipient_id": str(other)})
+    return int(created["id"])
 
 
 async def group(app: AppHarness, *others: int) -> int:
-    made = await app.call("create_dm", ANN, {"recipients": [str(i) for i in others]})
-    return int(made["id"])
+    created = await app.call("create_dm", ANN, {"recipients": [str(i) for i in others]})
+    return int(created["id"])
 
 
 async def say(app: AppHarness, who: int, channel: int, content: str = "hi") -> dict[str, Any]:
@@ -71,21 +71,21 @@ def told(app: AppHarness) -> list[tuple[str, int | None]]:
 
 
 async def test_a_dm_opens_for_the_other_with_its_first_message(app: AppHarness):
-    made = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
-    assert made["type"] == 1
-    assert [user["username"] for user in made["recipients"]] == ["bob"]
-    assert "name" not in made
+    created = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    assert created["type"] == 1
+    assert [user["username"] for user in created["recipients"]] == ["bob"]
+    assert "name" not in created
     assert told(app) == [("CHANNEL_CREATE", ANN)]
     assert await app.call("list_private_channels", BOB) == []
-    sent = await say(app, ANN, int(made["id"]))
+    sent = await say(app, ANN, int(created["id"]))
     assert "guild_id" not in sent
     assert told(app) == [("CHANNEL_CREATE", BOB), ("MESSAGE_CREATE", None)]
     for me, other in ((ANN, "bob"), (BOB, "ann")):
         (listed,) = await app.call("list_private_channels", me)
-        assert listed["id"] == made["id"]
+        assert listed["id"] == created["id"]
         assert listed["last_message_id"] == sent["id"]
         assert [user["username"] for user in listed["recipients"]] == [other]
-    page = await app.call("list_messages", BOB, channel_id=int(made["id"]))
+    page = await app.call("list_messages", BOB, channel_id=int(created["id"]))
     assert [message["content"] for message in page] == ["hi"]
 
 
@@ -244,8 +244,8 @@ async def test_any_member_renames_a_group_and_its_owner_transfers_it(app: AppHar
     assert after["name"] == "The den"
     updates = [("CHANNEL_UPDATE", who) for who in (ANN, BOB, CAT)]
     assert told(app) == [*updates, ("MESSAGE_CREATE", None)]
-    (said,) = await app.call("list_messages", CAT, channel_id=channel)
-    assert (said["type"], said["content"]) == (4, "The den")
+    (reported,) = await app.call("list_messages", CAT, channel_id=channel)
+    assert (reported["type"], reported["content"]) == (4, "The den")
     wish = {"owner": str(BOB)}
     await expect_error(app, NOT_IN_DM, "update_channel", BOB, wish, channel_id=channel)
     await expect_error(
@@ -262,7 +262,7 @@ async def test_any_member_sets_and_removes_the_icon_of_a_group(app: AppHarness):
     told(app)
     where = {"channel_id": channel}
     path = f"channel-icons/{channel}"
-    directory = app.leader.metadata
+    store = app.leader.metadata
     updates = [*(("CHANNEL_UPDATE", who) for who in (ANN, BOB, CAT)), ("MESSAGE_CREATE", None)]
     hashes: list[str | None] = []
     for who, image in ((BOB, data_uri(still())), (CAT, data_uri(animation())), (ANN, None)):
@@ -270,7 +270,7 @@ async def test_any_member_sets_and_removes_the_icon_of_a_group(app: AppHarness):
         assert told(app) == updates
         (listed,) = await app.call("list_private_channels", CAT)
         assert listed["icon"] == after["icon"]
-        asset = await directory.asset(path)
+        asset = await store.asset(path)
         assert (asset and asset.hash) == after["icon"]
         hashes.append(after["icon"])
         # Setting the current values again changes nothing.
@@ -280,11 +280,11 @@ async def test_any_member_sets_and_removes_the_icon_of_a_group(app: AppHarness):
     assert first
     assert second
     assert (len(first), second[:2], third) == (32, "a_", None)
-    said = await app.call("list_messages", CAT, **where)
-    assert [(m["type"], m["content"], m["author"]["id"]) for m in said] == [
+    reported = await app.call("list_messages", CAT, **where)
+    assert [(m["type"], m["content"], m["author"]["id"]) for m in reported] == [
         (5, "", str(ANN)), (5, "", str(CAT)), (5, "", str(BOB)),
     ]  # fmt: skip
-    message = {**where, "message_id": int(said[0]["id"])}
+    message = {**where, "message_id": int(reported[0]["id"])}
     await expect_error(app, SYSTEM_MESSAGE, "delete_message", ANN, None, **message)
 
 
@@ -343,8 +343,8 @@ async def test_members_of_a_group_are_added_and_removed(app: AppHarness):
 async def test_system_messages_cannot_be_changed(app: AppHarness):
     channel = await group(app, BOB, CAT)
     await app.call("update_channel", ANN, {"name": "x"}, channel_id=channel)
-    (said,) = await app.call("list_messages", ANN, channel_id=channel)
-    where = {"channel_id": channel, "message_id": int(said["id"])}
+    (reported,) = await app.call("list_messages", ANN, channel_id=channel)
+    where = {"channel_id": channel, "message_id": int(reported["id"])}
     await expect_error(app, SYSTEM_MESSAGE, "update_message", ANN, {"content": "y"}, **where)
     await expect_error(app, SYSTEM_MESSAGE, "delete_message", ANN, None, **where)
 
@@ -361,8 +361,8 @@ async def test_a_group_gets_a_new_owner_and_ends_with_its_last_member(app: AppHa
         ("CHANNEL_UPDATE", CAT),
         ("MESSAGE_CREATE", None),
     ]
-    shown = await app.call("get_channel", CAT, channel_id=channel)
-    assert shown["owner_id"] == str(BOB)
+    result = await app.call("get_channel", CAT, channel_id=channel)
+    assert result["owner_id"] == str(BOB)
     # Messages stay.
     assert len(await app.call("list_messages", CAT, channel_id=channel)) == 2
     await app.call("delete_channel", CAT, channel_id=channel)
@@ -423,10 +423,10 @@ async def test_adding_a_user_to_a_dm_creates_a_group(app: AppHarness):
     await say(app, ANN, channel)
     told(app)
     where = {"channel_id": channel}
-    made = await app.call("add_group_dm_user", ANN, {}, **where, user_id=CAT)
-    assert (made["type"], made["owner_id"]) == (3, str(ANN))
-    assert made["id"] != str(channel)
-    assert [user["username"] for user in made["recipients"]] == ["bob", "cat"]
+    created = await app.call("add_group_dm_user", ANN, {}, **where, user_id=CAT)
+    assert (created["type"], created["owner_id"]) == (3, str(ANN))
+    assert created["id"] != str(channel)
+    assert [user["username"] for user in created["recipients"]] == ["bob", "cat"]
     assert sorted(told(app)) == [("CHANNEL_CREATE", who) for who in (ANN, BOB, CAT)]
     # The DM stays unchanged, and its members cannot be added.
     assert (await app.call("get_channel", BOB, **where))["type"] == 1
@@ -463,21 +463,21 @@ async def test_the_first_commit_of_a_group_lists_it_for_all_members(app: AppHarn
     async def watched(*args: Any) -> None:
         await commit(*args)
         shown = [await directory.open_dms(who) for who in (ANN, BOB, CAT)]
-        lists.extend([each.channel.id for each in one] for one in shown)
+        lists.extend([item.channel.id for item in one] for one in shown)
 
     directory.commit = watched
-    made = await group(app, BOB, CAT)
-    assert lists == [[made]] * 3
+    created = await group(app, BOB, CAT)
+    assert lists == [[created]] * 3
 
 
 async def test_guild_operations_on_dm_messages_have_their_own_error(app: AppHarness):
     """Expect code 50003 and not 50013, because the permission does not exist in DMs."""
     channel = await dm(app, ANN, BOB)
-    said = await say(app, ANN, channel)
-    where = {"channel_id": channel, "message_id": int(said["id"])}
+    message = await say(app, ANN, channel)
+    where = {"channel_id": channel, "message_id": int(message["id"])}
     await expect_error(app, NOT_IN_DM, "delete_message", BOB, **where)
     await expect_error(app, NOT_IN_DM, "update_message", BOB, {"flags": 4}, **where)
     await expect_error(app, NOT_IN_DM, "delete_all_message_reactions", BOB, **where)
-    body = {"messages": [said["id"], str(int(said["id"]) + 1)]}
+    body = {"messages": [message["id"], str(int(message["id"]) + 1)]}
     await expect_error(app, NOT_IN_DM, "bulk_delete_messages", BOB, body, channel_id=channel)
     await expect_error(app, NOT_IN_DM, "create_channel_invite", BOB, {}, channel_id=channel)

@@ -37,40 +37,40 @@ async def test_a_file_in_an_embed_is_not_listed_as_an_attachment(
         await uploaded_file(app, filename="chart.png"),
         await uploaded_file(app, "files[1]", b"other"),
     )
-    shown = await post(app, chart, other, embeds=[embed(place, "attachment://chart.png")])
-    url = url_of(shown, place)
+    result = await post(app, chart, other, embeds=[embed(place, "attachment://chart.png")])
+    url = url_of(result, place)
     assert url is not None
     assert url.startswith(f"http://localhost/cdn/attachments/{TEXT}/")
     assert "/chart.png?ex=" in url
-    assert [attachment["filename"] for attachment in shown["attachments"]] == ["a.txt"]
+    assert [attachment["filename"] for attachment in result["attachments"]] == ["a.txt"]
     event = next(event for commit in app.commits for event in commit.events)
     assert b"/chart.png?ex=" in bytes(event.data(app.leader.aggregates[GUILD]).embeds)
     app.clock.seconds += 7200
-    again = await app.call("get_message", ANN, **at(shown))
+    again = await app.call("get_message", ANN, **at(result))
     assert url_of(again, place) not in (None, url), "the address is signed anew"
 
     # An edit of the text keeps both files. So does one that names only the listed file.
-    await app.call("update_message", BOB, {"content": "x"}, **at(shown))
-    kept = [{"id": attachment["id"]} for attachment in shown["attachments"]]
-    edited = await app.call("update_message", BOB, {"attachments": kept}, **at(shown))
+    await app.call("update_message", BOB, {"content": "x"}, **at(result))
+    kept = [{"id": attachment["id"]} for attachment in result["attachments"]]
+    edited = await app.call("update_message", BOB, {"attachments": kept}, **at(result))
     assert url_of(edited, place) == url_of(again, place)
     assert len(edited["attachments"]) == 1
 
     # A bot sends the embed back exactly as it received it.
     body = {"embeds": [{**again["embeds"][0], "title": "new"}], "attachments": []}
-    edited = await app.call("update_message", BOB, body, **at(shown))
+    edited = await app.call("update_message", BOB, body, **at(result))
     assert (edited["embeds"][0]["title"], edited["attachments"]) == ("new", [])
     app.clock.seconds += 7200
-    later = await app.call("get_message", ANN, **at(shown))
+    later = await app.call("get_message", ANN, **at(result))
     assert url_of(later, place) not in (None, url_of(again, place))
 
     # A new file replaces the old one, which is deleted.
     new = await uploaded_file(app, data=b"new", filename="new.png")
     body = {"embeds": [embed(place, "attachment://new.png")], "attachments": [{"id": 0}]}
-    edited = await app.call("update_message", BOB, body, uploads=[new], **at(shown))
+    edited = await app.call("update_message", BOB, body, uploads=[new], **at(result))
     assert "/new.png?ex=" in (url_of(edited, place) or "")
     await follow(app)
-    record = app.leader.log.get(TEXT, int(shown["id"]))
+    record = app.leader.log.get(TEXT, int(result["id"]))
     assert record is not None
     assert b"new.png" in record
     assert b"chart.png" not in record
@@ -78,17 +78,17 @@ async def test_a_file_in_an_embed_is_not_listed_as_an_attachment(
 
 async def test_removing_the_embed_lists_its_file_as_an_attachment(app: AppHarness) -> None:
     chart = await uploaded_file(app, filename="chart.png")
-    shown = await post(app, chart, embeds=[embed("image", "attachment://chart.png")])
-    edited = await app.call("update_message", BOB, {"embeds": []}, **at(shown))
+    result = await post(app, chart, embeds=[embed("image", "attachment://chart.png")])
+    edited = await app.call("update_message", BOB, {"embeds": []}, **at(result))
     assert [attachment["filename"] for attachment in edited["attachments"]] == ["chart.png"]
 
 
 async def test_suppressed_embeds_are_left_out_and_their_files_are_listed(app: AppHarness) -> None:
     chart = await uploaded_file(app, filename="chart.png")
-    shown = await post(app, chart, embeds=[embed("image", "attachment://chart.png")])
-    hidden = await app.call("update_message", BOB, {"flags": 4}, **at(shown))
+    result = await post(app, chart, embeds=[embed("image", "attachment://chart.png")])
+    hidden = await app.call("update_message", BOB, {"flags": 4}, **at(result))
     assert (hidden["embeds"], len(hidden["attachments"])) == ([], 1)
-    again = await app.call("update_message", BOB, {"flags": 0}, **at(shown))
+    again = await app.call("update_message", BOB, {"flags": 0}, **at(result))
     assert (len(again["embeds"]), again["attachments"]) == (1, [])
 
 
@@ -105,16 +105,16 @@ async def test_suppressed_embeds_are_left_out_and_their_files_are_listed(app: Ap
 async def test_embeds_find_files_by_every_spelling_of_the_name(
     app: AppHarness, filename: str, url: str
 ) -> None:
-    shown = await post(
+    result = await post(
         app, await uploaded_file(app, filename=filename), embeds=[embed("image", url)]
     )
-    assert shown["attachments"] == []
-    assert "/cdn/attachments/" in (url_of(shown, "image") or "")
+    assert result["attachments"] == []
+    assert "/cdn/attachments/" in (url_of(result, "image") or "")
 
 
 async def test_an_embed_omits_the_image_of_a_missing_file(app: AppHarness) -> None:
-    shown = await post(app, embeds=[embed("image", "attachment://gone.png")])
-    assert url_of(shown, "image") is None
+    result = await post(app, embeds=[embed("image", "attachment://gone.png")])
+    assert url_of(result, "image") is None
 
 
 async def test_embeds_of_earlier_versions_show_their_files(app: AppHarness) -> None:

@@ -175,10 +175,10 @@ class Scene:
 
 @pytest.fixture
 async def scene(app: AppHarness) -> Scene:
-    made = Scene(app)
-    await made.write()
-    assert await made.shown() == WRITTEN
-    return made
+    created = Scene(app)
+    await created.write()
+    assert await created.shown() == WRITTEN
+    return created
 
 
 Path = tuple[Callable[[Scene], Awaitable[object]], set[str]]
@@ -369,16 +369,16 @@ async def test_a_deleted_account_leaves_no_name_and_a_purge_no_evidence(app: App
     }
     await scene.call("schedule_message", BOB, later)
     await rule(app, actions=[ALERT], **words)
-    said = await scene.make("create_message", BOB, {"content": "zqcurse0"}, channel_id=TEXT)
+    reported = await scene.make("create_message", BOB, {"content": "zqcurse0"}, channel_id=TEXT)
     reply = await scene.make("create_message", CAT, {"content": "oh"}, channel_id=TEXT)
-    for id in (said, reply):
+    for id in (reported, reply):
         await scene.call(
             "report_message", ANN, {"category": "spam"}, channel_id=TEXT, message_id=id
         )
     await rule(app, **NAMES | words | {"actions": [ALERT]})
     await scene.call("update_my_guild_member", BOB, {"nick": "zqcaught0"}, **GUILD_PARAMS)
     await scene.call("report_member", ANN, {"category": "spam"}, user_id=BOB, **GUILD_PARAMS)
-    await scene.call("delete_message", BOB, channel_id=TEXT, message_id=said)
+    await scene.call("delete_message", BOB, channel_id=TEXT, message_id=reported)
     assert (await remains(app)).keys() == PROFILE | {"curse"}
     entries = await app.leader.metadata.audit_entries(GUILD, 99)
     await operate(app, "delete_user", "bob")
@@ -420,15 +420,15 @@ OUTLASTS_ACCOUNTS = {
 
 
 async def test_each_table_with_text_has_a_rule_for_deleted_accounts() -> None:
-    directory = await memory_store()
+    store = await memory_store()
     statement = (
         "WITH RECURSIVE gone(name) AS (SELECT 'users' UNION SELECT t.name"
         " FROM gone, sqlite_schema t, pragma_foreign_key_list(t.name) k"
         " WHERE k.[table] = gone.name AND k.on_delete = 'CASCADE')"
         " SELECT name FROM gone WHERE name <> 'users'"
     )
-    cascading = {name for (name,) in await directory._database.read(lambda c: c.all(statement))}
-    await directory.close()
+    cascading = {name for (name,) in await store._database.read(lambda c: c.all(statement))}
+    await store.close()
     outlasting = {table.name for table in TABLES if table.text_columns} - cascading
     assert outlasting == {*" ".join(OUTLASTS_ACCOUNTS.values()).split()}
 

@@ -35,10 +35,10 @@ def of(message: Json, **more: Any) -> Json:
 
 async def post(app: AppHarness, who: int, channel: int, body: Json, *uploads: Any) -> Json:
     app.clock.seconds += 1
-    made = await app.call("create_message", who, body, uploads=uploads, channel_id=channel)
-    assert response_errors("create_message", made) == []
+    created = await app.call("create_message", who, body, uploads=uploads, channel_id=channel)
+    assert response_errors("create_message", created) == []
     app.take_events()
-    return made
+    return created
 
 
 async def deny(app: AppHarness, channel: int, permissions: int) -> None:
@@ -53,28 +53,30 @@ async def test_a_forward_outlasts_its_original(app: AppHarness) -> None:
     embed = {"title": "Plan", "image": {"url": "attachment://b.png"}}
     files = await uploaded_file(app), await uploaded_file(app, "files[1]", b"png", filename="b.png")
     first = await post(app, ANN, HIDDEN, {"content": f"<@{BOB}>", "embeds": [embed]}, *files)
-    made = await app.call("create_message", CAT, of(first), channel_id=TEXT)
+    created = await app.call("create_message", CAT, of(first), channel_id=TEXT)
     ((_, _, told),) = await InteractionEnv(app).events()
     assert schema_errors("MessageResponse", told, "") == []
-    assert told["message_snapshots"] == made["message_snapshots"]
+    assert told["message_snapshots"] == created["message_snapshots"]
     await attachments.step(app.leader)
     await app.call("delete_message", ANN, channel_id=HIDDEN, message_id=int(first["id"]))
     await attachments.step(app.leader)
-    assert await app.call("list_messages", BOB, channel_id=TEXT) == [made]
-    own = [made[key] for key in ("type", "flags", "content", "mentions", "attachments", "embeds")]
+    assert await app.call("list_messages", BOB, channel_id=TEXT) == [created]
+    own = [
+        created[key] for key in ("type", "flags", "content", "mentions", "attachments", "embeds")
+    ]
     assert own == [0, 1 << 14, "", [], [], []]
-    assert made["message_reference"] == of(first)["message_reference"] | {"guild_id": str(GUILD)}
-    assert "referenced_message" not in made
-    inner = made["message_snapshots"][0]["message"]
+    assert created["message_reference"] == of(first)["message_reference"] | {"guild_id": str(GUILD)}
+    assert "referenced_message" not in created
+    inner = created["message_snapshots"][0]["message"]
     for key in ("content", "mentions", "timestamp"):
         assert inner[key] == first[key]
-    rows = await app.leader.metadata.message_files([int(made["id"])])
+    rows = await app.leader.metadata.message_files([int(created["id"])])
     assert [(row.channel_id, row.blob) for row in rows] == [(TEXT, file.blob) for file in files]
     assert f"/{TEXT}/{rows[0].id}/a.txt" in inner["attachments"][0]["url"]
     assert f"/{TEXT}/{rows[1].id}/b.png" in inner["embeds"][0]["image"]["url"]
-    again = (await post(app, BOB, TEXT, of(made)))["message_snapshots"][0]["message"]
+    again = (await post(app, BOB, TEXT, of(created)))["message_snapshots"][0]["message"]
     assert (again["timestamp"], again["mentions"]) == (first["timestamp"], first["mentions"])
-    at: Any = {"channel_id": TEXT, "message_id": int(made["id"])}
+    at: Any = {"channel_id": TEXT, "message_id": int(created["id"])}
     await app.expect_error(INVALID_MESSAGE_TYPE, "update_message", CAT, {"content": "x"}, **at)
 
 
@@ -88,10 +90,10 @@ async def test_a_forward_needs_the_permissions_of_both_channels(app: AppHarness)
         (HIDDEN, P.READ_MESSAGE_HISTORY),
     ):
         await deny(app, channel, needed)
-        refused = await app.expect_error(
+        error = await app.expect_error(
             MISSING_PERMISSIONS, "create_message", CAT, of(secret), channel_id=TEXT
         )
-        assert refused.missing_permissions == needed
+        assert error.missing_permissions == needed
     dm = await app.call("create_dm", ANN, {"recipient_id": CAT})
     private = await post(app, ANN, int(dm["id"]), {"content": "between us"})
     await app.expect_error(UNKNOWN_CHANNEL, "create_message", BOB, of(private), channel_id=TEXT)

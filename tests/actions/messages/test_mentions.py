@@ -19,10 +19,10 @@ BOT = 1005
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    made.clock.seconds += 10
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    env.clock.seconds += 10
+    yield env
+    await env.close()
 
 
 async def say(app: AppHarness, who: int, content: str, channel: int = TEXT) -> int:
@@ -35,9 +35,9 @@ async def listed(app: AppHarness, who: int, **query: Any) -> list[str]:
     """Return the text of the listed messages, after all sent messages have been counted."""
     while await unread.step(app.leader):
         pass
-    asked = {name: str(value) for name, value in query.items()}
-    found = await app.call("list_recent_mentions", who, query=asked)
-    return [each["content"] for each in found]
+    requested = {name: str(value) for name, value in query.items()}
+    found = await app.call("list_recent_mentions", who, query=requested)
+    return [item["content"] for item in found]
 
 
 async def test_mentions_are_listed_newest_first(app: AppHarness):
@@ -159,8 +159,8 @@ async def test_a_dismissed_mention_does_not_return(app: AppHarness):
 
 
 async def test_dms_list_only_real_mentions(app: AppHarness):
-    made = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
-    channel = int(made["id"])
+    created = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    channel = int(created["id"])
     await say(app, ANN, "hi", channel)
     await say(app, ANN, f"hi <@{CAT}>", channel)
     assert await listed(app, CAT) == [f"hi <@{CAT}>"]
@@ -230,8 +230,8 @@ async def test_read_mentions_are_deleted_after_a_week(app: AppHarness):
 
 
 async def test_mentions_in_a_dm_are_kept_until_everyone_has_read_them(app: AppHarness):
-    made = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
-    channel = int(made["id"])
+    created = await app.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    channel = int(created["id"])
     sent = await say(app, ANN, "hi", channel)
     where = {"channel_id": channel, "message_id": sent}
     await app.call("ack_message", BOB, **where)
@@ -261,10 +261,10 @@ async def test_a_dismissal_is_deleted_with_its_mention(app: AppHarness):
     sent = await say(app, ANN, f"<@{CAT}>")
     await listed(app, CAT)
     await app.call("delete_recent_mention", CAT, message_id=sent)
-    directory = app.leader.metadata
-    assert len((await directory.user_state(CAT)).dismissed_mentions) == 1
+    store = app.leader.metadata
+    assert len((await store.user_state(CAT)).dismissed_mentions) == 1
     await trimmed(app)
-    assert len((await directory.user_state(CAT)).dismissed_mentions) == 1
+    assert len((await store.user_state(CAT)).dismissed_mentions) == 1
     app.clock.seconds += 8 * DAY_S
     await trimmed(app)
-    assert (await directory.user_state(CAT)).dismissed_mentions == []
+    assert (await store.user_state(CAT)).dismissed_mentions == []

@@ -19,11 +19,11 @@ DAN = 1004
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    made.leader.settings.scale = made.entry.settings.scale = 1000.0
-    await made.leader.write([User(id=DAN, username="dan")])
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    env.leader.settings.scale = env.entry.settings.scale = 1000.0
+    await env.leader.write([User(id=DAN, username="dan")])
+    yield env
+    await env.close()
 
 
 async def say(app: AppHarness, who: int, content: str = "hi", **more: Any) -> dict[str, Any]:
@@ -57,16 +57,16 @@ async def test_simultaneous_edits_are_both_kept(app: AppHarness):
         app.call("update_message", CAT, {"flags": 4}, **at(message)),
     ]
     await asyncio.gather(*edits)
-    shown = await app.call("get_message", ANN, **at(message))
-    assert (shown["content"], shown["flags"]) == (f"now <@{DAN}>", 4)
-    assert [user["username"] for user in shown["mentions"]] == ["dan"]
+    result = await app.call("get_message", ANN, **at(message))
+    assert (result["content"], result["flags"]) == (f"now <@{DAN}>", 4)
+    assert [user["username"] for user in result["mentions"]] == ["dan"]
 
 
 async def test_slow_mode_applies_to_simultaneous_messages(app: AppHarness):
     await app.call("update_channel", ANN, {"rate_limit_per_user": 30}, channel_id=TEXT)
     both = [say(app, BOB, f"<@{DAN}>"), say(app, BOB, f"<@{DAN}>")]
-    answers = await asyncio.gather(*both, return_exceptions=True)
-    (refused,) = [answer for answer in answers if isinstance(answer, ApiError)]
+    responses = await asyncio.gather(*both, return_exceptions=True)
+    (refused,) = [answer for answer in responses if isinstance(answer, ApiError)]
     assert refused.error is SLOWMODE
     assert len(await app.call("list_messages", ANN, channel_id=TEXT)) == 1
 
@@ -75,8 +75,8 @@ async def test_simultaneous_deletes_leave_one_audit_log_entry(app: AppHarness):
     message = await say(app, BOB)
     app.take_events()
     gone = [app.call("delete_message", who, **at(message)) for who in (ANN, CAT)]
-    answers = await asyncio.gather(*gone, return_exceptions=True)
-    (refused,) = [answer for answer in answers if isinstance(answer, ApiError)]
+    responses = await asyncio.gather(*gone, return_exceptions=True)
+    (refused,) = [answer for answer in responses if isinstance(answer, ApiError)]
     assert refused.error is UNKNOWN_MESSAGE
     assert app.take_events() == ["MESSAGE_DELETE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     assert len(await app.leader.metadata.audit_entries(GUILD, 10)) == 1
@@ -90,9 +90,9 @@ async def test_a_reply_contains_users_who_are_not_cached(app: AppHarness):
         aggregate = await app.leader.load_aggregate(GUILD)
         events = [event for commit in app.commits for event in commit.events]
         app.commits.clear()
-        told = [event.data(aggregate) for event in events if isinstance(event, MessageCreate)]
-        shown = [msgspec.json.decode(msgspec.json.encode(each)) for each in told]
-        found = [each.get("referenced_message") or each for each in shown]
+        received = [event.data(aggregate) for event in events if isinstance(event, MessageCreate)]
+        shown = [msgspec.json.decode(msgspec.json.encode(item)) for item in received]
+        found = [item.get("referenced_message") or item for item in shown]
         return [[u["username"] for u in (one["author"], *one["mentions"])] for one in found]
 
     app.commits.clear()
@@ -158,11 +158,11 @@ async def test_bots_need_the_message_content_intent_to_read_texts(
     assert own["referenced_message"]["content"] == reads[0]
     await say(app, CAT, "other", **to(own))
     page = await app.call("list_messages", BOT, channel_id=TEXT)
-    contents = [each["content"] for each in reversed(page)]
+    contents = [item["content"] for item in reversed(page)]
     assert contents == [*reads, f"hey <@{BOT}>", "mine", "other" if flags else ""]
-    assert [len(each["embeds"]) for each in reversed(page)] == [bool(flags), 0, 0, 0]
+    assert [len(item["embeds"]) for item in reversed(page)] == [bool(flags), 0, 0, 0]
     # Access to a referenced message depends on that message, not on the reply.
-    assert [each["referenced_message"]["content"] for each in page[:2]] == ["mine", reads[0]]
+    assert [item["referenced_message"]["content"] for item in page[:2]] == ["mine", reads[0]]
     one = await app.call("get_message", BOT, **at(first))
     assert (one["content"], len(one["embeds"])) == (reads[0], bool(flags))
     await app.call("create_pin", ANN, **at(first))
@@ -174,4 +174,4 @@ async def test_bots_need_the_message_content_intent_to_read_texts(
     await app.call("create_message", BOT, {"content": "hello"}, channel_id=dm)
     await app.call("create_message", BOB, {"content": "private"}, channel_id=dm)
     page = await app.call("list_messages", BOT, channel_id=dm)
-    assert [each["content"] for each in page] == ["private", "hello"]
+    assert [item["content"] for item in page] == ["private", "hello"]

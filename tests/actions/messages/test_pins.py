@@ -26,11 +26,11 @@ PINNED = ["MESSAGE_UPDATE", "CHANNEL_PINS_UPDATE"]
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    made.leader.settings.scale = made.entry.settings.scale = 1000.0
-    yield made
-    assert await made.leader.log.check(decode_record) == []
-    await made.close()
+    env = await AppHarness.build(request.param)
+    env.leader.settings.scale = env.entry.settings.scale = 1000.0
+    yield env
+    assert await env.leader.log.check(decode_record) == []
+    await env.close()
 
 
 async def say(app: AppHarness, content: str = "hi", who: int = BOB) -> int:
@@ -61,20 +61,20 @@ async def pins(app: AppHarness, who: int = BOB, **query: str) -> tuple[list[str]
 async def test_pinning_and_unpinning_send_events(app: AppHarness, prefix: str):
     message = await say(app)
     await app.call(f"{prefix}create_pin", CAT, **at(message), reason="important")
-    told = [event for commit in app.commits for event in commit.events]
+    received = [event for commit in app.commits for event in commit.events]
     aggregate = await app.entry.load_aggregate(GUILD)
     assert app.take_events() == [*PINNED, "MESSAGE_CREATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     pinned_at = "2027-01-15T08:16:40.000000+00:00"
-    assert told[0].data(aggregate).pinned is True
-    assert told[1].data(aggregate) == {
+    assert received[0].data(aggregate).pinned is True
+    assert received[1].data(aggregate) == {
         "channel_id": str(TEXT),
         "last_pin_timestamp": pinned_at,
         "guild_id": str(GUILD),
     }
-    entry = told[3].data(aggregate)
+    entry = received[3].data(aggregate)
     assert (entry.action_type, entry.target_id, entry.reason) == (74, str(BOB), "important")
     page = await app.call("list_messages", BOB, channel_id=TEXT)
-    assert [each["pinned"] for each in page] == [False, True]
+    assert [item["pinned"] for item in page] == [False, True]
     assert page[0]["type"] == 6
     assert page[0]["author"]["id"] == str(CAT)
     assert page[0]["message_reference"] == {
@@ -96,11 +96,11 @@ async def test_pinning_and_unpinning_send_events(app: AppHarness, prefix: str):
     await app.call(f"{prefix}create_pin", CAT, **at(message))
     assert app.take_events() == []
     await app.call(f"{prefix}delete_pin", CAT, **at(message))
-    told = [event for commit in app.commits for event in commit.events]
+    received = [event for commit in app.commits for event in commit.events]
     assert app.take_events() == [*PINNED, "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    assert told[0].data(aggregate).pinned is False
-    assert told[1].data(aggregate)["last_pin_timestamp"] is None
-    assert told[2].data(aggregate).action_type == 75
+    assert received[0].data(aggregate).pinned is False
+    assert received[1].data(aggregate)["last_pin_timestamp"] is None
+    assert received[2].data(aggregate).action_type == 75
     await app.call(f"{prefix}delete_pin", CAT, **at(message))
     assert app.take_events() == []
     assert await pins(app) == ([], False)
@@ -182,8 +182,8 @@ async def test_pinning_needs_the_pin_messages_permission(app: AppHarness):
 
 
 async def test_pins_in_a_dm_need_no_permission(app: AppHarness):
-    made = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
-    where = {"channel_id": int(made["id"])}
+    created = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    where = {"channel_id": int(created["id"])}
     message = await app.call("create_message", ANN, {"content": "hello"}, **where)
     await app.call("create_pin", BOB, message_id=int(message["id"]), **where)
 
@@ -243,22 +243,22 @@ async def test_a_bulk_delete_removes_many_messages(app: AppHarness):
     await app.call("delete_message", BOB, **at(ids[3]))
     app.take_events()
     await bulk(app, ids)
-    told = [event for commit in app.commits for event in commit.events]
+    received = [event for commit in app.commits for event in commit.events]
     assert app.take_events() == ["MESSAGE_DELETE_BULK", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     aggregate = await app.entry.load_aggregate(GUILD)
-    assert told[0].data(aggregate) == {
+    assert received[0].data(aggregate) == {
         "ids": [str(i) for i in ids[:3]],
         "channel_id": str(TEXT),
         "guild_id": str(GUILD),
     }
-    entry = told[1].data(aggregate)
+    entry = received[1].data(aggregate)
     assert (entry.action_type, entry.target_id, bytes(entry.options)) == (
         73,
         str(TEXT),
         b'{"count":"3"}',
     )
     page = await app.call("list_messages", BOB, channel_id=TEXT)
-    assert [each["type"] for each in page] == [6]
+    assert [item["type"] for item in page] == [6]
     rows = await app.leader.log.journal(0, 1000)
     assert [id for _, _, id in rows[-1].entries] == ids[:3]
     # All messages are deleted already, so that no event is sent.

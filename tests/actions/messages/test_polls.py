@@ -45,10 +45,10 @@ def question(*texts: str, **more: Any) -> Json:
 
 async def ask(app: AppHarness, who: int = BOB, **more: Any) -> dict[str, int]:
     """Post a poll, and return its place."""
-    made = await app.call("create_message", who, {"poll": question(**more)}, channel_id=TEXT)
-    assert response_errors("create_message", made) == []
+    created = await app.call("create_message", who, {"poll": question(**more)}, channel_id=TEXT)
+    assert response_errors("create_message", created) == []
     app.take_events()
-    return {"channel_id": TEXT, "message_id": int(made["id"])}
+    return {"channel_id": TEXT, "message_id": int(created["id"])}
 
 
 async def vote(app: AppHarness, who: int, at: Any, *answers: int) -> None:
@@ -65,7 +65,7 @@ async def results(app: AppHarness) -> list[dict[str, str]]:
     messages = await app.call("list_messages", BOB, channel_id=TEXT)
     assert response_errors("list_messages", messages) == []
     found = [message["embeds"][0] for message in messages if message["type"] == 46]
-    return [{field["name"]: field["value"] for field in each["fields"]} for each in found]
+    return [{field["name"]: field["value"] for field in item["fields"]} for item in found]
 
 
 async def test_users_vote_change_their_vote_and_take_it_back(app: AppHarness) -> None:
@@ -132,8 +132,8 @@ async def test_wrong_polls_are_rejected_with_their_path(app: AppHarness) -> None
     ):
         app.clock.seconds += 5
         body = {"poll": poll}
-        refused = await app.expect_error(INVALID_FORM, "create_message", BOB, body, channel_id=TEXT)
-        errors = refused.extra["errors"]["poll"]
+        error = await app.expect_error(INVALID_FORM, "create_message", BOB, body, channel_id=TEXT)
+        errors = error.extra["errors"]["poll"]
         for key in path.split("."):
             errors = errors[key]
         assert "_errors" in errors
@@ -222,12 +222,12 @@ async def test_a_restored_poll_has_its_votes_and_gets_its_result(app: AppHarness
     await undo(app)
     app.clock.seconds += 24 * HOUR_S
     await end_due_polls(app.leader)
-    assert [each["victor_answer_text"] for each in await results(app)] == ["Coffee"]
+    assert [item["victor_answer_text"] for item in await results(app)] == ["Coffee"]
 
 
 async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(app: AppHarness) -> None:
-    made = await app.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
-    there: Any = {"channel_id": int(made["id"])}
+    created = await app.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
+    there: Any = {"channel_id": int(created["id"])}
     poll = await app.call("create_message", BOB, {"poll": question(duration=1)}, **there)
     at = there | {"message_id": int(poll["id"])}
     await vote(app, CAT, at, 1)
@@ -236,12 +236,12 @@ async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(app: AppHarn
     await app.expect_error(THREAD_ARCHIVED, "create_poll_vote", ANN, {"answer_ids": [1]}, **at)
     app.clock.seconds += HOUR_S
     await end_due_polls(app.leader)
-    assert [each["type"] for each in await app.call("list_messages", BOB, **there)] == [46, 0]
+    assert [item["type"] for item in await app.call("list_messages", BOB, **there)] == [46, 0]
 
 
 async def test_an_open_poll_keeps_a_quiet_thread_active(app: AppHarness) -> None:
-    made = await app.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
-    there: Any = {"channel_id": int(made["id"])}
+    created = await app.call("create_thread", BOB, {"name": "t", "type": 11}, channel_id=TEXT)
+    there: Any = {"channel_id": int(created["id"])}
     poll = await app.call("create_message", BOB, {"poll": question(duration=168)}, **there)
     app.clock.seconds += 96 * HOUR_S
     await archive_idle(app.leader)
@@ -308,5 +308,7 @@ async def test_webhooks_and_interactions_post_polls(app: AppHarness) -> None:
     assert refused.value.error is POLL_STAYS
     app.clock.seconds += HOUR_S
     await end_due_polls(app.leader)
-    authors = [each["author"]["username"] for each in await play.history() if each["type"] == 46]
+    authors = [
+        message["author"]["username"] for message in await play.history() if message["type"] == 46
+    ]
     assert authors == ["hook", "robot", "robot", "robot"]

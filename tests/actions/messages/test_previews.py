@@ -56,14 +56,14 @@ class Site:
 
 @pytest.fixture
 async def site() -> AsyncIterator[Site]:
-    made = Site()
+    created = Site()
     app = web.Application()
-    app.router.add_get("/{path:.*}", made.answer)
+    app.router.add_get("/{path:.*}", created.answer)
     runner = web.AppRunner(app)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
-    made.url = f"http://127.0.0.1:{runner.addresses[0][1]}"
-    yield made
+    created.url = f"http://127.0.0.1:{runner.addresses[0][1]}"
+    yield created
     await runner.cleanup()
 
 
@@ -91,9 +91,11 @@ class PreviewEnv:
     async def post(self, content: str, **more: Any) -> dict[str, Any]:
         """Send a message and return it as it is when all previews are there."""
         body = {"content": content, **more}
-        made = await self.app.call("create_message", BOB, body, channel_id=TEXT)
-        assert [embed["type"] for embed in made["embeds"]] == ["rich"] * len(more.get("embeds", ()))
-        return await self.again(made)
+        created = await self.app.call("create_message", BOB, body, channel_id=TEXT)
+        assert [embed["type"] for embed in created["embeds"]] == ["rich"] * len(
+            more.get("embeds", ())
+        )
+        return await self.again(created)
 
     async def edit(self, message: dict[str, Any], who: int = BOB, **body: Any) -> dict[str, Any]:
         at = int(message["id"])
@@ -241,7 +243,7 @@ async def test_huge_and_endless_pages_are_read_up_to_a_limit(site: Site, shown: 
         "/huge", page("Huge", " " * MAX_PAGE_BYTES + "<meta name=description content=a>")
     )
     found = (await shown.post(f"{huge} {site.url}/endless"))["embeds"]
-    assert [(each["title"], "description" in each) for each in found] == [
+    assert [(item["title"], "description" in item) for item in found] == [
         ("Huge", False),
         ("Endless", False),
     ]
@@ -271,8 +273,8 @@ async def test_a_message_deleted_meanwhile_leaves_no_file(
     site.add("/cat.png", noise(30, 30), "image/png")
     url = site.add("/a", page("A", "<meta property=og:image content=cat.png>"))
     body = {"content": url}
-    made = await app.call("create_message", BOB, body, channel_id=TEXT)
-    await app.call("delete_message", BOB, channel_id=TEXT, message_id=int(made["id"]))
+    created = await app.call("create_message", BOB, body, channel_id=TEXT)
+    await app.call("delete_message", BOB, channel_id=TEXT, message_id=int(created["id"]))
     await wait_until(lambda: not shown.previews.pending)
     assert site.asked == ["/a", "/cat.png"]
     assert await app.leader.metadata.unclaimed_files(1 << 62, 10) == []

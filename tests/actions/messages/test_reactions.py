@@ -32,11 +32,11 @@ NEXT = 3000
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    made.leader.settings.scale = made.entry.settings.scale = 1000.0
-    yield made
-    assert await made.leader.log.check(decode_record) == []
-    await made.close()
+    env = await AppHarness.build(request.param)
+    env.leader.settings.scale = env.entry.settings.scale = 1000.0
+    yield env
+    assert await env.leader.log.check(decode_record) == []
+    await env.close()
 
 
 @pytest.fixture
@@ -333,8 +333,8 @@ async def test_emojis_of_other_guilds_need_a_permission(app: AppHarness, message
     await app.call("add_my_message_reaction", CAT, **away)
     app.commits.pop()
     await app.call("delete_my_message_reaction", BOB, **away)
-    told = [event for commit in app.commits for event in commit.events]
-    assert [(e.name, e.emoji.name, e.emoji.animated) for e in told] == [
+    received = [event for commit in app.commits for event in commit.events]
+    assert [(e.name, e.emoji.name, e.emoji.animated) for e in received] == [
         ("MESSAGE_REACTION_ADD", "away", True),
         ("MESSAGE_REACTION_REMOVE", "away", True),
     ]

@@ -16,9 +16,9 @@ HOUR_S = 3600
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    yield env
+    await env.close()
 
 
 async def say(app: AppHarness, content: str, channel: int = TEXT) -> dict[str, int]:
@@ -31,24 +31,24 @@ async def listed(app: AppHarness, who: int = BOB) -> list[tuple[str | None, str 
     """Return the text and the reminder of the saved messages."""
     found = await app.call("list_saved_messages", who)
     return [
-        (each["message"] and each["message"]["content"], each["save_data"]["due_at"])
-        for each in found
+        (item["message"] and item["message"]["content"], item["save_data"]["due_at"])
+        for item in found
     ]
 
 
 def reminders(app: AppHarness) -> list[MessageReminderDue]:
     """Return the events of the last reminders. There must be some."""
-    told = [event for commit in app.commits for event in commit.events]
-    assert told
-    return [event for event in told if isinstance(event, MessageReminderDue)]
+    received = [event for commit in app.commits for event in commit.events]
+    assert received
+    return [event for event in received if isinstance(event, MessageReminderDue)]
 
 
 async def test_messages_are_saved_and_removed(app: AppHarness) -> None:
     one, two = await say(app, "one"), await say(app, "two")
     app.take_events()
-    shown = await app.call("save_message", BOB, {}, **one)
-    assert shown["message"]["content"] == shown["save_data"]["message_summary"] == "one"
-    assert shown["save_data"]["guild_id"] == str(GUILD)
+    result = await app.call("save_message", BOB, {}, **one)
+    assert result["message"]["content"] == result["save_data"]["message_summary"] == "one"
+    assert result["save_data"]["guild_id"] == str(GUILD)
     assert app.take_events() == ["SAVED_MESSAGE_CREATE"]
     app.clock.seconds += 1
     await app.call("save_message", BOB, {}, **two)

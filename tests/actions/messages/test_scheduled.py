@@ -23,9 +23,9 @@ HOUR_S = 3600
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    yield env
+    await env.close()
 
 
 async def schedule(app: AppHarness, content: str, **more: Any) -> dict[str, Any]:
@@ -37,13 +37,13 @@ async def schedule(app: AppHarness, content: str, **more: Any) -> dict[str, Any]
 
 async def posted(app: AppHarness) -> list[str]:
     """Return the texts in the channel, newest first."""
-    return [each["content"] for each in await app.call("list_messages", ANN, channel_id=TEXT)]
+    return [item["content"] for item in await app.call("list_messages", ANN, channel_id=TEXT)]
 
 
 async def test_a_message_is_sent_once_at_its_time(app: AppHarness) -> None:
     first = await app.call("create_message", ANN, {"content": "who?"}, channel_id=TEXT)
-    made = await schedule(app, " good morning ", reply_to=first["id"])
-    assert (made["content"], made["error"]) == ("good morning", None)
+    created = await schedule(app, " good morning ", reply_to=first["id"])
+    assert (created["content"], created["error"]) == ("good morning", None)
     await send_due_messages(app.leader)
     assert await posted(app) == ["who?"]
     app.clock.seconds += HOUR_S
@@ -73,8 +73,8 @@ async def test_a_repeated_request_schedules_nothing_more(app: AppHarness) -> Non
     name = await announce_upload(app)
     await put_upload(app.leader, name, pieces(b"hello"))
     files = [{"id": "0", "uploaded_filename": name}]
-    made = await schedule(app, "once", attachments=files, **once)
-    assert await schedule(app, "once", attachments=files, **once) == made
+    created = await schedule(app, "once", attachments=files, **once)
+    assert await schedule(app, "once", attachments=files, **once) == created
     assert len(await app.call("list_scheduled_messages", BOB)) == 1
     app.clock.seconds += HOUR_S
     # The message that is scheduled now is sent before its author asks again.
@@ -113,7 +113,7 @@ async def test_permissions_are_checked_again(app: AppHarness) -> None:
     await _refused(app, MISSING_ACCESS, channel_id=str(HIDDEN))
     await _refused(app, INVALID_FORM, scheduled_at="soon")
     await _refused(app, INVALID_FORM, content="  ")
-    made = await schedule(app, "hello")
+    created = await schedule(app, "hello")
     mute = {"type": 0, "allow": "0", "deny": str(int(P.SEND_MESSAGES))}
     place: dict[str, Any] = {"channel_id": TEXT, "overwrite_id": GUILD}
     await app.call("set_channel_permission_overwrite", ANN, mute, **place)
@@ -122,12 +122,12 @@ async def test_permissions_are_checked_again(app: AppHarness) -> None:
     await send_due_messages(app.leader)
     assert app.take_events() == ["SCHEDULED_MESSAGE_REFUSED"]
     (kept,) = await app.call("list_scheduled_messages", BOB)
-    refusal = {"code": MISSING_PERMISSIONS.code, "message": MISSING_PERMISSIONS.text}
-    assert kept == {**made, "error": refusal}
+    rejection = {"code": MISSING_PERMISSIONS.code, "message": MISSING_PERMISSIONS.text}
+    assert kept == {**created, "error": rejection}
     await app.call("delete_channel_permission_overwrite", ANN, **place)
     await send_due_messages(app.leader)
     assert await posted(app) == []
-    await app.call("update_scheduled_message", BOB, {}, scheduled_id=int(made["id"]))
+    await app.call("update_scheduled_message", BOB, {}, scheduled_id=int(created["id"]))
     await send_due_messages(app.leader)
     assert await posted(app) == ["hello"]
 
@@ -184,19 +184,19 @@ async def with_file(app: AppHarness, content: str = "", **more: Any) -> dict[str
     name = await announce_upload(app)
     await put_upload(app.leader, name, pieces(b"hello"))
     files = [{"id": "0", "uploaded_filename": name, "description": "a note"}]
-    made = await schedule(app, content, attachments=files, **more)
+    created = await schedule(app, content, attachments=files, **more)
     assert await app.leader.metadata.upload(name) is None
-    return made
+    return created
 
 
 async def test_files_and_stickers_wait_with_their_message(app: AppHarness) -> None:
-    directory = app.leader.metadata
+    store = app.leader.metadata
     sticker = await make_sticker(app)
-    made = await with_file(app, sticker_ids=[sticker["id"]])
-    (file,) = made["attachments"]
+    created = await with_file(app, sticker_ids=[sticker["id"]])
+    (file,) = created["attachments"]
     assert (file["size"], file["description"]) == (5, "a note")
-    assert [item["name"] for item in made["sticker_items"]] == [sticker["name"]]
-    assert await directory.user_file_bytes(BOB) == 5
+    assert [item["name"] for item in created["sticker_items"]] == [sticker["name"]]
+    assert await store.user_file_bytes(BOB) == 5
     # Only the author gets an address, and the file stays as long as the message.
     for who, found in ((ANN, 0), (BOB, 1)):
         wish = {"attachment_urls": [file["url"]]}
@@ -208,11 +208,11 @@ async def test_files_and_stickers_wait_with_their_message(app: AppHarness) -> No
     await send_due_messages(app.leader)
     (sent,) = await app.call("list_messages", ANN, channel_id=TEXT)
     assert sent["attachments"][0]["id"] == file["id"]
-    assert sent["sticker_items"] == made["sticker_items"]
+    assert sent["sticker_items"] == created["sticker_items"]
     assert await app.call("list_scheduled_messages", BOB) == []
     await follow(app)
     assert await collect_files(app.leader) == 0
-    row = await directory.file(int(file["id"]))
+    row = await store.file(int(file["id"]))
     assert row is not None
     assert (row.message_id, row.scheduled_id) == (int(sent["id"]), None)
 
@@ -229,10 +229,13 @@ async def test_automod_reads_the_descriptions_of_files(app: AppHarness) -> None:
 
 
 async def test_files_are_deleted_with_their_message(app: AppHarness) -> None:
-    made = await with_file(app, "look")
-    where = {"scheduled_id": int(made["id"])}
+    created = await with_file(app, "look")
+    where = {"scheduled_id": int(created["id"])}
     blank = await app.call("update_scheduled_message", BOB, {"content": ""}, **where)
-    assert (blank["content"], blank["attachments"][0]["id"]) == ("", made["attachments"][0]["id"])
+    assert (blank["content"], blank["attachments"][0]["id"]) == (
+        "",
+        created["attachments"][0]["id"],
+    )
     await app.call("delete_scheduled_message", BOB, **where)
     assert await app.leader.metadata.user_file_bytes(BOB) == 0
     where = {"scheduled_id": int((await schedule(app, "text"))["id"])}
@@ -244,7 +247,7 @@ async def test_files_are_deleted_with_their_message(app: AppHarness) -> None:
 
 async def test_a_crash_sends_no_file_twice(app: AppHarness) -> None:
     """The server died after it had posted the message, and its author wrote the same text."""
-    made = await with_file(app, "look")
+    created = await with_file(app, "look")
     app.clock.seconds += HOUR_S
     directory, begun = app.leader.metadata, app.leader.wall_ms()
     (row,) = await directory.scheduled_messages(BOB)
@@ -255,7 +258,7 @@ async def test_a_crash_sends_no_file_twice(app: AppHarness) -> None:
     await send_due_messages(app.leader)
     assert await posted(app) == ["look", "look"]
     (newest, _) = await app.call("list_messages", ANN, channel_id=TEXT)
-    assert newest["attachments"][0]["id"] == made["attachments"][0]["id"]
+    assert newest["attachments"][0]["id"] == created["attachments"][0]["id"]
     assert await directory.scheduled_messages(BOB) == []
 
 

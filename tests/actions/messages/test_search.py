@@ -37,9 +37,9 @@ from tests.contract.search.test_bulk import writers
 
 @pytest.fixture
 async def solo_app() -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(1)
-    yield made
-    await made.close()
+    env = await AppHarness.build(1)
+    yield env
+    await env.close()
 
 
 async def say(app: AppHarness, who: int, content: str, channel: int = TEXT, **more: Any) -> int:
@@ -53,8 +53,8 @@ async def run_search(app: AppHarness, who: int = ANN, **query: Any) -> dict[str,
     """Search in the guild, after indexing all messages."""
     await search.catch_up(app.leader)
     app.clock.seconds += 10
-    asked = {name: str(value) for name, value in query.items()}
-    return await app.call("guild_search", who, query=asked, guild_id=GUILD)
+    requested = {name: str(value) for name, value in query.items()}
+    return await app.call("guild_search", who, query=requested, guild_id=GUILD)
 
 
 async def result_ids(app: AppHarness, who: int = ANN, **query: Any) -> list[int]:
@@ -157,9 +157,9 @@ async def test_slop_is_accepted_and_has_no_effect(solo_app: AppHarness) -> None:
 
 async def test_file_names_are_searched(solo_app: AppHarness) -> None:
     file = await uploaded_file(solo_app, filename="報告書 final.pdf")
-    made = await solo_app.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
+    created = await solo_app.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
     for query in ({"content": "final 報告"}, {"attachment_extension": "pdf"}):
-        assert await result_ids(solo_app, **query) == [int(made["id"])]
+        assert await result_ids(solo_app, **query) == [int(created["id"])]
 
 
 async def test_every_filter(app: AppHarness) -> None:
@@ -171,23 +171,23 @@ async def test_every_filter(app: AppHarness) -> None:
     }
     plain = await say(app, ANN, "plain")
     link = await say(app, BOB, "see https://Docs.Example.com:8080/path and https://b.example.")
-    told = await say(app, BOB, f"<@{ANN}> <@{CAT}>")
+    received = await say(app, BOB, f"<@{ANN}> <@{CAT}>")
     role = await say(app, ANN, f"<@&{MODS}>")
     every = await say(app, ANN, "@everyone")
     rich = await say(app, CAT, "", embeds=[embed])
     reply = await say(app, CAT, "yes", message_reference={"message_id": str(plain)})
     hidden = await say(app, CAT, "plain too", HIDDEN)
     await app.call("create_pin", ANN, channel_id=TEXT, message_id=link)
-    all_of_it = [hidden, reply, rich, every, role, told, link, plain]
+    all_of_it = [hidden, reply, rich, every, role, received, link, plain]
     assert await result_ids(app) == all_of_it  # the system message of the pin is not found
 
     async def only(*messages: int, **query: Any) -> None:
         assert await result_ids(app, **query) == sorted(messages, reverse=True), query
 
-    await only(link, told, author_id=BOB)
+    await only(link, received, author_id=BOB)
     await only(author_id=12345)
-    await only(told, mentions=CAT)
-    await only(told, reply, mentions=ANN)
+    await only(received, mentions=CAT)
+    await only(received, reply, mentions=ANN)
     await only(role, mentions_role_id=MODS)
     await only(every, mention_everyone="true")
     await only(*set(all_of_it) - {every}, mention_everyone="false")
@@ -219,8 +219,8 @@ async def test_every_filter(app: AppHarness) -> None:
     await only(*set(all_of_it) - {hidden}, channel_id=TEXT)
     await only(channel_id=777)
     await only(hidden, plain, content="plain")
-    await only(*[i for i in all_of_it if i > told], min_id=told)
-    await only(*[i for i in all_of_it if i < told], max_id=told)
+    await only(*[i for i in all_of_it if i > received], min_id=received)
+    await only(*[i for i in all_of_it if i < received], max_id=received)
     await only(link, author_id=BOB, has="link", content="see")
     await app.call("delete_pin", ANN, channel_id=TEXT, message_id=link)
     await only(pinned="true")
@@ -230,10 +230,10 @@ async def test_files_are_found_by_kind_and_name(app: AppHarness) -> None:
     ids: list[int] = []
     for name, kind in (("A photo.PNG", "image/png"), ("song.mp3", "audio/mpeg"), ("notes", None)):
         file = await uploaded_file(app, filename=name, content_type=kind)
-        made = await app.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
-        ids.append(int(made["id"]))
+        created = await app.call("create_message", ANN, {}, uploads=[file], channel_id=TEXT)
+        ids.append(int(created["id"]))
         app.clock.seconds += 10
-    names = [attachment["filename"] for attachment in made["attachments"]]
+    names = [attachment["filename"] for attachment in created["attachments"]]
     photo, song, notes = ids
     assert names == ["notes"]
     assert await result_ids(app, has="file") == [notes, song, photo]
@@ -369,8 +369,8 @@ async def test_only_its_members_can_search_a_dm(app: AppHarness) -> None:
 
 async def test_invalid_parameters_are_rejected(app: AppHarness) -> None:
     wrong = {"limit": "26", "offset": "9976", "has": "gold", "sort_by": "luck", "min_id": "x"}
-    refused = await app.expect_error(INVALID_FORM, "guild_search", BOB, query=wrong, guild_id=GUILD)
-    assert sorted(refused.extra["errors"]) == sorted(wrong)
+    error = await app.expect_error(INVALID_FORM, "guild_search", BOB, query=wrong, guild_id=GUILD)
+    assert sorted(error.extra["errors"]) == sorted(wrong)
     between = {"min_id": "5", "max_id": "4"}
     await app.expect_error(INVALID_FORM, "guild_search", BOB, query=between, guild_id=GUILD)
 
@@ -378,9 +378,9 @@ async def test_invalid_parameters_are_rejected(app: AppHarness) -> None:
 async def test_a_search_without_a_ready_index_gets_202(app: AppHarness) -> None:
     await say(app, ANN, "x")
     app.take_events()
-    asked = {"query": {"content": "x"}, "guild_id": GUILD}
-    refused = await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **asked)
-    assert refused.body == {
+    request = {"query": {"content": "x"}, "guild_id": GUILD}
+    error = await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **request)
+    assert error.body == {
         "message": "Index not yet available. Try again later",
         "code": 110000,
         "documents_indexed": 0,
@@ -388,14 +388,14 @@ async def test_a_search_without_a_ready_index_gets_202(app: AppHarness) -> None:
     }
     assert len(await result_ids(app, content="x")) == 1
     app.leader.search.behind_since = app.clock.now() - 11
-    refused = await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **asked)
-    assert refused.extra["documents_indexed"] == 1
+    error = await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **request)
+    assert error.extra["documents_indexed"] == 1
     app.leader.search.behind_since = app.clock.now() - 9
-    await app.call("guild_search", BOB, **asked)
+    await app.call("guild_search", BOB, **request)
     assert app.leader.search.index is not None
     await app.leader.search.index.close()
     app.leader.search.index = None
-    await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **asked)
+    await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **request)
 
 
 async def test_a_rebuilt_index_finds_the_same_messages(
@@ -407,8 +407,8 @@ async def test_a_rebuilt_index_finds_the_same_messages(
     assert await result_ids(solo_app, content="word") == ids[::-1]
     assert await clear_search_index(solo_app.leader) == 7
     solo_app.take_events()
-    asked = {"query": {}, "guild_id": GUILD}
-    await solo_app.expect_error(INDEX_NOT_READY, "guild_search", ANN, **asked)
+    request = {"query": {}, "guild_id": GUILD}
+    await solo_app.expect_error(INDEX_NOT_READY, "guild_search", ANN, **request)
     # Changes during the rebuild are not lost, whether their messages are indexed already or not.
     assert await search.step(solo_app.leader) == 2
     await solo_app.call("delete_message", ANN, channel_id=TEXT, message_id=ids[0])
@@ -522,20 +522,20 @@ SEED = 20_261_127
 
 async def test_results_equal_a_scan_of_all_messages(solo_app: AppHarness) -> None:
     """Compare random messages, edits, deletions, pins and permissions with a simple scan."""
-    dice = random.Random(SEED)
+    rng = random.Random(SEED)
     texts: dict[int, tuple[int, int, str]] = {}
     pins: set[int] = set()
     hidden = False
     for round_ in range(12):
         for _ in range(10):
             solo_app.clock.seconds += 10
-            content = " ".join(dice.choices(VOCABULARY, k=dice.randint(1, 6)))
-            act, channel = dice.random(), dice.choice([TEXT, HIDDEN])
+            content = " ".join(rng.choices(VOCABULARY, k=rng.randint(1, 6)))
+            act, channel = rng.random(), rng.choice([TEXT, HIDDEN])
             if act < 0.6 or not texts:
-                who = ANN if hidden else dice.choice([ANN, CAT])
+                who = ANN if hidden else rng.choice([ANN, CAT])
                 texts[await say(solo_app, who, content, channel)] = (channel, who, content)
                 continue
-            message = dice.choice([*texts])
+            message = rng.choice([*texts])
             channel, who, _ = texts[message]
             at = {"channel_id": channel, "message_id": message}
             if hidden and who == CAT:
@@ -550,17 +550,17 @@ async def test_results_equal_a_scan_of_all_messages(solo_app: AppHarness) -> Non
             elif message not in pins:
                 await solo_app.call("create_pin", ANN, **at)
                 pins.add(message)
-        if dice.random() < 0.5:
+        if rng.random() < 0.5:
             hidden = not hidden
-            bit = str(int(P.VIEW_CHANNEL if dice.random() < 0.5 else P.READ_MESSAGE_HISTORY))
+            bit = str(int(P.VIEW_CHANNEL if rng.random() < 0.5 else P.READ_MESSAGE_HISTORY))
             body = {"type": 0, "deny": bit if hidden else "0", "allow": "0"}
             at = {"channel_id": TEXT, "overwrite_id": GUILD}
             await solo_app.call("set_channel_permission_overwrite", ANN, body, **at)
         if round_ == 6:
             await clear_search_index(solo_app.leader)
         for who, sees in ((ANN, {TEXT, HIDDEN}), (BOB, set() if hidden else {TEXT})):
-            word = dice.choice(VOCABULARY)
-            author, pinned = dice.choice([ANN, CAT]), dice.random() < 0.5
+            word = rng.choice(VOCABULARY)
+            author, pinned = rng.choice([ANN, CAT]), rng.random() < 0.5
             wanted = tokenize(word)
             expected = [
                 message

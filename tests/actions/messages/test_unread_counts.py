@@ -19,11 +19,11 @@ from tests.actions.support.undo import expire
 
 @pytest.fixture
 async def app() -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(1)
+    env = await AppHarness.build(1)
     # Members who join after a message was written are not notified of its mentions.
-    made.clock.seconds += 10
-    yield made
-    await made.close()
+    env.clock.seconds += 10
+    yield env
+    await env.close()
 
 
 async def badge(app: AppHarness, user: int, *targets: int) -> int:

@@ -35,9 +35,9 @@ NAMES = {**CATS, "event_type": 2, "trigger_type": 6, "actions": [HOLD, ALERT]}
 
 
 async def rule(app: AppHarness, who: int = ANN, **more: Any) -> dict[str, Any]:
-    made = await app.call("create_auto_moderation_rule", who, {**CATS, **more}, guild_id=GUILD)
+    created = await app.call("create_auto_moderation_rule", who, {**CATS, **more}, guild_id=GUILD)
     app.take_events()
-    return {"guild_id": GUILD, "rule_id": int(made["id"])}
+    return {"guild_id": GUILD, "rule_id": int(created["id"])}
 
 
 async def say(app: AppHarness, who: int, text: str, channel: int = TEXT, **more: Any) -> Any:
@@ -55,7 +55,7 @@ async def blocked(app: AppHarness, who: int, text: str, channel: int = TEXT, **m
 
 async def alerts(app: AppHarness, channel: int = HIDDEN) -> list[dict[str, str]]:
     found = await app.call("list_messages", ANN, channel_id=channel)
-    embeds = [each["embeds"][0] for each in found if each["type"] == 24]
+    embeds = [item["embeds"][0] for item in found if item["type"] == 24]
     return [
         {"text": embed.get("description")}
         | {field["name"]: field["value"] for field in embed["fields"]}
@@ -71,11 +71,11 @@ async def mods(app: AppHarness, permissions: int) -> None:
 
 async def test_a_rule_is_created_changed_and_deleted(app: AppHarness) -> None:
     body = {key: CATS[key] for key in CATS if key != "enabled"}
-    made = await app.call("create_auto_moderation_rule", ANN, body, guild_id=GUILD)
+    created = await app.call("create_auto_moderation_rule", ANN, body, guild_id=GUILD)
     assert app.take_events() == ["AUTO_MODERATION_RULE_CREATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    assert await app.call("list_auto_moderation_rules", ANN, guild_id=GUILD) == [made]
+    assert await app.call("list_auto_moderation_rules", ANN, guild_id=GUILD) == [created]
     await say(app, BOB, "cat")
-    at = {"guild_id": GUILD, "rule_id": int(made["id"])}
+    at = {"guild_id": GUILD, "rule_id": int(created["id"])}
     await app.call("update_auto_moderation_rule", ANN, {"enabled": True}, **at)
     await blocked(app, BOB, "cat")
     dogs = {"trigger_metadata": {"keyword_filter": ["dog"]}}
@@ -83,8 +83,8 @@ async def test_a_rule_is_created_changed_and_deleted(app: AppHarness) -> None:
     await say(app, BOB, "cat")
     log = await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)
     (change,) = log["audit_log_entries"][0]["changes"]
-    assert change["old_value"] == made["trigger_metadata"]
-    assert [rule["id"] for rule in log["auto_moderation_rules"]] == [made["id"]]
+    assert change["old_value"] == created["trigger_metadata"]
+    assert [rule["id"] for rule in log["auto_moderation_rules"]] == [created["id"]]
     stored = await app.leader.metadata.guild(GUILD)
     assert stored is not None
     assert stored.automod_rules == (await app.snapshot()).automod_rules
@@ -126,11 +126,11 @@ async def test_a_wrong_rule_is_rejected_with_every_problem(app: AppHarness) -> N
 async def test_a_blocked_author_reads_why_and_all_actions_are_taken(app: AppHarness) -> None:
     explained = {"type": 1, "metadata": {"custom_message": "Dogs only."}}
     await rule(app, actions=[explained, ALERT, TIMEOUT])
-    refusal = await blocked(app, BOB, "my Cat")
-    assert (refusal["message"], refusal["automod"]["matched_content"]) == ("Dogs only.", "Cat")
-    told = app.take_events()
-    assert told.count("AUTO_MODERATION_ACTION_EXECUTION") == 3
-    assert "GUILD_MEMBER_UPDATE" in told
+    rejection = await blocked(app, BOB, "my Cat")
+    assert (rejection["message"], rejection["automod"]["matched_content"]) == ("Dogs only.", "Cat")
+    events = app.take_events()
+    assert events.count("AUTO_MODERATION_ACTION_EXECUTION") == 3
+    assert "GUILD_MEMBER_UPDATE" in events
     assert await app.call("list_messages", ANN, channel_id=TEXT) == []
     (alert,) = await alerts(app)
     assert (alert["text"], alert["decision_outcome"]) == ("my Cat", "blocked")
@@ -250,7 +250,7 @@ async def test_private_threads_stay_out_of_alerts_audit_log_and_dry_run(app: App
     await say(app, BOB, "secret cat", secret)
     await say(app, BOB, "open cat", await thread(app, BOB, "open", 11))
     await mods(app, P.MANAGE_GUILD | P.VIEW_AUDIT_LOG)
-    assert [each["text"] for each in await alerts(app)] == ["open cat", None, None]
+    assert [alert["text"] for alert in await alerts(app)] == ["open cat", None, None]
     run = await app.call("dry_run_auto_moderation_rule", CAT, CATS, guild_id=GUILD)
     assert [catch["content"] for catch in run["catches"]] == ["open cat"]
     log = await app.call("list_guild_audit_log_entries", CAT, guild_id=GUILD)
@@ -265,7 +265,7 @@ async def test_spam_mentions_and_presets_are_blocked(app: AppHarness) -> None:
     await say(app, BOB, f"@everyone https://a.test/invite/{code}")
     texts = ("@everyone https://a.test/invite/other", "bullshit", f"<@{ANN}> <@&{MODS}>")
     refusals = [await blocked(app, BOB, text) for text in texts]
-    assert [refusal["automod"]["trigger_type"] for refusal in refusals] == [3, 4, 5]
+    assert [rejection["automod"]["trigger_type"] for rejection in refusals] == [3, 4, 5]
 
 
 async def test_a_blocked_name_holds_a_member_until_it_changes(app: AppHarness) -> None:
@@ -279,8 +279,8 @@ async def test_a_blocked_name_holds_a_member_until_it_changes(app: AppHarness) -
     await app.expect_error(MISSING_PERMISSIONS, "create_message", BOB, channel_id=TEXT)
     await app.call("update_my_user", BOB, {"global_name": "Bob"})
     assert not await held()
-    shown = await app.call("update_my_guild_member", BOB, {"nick": "cat"}, guild_id=GUILD)
-    assert (shown["flags"], [each["text"] for each in await alerts(app)]) == (128, ["cat"])
+    result = await app.call("update_my_guild_member", BOB, {"nick": "cat"}, guild_id=GUILD)
+    assert (result["flags"], [alert["text"] for alert in await alerts(app)]) == (128, ["cat"])
     role = {"guild_id": GUILD, "user_id": BOB, "role_id": MODS}
     await app.call("add_guild_member_role", ANN, **role)
     assert not await held()

@@ -91,10 +91,10 @@ async def test_file_names_are_checked_without_counters_and_endings(app: AppHarne
     with pytest.raises(ApiError) as refused:
         await post(app, await uploaded_file(app, filename="мой_кот.txt"))
     assert refused.value.error is MESSAGE_BLOCKED
-    made = await post(app, await uploaded_file(app, filename="IMG_4201.txt"))
-    edit = {"attachments": [{"id": made["attachments"][0]["id"], "title": "кот"}]}
+    created = await post(app, await uploaded_file(app, filename="IMG_4201.txt"))
+    edit = {"attachments": [{"id": created["attachments"][0]["id"], "title": "кот"}]}
     with pytest.raises(ApiError) as refused:
-        await app.call("update_message", BOB, edit, channel_id=TEXT, message_id=int(made["id"]))
+        await app.call("update_message", BOB, edit, channel_id=TEXT, message_id=int(created["id"]))
     assert refused.value.error is MESSAGE_BLOCKED
 
 

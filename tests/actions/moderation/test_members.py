@@ -46,10 +46,10 @@ async def page(
     app: AppHarness, who: int = CAT, name: str = "find_guild_members", **query: Any
 ) -> Any:
     app.clock.seconds += 1  # For the rate limit.
-    asked = {
+    requested = {
         key: str(value).lower() if value is True else str(value) for key, value in query.items()
     }
-    return await app.call(name, who, query=asked, guild_id=GUILD)
+    return await app.call(name, who, query=requested, guild_id=GUILD)
 
 
 async def found(app: AppHarness, who: int = CAT, **query: Any) -> list[str]:
@@ -187,7 +187,7 @@ async def test_an_action_on_many_names_those_it_left_out(app: AppHarness) -> Non
     await mods(app, P.KICK_MEMBERS | P.BAN_MEMBERS | P.MODERATE_MEMBERS)
     outcome = await act(app, CAT, "timeout", BOB, ANN, 7, DAN, BOB, duration_seconds=600)
     assert outcome["done"] == [str(BOB), str(DAN)]
-    assert [(int(each["user_id"]), each["code"]) for each in outcome["failed"]] == [
+    assert [(int(item["user_id"]), item["code"]) for item in outcome["failed"]] == [
         (ANN, errors.CANNOT_TIME_OUT.code),
         (7, errors.UNKNOWN_MEMBER.code),
     ]

@@ -34,13 +34,13 @@ async def established(app: AppHarness, members: int = 60) -> str:
 
 
 async def arrive(app: AppHarness, code: str, count: int, gap_s: float, first: int = RAIDER) -> None:
-    for each in await create_accounts(app, first, count):
+    for item in await create_accounts(app, first, count):
         app.clock.seconds += gap_s
-        await app.call("accept_invite", each, code=code)
+        await app.call("accept_invite", item, code=code)
 
 
 async def waiting(app: AppHarness) -> list[int]:
-    return [int(each["user"]["id"]) for each in await call_in_guild(app, "list_raid_queue")]
+    return [int(item["user"]["id"]) for item in await call_in_guild(app, "list_raid_queue")]
 
 
 async def write(app: AppHarness, who: int) -> bool:
@@ -61,14 +61,14 @@ async def test_a_raid_of_500_on_1000_members(app: AppHarness, gap_s: float, mess
     await call_in_guild(app, "update_guild", ANN, {"system_channel_id": TEXT})
     before = set((await app.snapshot()).members)
     app.take_events()
-    for each in await create_accounts(app, RAIDER, 500):
+    for item in await create_accounts(app, RAIDER, 500):
         app.clock.seconds += gap_s
-        await app.call("accept_invite", each, code=code)
+        await app.call("accept_invite", item, code=code)
         for _ in range(messages):
-            if not await write(app, each):
+            if not await write(app, item):
                 break
-    told = [event for commit in app.commits for event in commit.events]
-    seen = [e for e in told if isinstance(e, MessageCreate) and e.message.author_id >= RAIDER]
+    received = [event for commit in app.commits for event in commit.events]
+    seen = [e for e in received if isinstance(e, MessageCreate) and e.message.author_id >= RAIDER]
     assert 0 < len(seen) <= 20, "greetings count too"
     assert await write(app, BOB)
     done = await call_in_guild(app, "decide_raid_queue", CAT, {"action": "kick"})
@@ -76,7 +76,7 @@ async def test_a_raid_of_500_on_1000_members(app: AppHarness, gap_s: float, mess
     assert set((await app.snapshot()).members) == before
     await wait_for_tasks("ban-sweep")
     left = await app.call("list_messages", BOB, channel_id=TEXT)
-    assert [each["author"]["username"] for each in left] == ["bob", "Hearth"]
+    assert [item["author"]["username"] for item in left] == ["bob", "Hearth"]
 
 
 async def test_the_alarm_holds_earlier_newcomers_and_alerts_moderators(app: AppHarness) -> None:
@@ -89,7 +89,7 @@ async def test_the_alarm_holds_earlier_newcomers_and_alerts_moderators(app: AppH
     await arrive(app, code, 2, 1, first=RAIDER + 9)
     assert await waiting(app) == list(range(RAIDER, RAIDER + 11))
     assert (await get_member(app, RAIDER))["pending"] is True
-    assert [await write(app, each) for each in (RAIDER, DAN)] == [False, True]
+    assert [await write(app, item) for item in (RAIDER, DAN)] == [False, True]
     incidents = (await call_in_guild(app, "get_guild", BOB))["incidents_data"]
     assert incidents["invites_disabled_until"] > incidents["raid_detected_at"]
     (alert,) = await app.call("list_messages", CAT, channel_id=HIDDEN)

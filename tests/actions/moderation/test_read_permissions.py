@@ -148,15 +148,15 @@ class Scene:
 
 @pytest.fixture
 async def scene(app: AppHarness) -> Scene:
-    made = Scene(app)
-    await made.begin()
-    return made
+    created = Scene(app)
+    await created.begin()
+    return created
 
 
 async def test_no_operation_and_no_event_reveals_marked_words(scene: Scene) -> None:
     await scene.furnish()
     caused = {entry["action_type"] for entry in await scene.log(ANN) if "hush" in str(entry)}
-    assert caused >= {each for each in AuditAction if not each.name.startswith(GUILD_WIDE)}
+    assert caused >= {item for item in AuditAction if not item.name.startswith(GUILD_WIDE)}
     body = {"name": "name", "flags": 4, "category": "spam", "state": "dismissed", "user_id": ANN}
     leaks, answered = set[str](), set[str]()
     order = ("GET", "PUT", "PATCH", "POST", "DELETE")
@@ -165,8 +165,8 @@ async def test_no_operation_and_no_event_reveals_marked_words(scene: Scene) -> N
         for operation in OPERATIONS.values()
         if operation.method and operation.name not in SKIPPED
     ]
-    routed = [each for each in routed if not each.path.startswith("/console")]
-    for operation in sorted(routed, key=lambda each: (order.index(each.method), -len(each.path))):
+    routed = [item for item in routed if not item.path.startswith("/console")]
+    for operation in sorted(routed, key=lambda item: (order.index(item.method), -len(item.path))):
         names = re.findall(r"{(\w+)}", operation.path)
         if operation.method != "GET" and not names:
             continue  # These change the caller's account.
@@ -206,7 +206,7 @@ async def test_entries_of_earlier_versions_are_filtered_in_full_pages(scene: Sce
     assert all(entry["id"] in scene.heard() for entry in expected[:5])
     runtime = scene.app.leader
     stored = await runtime.metadata.audit_entries(GUILD, 1000)
-    await runtime.write([replace(each, channel_id=None, overwrites=None) for each in stored])
+    await runtime.write([replace(item, channel_id=None, overwrites=None) for item in stored])
     assert await scene.log(CAT) == expected
     assert await scene.log(CAT, limit="7") == expected[:7]
     assert await scene.log(CAT, limit="5", after="0") == expected[::-1][:5]

@@ -42,7 +42,7 @@ async def test_a_report_keeps_its_context_and_the_reporters_learn_the_outcome(
     await app.call("update_message", BOB, {"content": "harmless"}, **sent[6])
     await app.call("delete_message", BOB, **sent[5])
     first, second = await queue(app, CAT)
-    assert [each["content"] for each in second["context"]] == [*"12345678"]
+    assert [item["content"] for item in second["context"]] == [*"12345678"]
     assert (second["reporter"]["id"], second["user"]["id"]) == (str(CAT), str(BOB))
     app.take_events()
     at = {"guild_id": GUILD, "report_id": int(first["id"])}
@@ -71,12 +71,12 @@ async def test_moderators_see_no_reports_of_hidden_channels_or_about_themselves(
     await app.call("update_my_guild_member", BOB, {"nick": "Rude", "bio": "x"}, guild_id=GUILD)
     await app.call("report_member", CAT, SPAM, guild_id=GUILD, user_id=BOB)
     await app.call("update_my_guild_member", BOB, {"nick": "Kind"}, guild_id=GUILD)
-    made = await app.call("report_message", CAT, SPAM, **await say(app, ANN, "secret", HIDDEN))
+    created = await app.call("report_message", CAT, SPAM, **await say(app, ANN, "secret", HIDDEN))
     hidden, about_bob = await queue(app, CAT)
     assert (about_bob["names"], about_bob["bio"]) == (["Rude", "bob"], "x")
     assert (await queue(app, BOB), await queue(app, ANN)) == ([], [about_bob])
     app.take_events()
-    at = {"guild_id": GUILD, "report_id": int(made["id"])}
+    at = {"guild_id": GUILD, "report_id": int(created["id"])}
     await app.expect_error(UNKNOWN_CASE, "decide_report", BOB, {"state": "dismissed"}, **at)
     await app.call("delete_channel", ANN, channel_id=HIDDEN)
     assert hidden not in await queue(app, CAT)
@@ -85,9 +85,9 @@ async def test_moderators_see_no_reports_of_hidden_channels_or_about_themselves(
 async def test_reports_from_private_threads_need_manage_threads(app: AppHarness) -> None:
     await moderate(app)
     for kind in (11, 12):
-        made = await app.call("create_thread", BOB, {"name": "t", "type": kind}, channel_id=TEXT)
-        await app.call("report_message", ANN, SPAM, **await say(app, BOB, "x", int(made["id"])))
-        await app.call("delete_channel", ANN, channel_id=int(made["id"]))
+        created = await app.call("create_thread", BOB, {"name": "t", "type": kind}, channel_id=TEXT)
+        await app.call("report_message", ANN, SPAM, **await say(app, BOB, "x", int(created["id"])))
+        await app.call("delete_channel", ANN, channel_id=int(created["id"]))
     _, public = await queue(app, ANN)
     assert await queue(app, CAT) == [public]
 
@@ -102,9 +102,9 @@ async def test_a_member_has_a_limit_of_open_reports(app: AppHarness) -> None:
 
 async def ban_and_appeal(app: AppHarness) -> dict[str, int]:
     await app.call("ban_user_from_guild", ANN, guild_id=GUILD, user_id=BOB, reason="spam")
-    made = await app.call("appeal_ban", BOB, {"text": "Sorry"}, guild_id=GUILD)
+    created = await app.call("appeal_ban", BOB, {"text": "Sorry"}, guild_id=GUILD)
     app.take_events()
-    return {"guild_id": GUILD, "appeal_id": int(made["id"])}
+    return {"guild_id": GUILD, "appeal_id": int(created["id"])}
 
 
 async def my_ban(app: AppHarness) -> Any:
@@ -168,8 +168,8 @@ async def test_the_reasons_of_bots_and_of_the_operator_stay_private(app: AppHarn
 
 async def test_a_reporter_learns_that_no_moderator_can_read_the_report(app: AppHarness) -> None:
     async def has_reader(user_id: int) -> bool:
-        made = await app.call("report_member", BOB, SPAM, guild_id=GUILD, user_id=user_id)
-        return made["has_reader"]
+        created = await app.call("report_member", BOB, SPAM, guild_id=GUILD, user_id=user_id)
+        return created["has_reader"]
 
     assert (await has_reader(ANN), await has_reader(CAT)) == (False, True)
     await moderate(app)
@@ -180,13 +180,13 @@ async def test_a_reporter_learns_that_no_moderator_can_read_the_report(app: AppH
 async def test_reading_an_outcome_waits_for_a_decision_that_is_being_made(app: AppHarness) -> None:
     at = await ban_and_appeal(app)
     await app.call("decide_appeal", ANN, {"state": "denied"}, **at)
-    directory = app.leader.metadata
+    store = app.leader.metadata
     async with (await app.leader.load_aggregate(GUILD)).call_state.lock:
         reading = asyncio.create_task(app.call("ack_my_cases", BOB))
         for _ in range(10):  # Without the lock, these reads give the task the time to write.
-            await directory.list_appeals_by_user(BOB)
-        (denied,) = await directory.list_appeals_by_user(BOB)
+            await store.list_appeals_by_user(BOB)
+        (denied,) = await store.list_appeals_by_user(BOB)
         await app.leader.write([replace(denied, state="accepted")])
     await reading
-    (after,) = await directory.list_appeals_by_user(BOB)
+    (after,) = await store.list_appeals_by_user(BOB)
     assert (denied.seen, after.state, after.seen) == (False, "accepted", True)

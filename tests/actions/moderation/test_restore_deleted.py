@@ -48,9 +48,9 @@ PIXEL = base64.b64encode(
 
 @pytest.fixture
 async def solo_app() -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(1)
-    yield made
-    await made.close()
+    env = await AppHarness.build(1)
+    yield env
+    await env.close()
 
 
 async def rich_message(app: AppHarness) -> tuple[int, int]:
@@ -169,9 +169,9 @@ async def test_a_private_thread_is_restored_by_those_who_moderate_it(
     listing = await app.call("list_private_archived_threads", ANN, channel_id=TEXT)
     assert listing["threads"] == []
     assert await list_undoable(app, CAT, deleted="true") == []
-    await undo(app, action_ids=[each["id"] for each in await list_undoable(app, deleted="true")])
+    await undo(app, action_ids=[item["id"] for item in await list_undoable(app, deleted="true")])
     assert await capture_state(app) == before
-    assert [each["content"] for each in await history(app, id)] == ["x", "kept"]
+    assert [item["content"] for item in await history(app, id)] == ["x", "kept"]
 
 
 async def test_images_of_roles_and_members_come_back(solo_app: AppHarness) -> None:
@@ -198,7 +198,7 @@ async def test_the_job_erases_everything_when_the_time_is_over(app: AppHarness) 
     thread = await app.call("create_thread", ANN, {"name": "t", "type": 11}, channel_id=HIDDEN)
     await send_message(app, ANN, "in a thread", int(thread["id"]))
     await app.call("delete_channel", CAT, channel_id=HIDDEN)
-    ids = [each["id"] for each in await list_undoable(app)]
+    ids = [action["id"] for action in await list_undoable(app)]
     app.clock.seconds += WEEK_S - BLOB_GRACE_S - 60
     await traces(app, file_id)
     assert (len(await list_undoable(app)), await blobs(app)) == (2, 1)
@@ -210,9 +210,9 @@ async def test_the_job_erases_everything_when_the_time_is_over(app: AppHarness) 
     )
     await erase_expired(app.leader)
     await wait_for_deletions(app)
-    directory = app.leader.metadata
-    assert (await directory.list_retained_copies(id), await blobs(app)) == ([], 0)
-    assert (await directory.aggregate_id_of(HIDDEN), await app.leader.log.channels()) == (
+    store = app.leader.metadata
+    assert (await store.list_retained_copies(id), await blobs(app)) == ([], 0)
+    assert (await store.aggregate_id_of(HIDDEN), await app.leader.log.channels()) == (
         None,
         [TEXT],
     )
@@ -229,7 +229,9 @@ async def test_a_forum_returns_whole_and_leaves_no_file_or_word_in_the_end(
     before = await capture_state(app), unsigned(await history(app, post)), await traces(app, 0)
     for id in (post, forum):
         await app.call("delete_channel", ANN, channel_id=id)
-    await undo(app, action_ids=[each["id"] for each in await list_undoable(app, deleted="true")])
+    await undo(
+        app, action_ids=[action["id"] for action in await list_undoable(app, deleted="true")]
+    )
     after = await capture_state(app), unsigned(await history(app, post)), await traces(app, 0)
     assert runtime.search.index is not None
     assert (after, await blobs(app), await runtime.search.index.channels()) == (before, 1, [post])
@@ -253,7 +255,7 @@ async def test_only_the_owner_erases_before_the_time(app: AppHarness) -> None:
 
 
 async def test_authors_and_the_operator_erase_at_once(app: AppHarness) -> None:
-    directory = app.leader.metadata
+    store = app.leader.metadata
     own, kept, unlawful = [
         await send_message(app, BOB, "x", uploads=[await uploaded_file(app)]) for _ in "123"
     ]
@@ -266,7 +268,7 @@ async def test_authors_and_the_operator_erase_at_once(app: AppHarness) -> None:
     at = {"channel_id": TEXT, "message_id": kept}
     for who, copies in ((CAT, 1), (BOB, 0)):
         await app.expect_error(errors.UNKNOWN_MESSAGE, "delete_message", who, **at)
-        assert len(await directory.list_retained_copies(kept)) == copies
+        assert len(await store.list_retained_copies(kept)) == copies
     await dispatch(app.entry, OPERATIONS["delete_message"], OPERATOR, at | {"message_id": unlawful})
     assert (await list_undoable(app), await blobs(app)) == ([], 0)
 
@@ -329,7 +331,7 @@ async def test_an_edit_during_the_deletion_is_what_comes_back(
         assert turns
     await deleting
     await undo(solo_app)
-    assert [each["content"] for each in await history(solo_app)] == [text]
+    assert [message["content"] for message in await history(solo_app)] == [text]
 
 
 async def test_a_restore_that_was_interrupted_is_finished(solo_app: AppHarness) -> None:

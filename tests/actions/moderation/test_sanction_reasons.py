@@ -22,26 +22,26 @@ REASONS = {
 
 async def dm_reason(app: AppHarness, writer: int, channel: int) -> str | None:
     app.take_events()
-    refused = await app.expect_error(
+    error = await app.expect_error(
         CANNOT_MESSAGE_USER, "create_message", writer, HELLO, channel_id=channel
     )
-    return refused.body.get("reason")
+    return error.body.get("reason")
 
 
 @pytest.mark.parametrize("kind", REASONS)
 async def test_a_read_only_member_learns_the_cause(app: AppHarness, kind: str) -> None:
     await sanction(app, kind)
     for name, body in (("create_message", HELLO), ("create_webhook", {"name": "CI"})):
-        refused = await app.expect_error(MISSING_PERMISSIONS, name, BOB, body, channel_id=TEXT)
-        assert refused.body["reason"] == REASONS[kind]
+        error = await app.expect_error(MISSING_PERMISSIONS, name, BOB, body, channel_id=TEXT)
+        assert error.body["reason"] == REASONS[kind]
     assert await dm_reason(app, BOB, await dm(app, BOB, CAT)) == "read-only member"
 
 
 async def test_a_missing_permission_has_no_reason(app: AppHarness) -> None:
-    refused = await app.expect_error(
+    error = await app.expect_error(
         MISSING_PERMISSIONS, "create_webhook", BOB, {"name": "CI"}, channel_id=TEXT
     )
-    assert "reason" not in refused.body
+    assert "reason" not in error.body
 
 
 @pytest.mark.parametrize("kind", ["timeout", "ban"])
@@ -73,8 +73,8 @@ async def test_a_deleted_recipient_is_named(app: AppHarness) -> None:
     await operate(app, "delete_user", {"user": "bob"})
     assert await dm_reason(app, ANN, channel) == "account deleted"
     later = {"channel_id": str(channel), "scheduled_at": timestamp(app.leader.wall_ms() + 600_000)}
-    refused = await app.expect_error(CANNOT_MESSAGE_USER, "schedule_message", ANN, HELLO | later)
-    assert refused.body["reason"] == "account deleted"
+    error = await app.expect_error(CANNOT_MESSAGE_USER, "schedule_message", ANN, HELLO | later)
+    assert error.body["reason"] == "account deleted"
 
 
 async def test_the_dm_of_a_deleted_account_is_frozen(app: AppHarness) -> None:
@@ -84,10 +84,8 @@ async def test_the_dm_of_a_deleted_account_is_frozen(app: AppHarness) -> None:
     await operate(app, "delete_user", {"user": "bob"})
     app.take_events()
     for name in ("add_my_message_reaction", "update_message", "create_pin"):
-        refused = await app.expect_error(
-            CANNOT_MESSAGE_USER, name, ANN, HELLO, emoji_name="👍", **at
-        )
-        assert refused.body["reason"] == "account deleted"
+        error = await app.expect_error(CANNOT_MESSAGE_USER, name, ANN, HELLO, emoji_name="👍", **at)
+        assert error.body["reason"] == "account deleted"
     for name in ("delete_pin", "delete_message", "delete_channel"):
         await app.call(name, ANN, **at)
 

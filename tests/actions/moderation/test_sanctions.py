@@ -181,8 +181,8 @@ async def test_a_block_ends_the_call_and_silences_rings_in_groups(app: AppHarnes
 
 
 async def test_a_blocked_user_pulls_nobody_into_a_thread(app: AppHarness) -> None:
-    made = await app.call("create_thread", BOB, {"name": "Hey", "type": 12}, channel_id=TEXT)
-    thread = int(made["id"])
+    created = await app.call("create_thread", BOB, {"name": "Hey", "type": 12}, channel_id=TEXT)
+    thread = int(created["id"])
     await sanction(app, "block")
     await app.expect_error(MISSING_ACCESS, "add_thread_member", BOB, channel_id=thread, user_id=ANN)
     await send_message(app, BOB, f"<@{ANN}> <@{CAT}>", thread)

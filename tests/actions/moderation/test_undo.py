@@ -105,30 +105,30 @@ async def test_a_rampage_of_a_bot_is_listed_and_taken_back_in_one_commit(app: Ap
 
 @pytest.mark.parametrize("seed", range(2))
 async def test_random_actions_are_undone_exactly(app: AppHarness, seed: int) -> None:
-    dice = random.Random(seed)
+    rng = random.Random(seed)
     await set_mod_permissions(app, P.ADMINISTRATOR)
     await create_role(app, "vip", BOB)
     before = await capture_state(app)
     for _ in range(30):
         app.clock.seconds += 3
         snapshot = await app.snapshot()
-        channel = {"channel_id": dice.choice([*snapshot.channels, TEXT])}
-        role_id, bits = dice.choice([*snapshot.roles]), str(dice.getrandbits(3) << 10)
+        channel = {"channel_id": rng.choice([*snapshot.channels, TEXT])}
+        role_id, bits = rng.choice([*snapshot.roles]), str(rng.getrandbits(3) << 10)
         of_role, of_bob = {"role_id": role_id, **GUILD_PARAMS}, {"user_id": BOB, **GUILD_PARAMS}
         overwrite = {"overwrite_id": role_id, **channel}
-        name, body, at = dice.choice(
+        name, body, at = rng.choice(
             [
-                ("create_guild_channel", {"name": "c", "type": dice.choice([0, 4])}, GUILD_PARAMS),
+                ("create_guild_channel", {"name": "c", "type": rng.choice([0, 4])}, GUILD_PARAMS),
                 (
                     "update_channel",
-                    {"parent_id": str(dice.choice([*snapshot.channels, 1]))},
+                    {"parent_id": str(rng.choice([*snapshot.channels, 1]))},
                     channel,
                 ),
                 ("update_channel", {"topic": bits}, channel),
                 ("delete_channel", None, channel),
                 (
                     "set_channel_permission_overwrite",
-                    {dice.choice(["allow", "deny"]): bits},
+                    {rng.choice(["allow", "deny"]): bits},
                     overwrite,
                 ),
                 ("delete_channel_permission_overwrite", None, overwrite),
@@ -137,7 +137,7 @@ async def test_random_actions_are_undone_exactly(app: AppHarness, seed: int) -> 
                 ("delete_guild_role", None, of_role),
                 ("add_guild_member_role", None, of_role | of_bob),
                 ("delete_guild_member_role", None, of_role | of_bob),
-                (dice.choice(["ban_user_from_guild", "unban_user_from_guild"]), None, of_bob),
+                (rng.choice(["ban_user_from_guild", "unban_user_from_guild"]), None, of_bob),
             ]
         )
         with suppress(ApiError):
@@ -201,9 +201,9 @@ async def test_created_things_that_others_use_are_deleted_on_request_only(app: A
     after = await capture_state(app)
     assert (channel_id in after["channels"], role_id in after["roles"]) == (False, False)
     # The undo is a deletion like any other.
-    await undo(app, action_ids=[each["id"] for each in await list_undoable(app, deleted="true")])
+    await undo(app, action_ids=[item["id"] for item in await list_undoable(app, deleted="true")])
     assert await capture_state(app) == before
-    assert [each["content"] for each in await history(app, channel_id)] == ["mine"]
+    assert [item["content"] for item in await history(app, channel_id)] == ["mine"]
 
 
 async def test_undoing_all_of_ones_own_actions_twice_changes_nothing(app: AppHarness) -> None:
@@ -240,7 +240,7 @@ async def test_nobody_gains_a_right_by_an_undo(app: AppHarness) -> None:
         *("overwrite", "removed", "role_taken", "role_changed", "role_deleted")
     ]
     # Not even the ID of an action helps with a channel that cat cannot see.
-    ids = [each["id"] for each in await list_undoable(app, user_id=ANN, seconds=50)]
+    ids = [action["id"] for action in await list_undoable(app, user_id=ANN, seconds=50)]
     assert (await undo(app, CAT, action_ids=ids))["undone"] == []
     assert "hidden" not in str(await list_undoable(app, CAT, user_id=ANN))
     assert await capture_state(app) == before
@@ -248,7 +248,7 @@ async def test_nobody_gains_a_right_by_an_undo(app: AppHarness) -> None:
 
 async def test_actions_of_others_need_the_audit_log(app: AppHarness) -> None:
     await app.call("update_channel", ANN, {"name": "anns"}, channel_id=TEXT)
-    ids = [each["id"] for each in await list_undoable(app, user_id=ANN)]
+    ids = [action["id"] for action in await list_undoable(app, user_id=ANN)]
     app.take_events()
     name = "undo_moderator_actions"
     for body in ({"action_ids": ids}, {"user_id": str(ANN)}):
@@ -311,7 +311,7 @@ async def test_undoing_a_moderator_repeats_no_mistake_that_they_took_back(app: A
     await time_out(app, CAT)
     await undo(app, CAT)
     assert await list_undoable(app) == []
-    assert str(CAT) not in {each["user_id"] for each in await list_undoable(app, limit=100)}
+    assert str(CAT) not in {action["user_id"] for action in await list_undoable(app, limit=100)}
     assert (await undo(app))["undone"] == []
     assert await capture_state(app) == before
 
@@ -348,7 +348,9 @@ async def test_a_restored_role_waits_for_a_member_who_was_removed_later(app: App
     before = await capture_state(app)
     await app.call("delete_guild_role", CAT, role_id=vip, **GUILD_PARAMS)
     await app.call("delete_guild_member", CAT, user_id=BOB, **GUILD_PARAMS)
-    await undo(app, action_ids=[each["id"] for each in await list_undoable(app, deleted="true")])
+    await undo(
+        app, action_ids=[action["id"] for action in await list_undoable(app, deleted="true")]
+    )
     assert await list_undoable(app, deleted="true") == []
     await undo(app)
     assert (await capture_state(app), await list_undoable(app)) == (before, [])

@@ -69,7 +69,7 @@ def said(effects: list[Any]) -> Pairs:
 
 
 def rules(rng: random.Random) -> tuple[Overwrite, ...]:
-    targets = [(each, 0) for each in (GUILD, *ROLES)] + [(each, 1) for each in PEOPLE[:3]]
+    targets = [(item, 0) for item in (GUILD, *ROLES)] + [(item, 1) for item in PEOPLE[:3]]
     return tuple(
         Overwrite(id, kind, *rng.choice([(VIEW, 0), (0, VIEW)]))
         for id, kind in rng.sample(targets, 3)
@@ -126,13 +126,13 @@ async def test_a_dry_run_predicts_each_change(app: AppHarness) -> None:
             fields, (name, body, at) = a_change(rng, kind, rng.choice(ROLES))
             before = await pairs(app)
             app.take_events()
-            asked = {"change": kind, **fields}
-            dry = await app.call("dry_run_permissions", ANN, asked, guild_id=GUILD)
+            request = {"change": kind, **fields}
+            dry = await app.call("dry_run_permissions", ANN, request, guild_id=GUILD)
             assert (app.take_events(), await pairs(app)) == ([], before)
             await app.call(name, ANN, body, guild_id=GUILD, **at)
             after = await pairs(app)
             assert (said(dry["gains"]), said(dry["losses"])) == (after - before, before - after), (
-                asked
+                request
             )
             effective |= {kind} if after != before else set()
     assert len(effective) == 6
@@ -151,7 +151,7 @@ async def test_a_dry_run_shows_only_the_callers_channels(app: AppHarness) -> Non
     (loss,) = (await app.call("dry_run_permissions", CAT, body, guild_id=GUILD))["losses"]
     assert (loss["count"], loss["includes_you"]) == (2, True)
     app.take_events()
-    for error, who, asked in (
+    for error, who, requested in (
         (errors.MISSING_PERMISSIONS, BOB, body),
         (errors.UNKNOWN_CHANNEL, CAT, body | {"channel_id": SECRET}),
         (errors.UNKNOWN_CHANNEL, CAT, {"change": "sync", "channel_id": TEXT, "parent_id": SECRET}),
@@ -159,18 +159,18 @@ async def test_a_dry_run_shows_only_the_callers_channels(app: AppHarness) -> Non
         (errors.INVALID_ROLE, ANN, {"change": "delete_role", "role_id": GUILD}),
         (errors.INVALID_FORM, ANN, {"change": "give_role", "role_id": MODS}),
     ):
-        await app.expect_error(error, "dry_run_permissions", who, asked, guild_id=GUILD)
+        await app.expect_error(error, "dry_run_permissions", who, requested, guild_id=GUILD)
 
 
 async def test_a_view_has_only_the_callers_channels_and_threads(app: AppHarness) -> None:
     async def view(who: int, **query: int) -> dict[int, bool]:
-        asked = {name: str(value) for name, value in query.items()}
-        found = await app.call("view_guild_as", who, query=asked, guild_id=GUILD)
+        requested = {name: str(value) for name, value in query.items()}
+        found = await app.call("view_guild_as", who, query=requested, guild_id=GUILD)
         return {int(id): bool(int(bits) & VIEW) for id, bits in found["channels"].items()}
 
     await with_secret(app)
-    made = await app.call("create_thread", BOB, {"name": "t", "type": 12}, channel_id=TEXT)
-    thread = int(made["id"])
+    created = await app.call("create_thread", BOB, {"name": "t", "type": 12}, channel_id=TEXT)
+    thread = int(created["id"])
     assert await view(ANN, user_id=BOB) == {TEXT: True, HIDDEN: False, SECRET: True, thread: True}
     assert await view(ANN, role_id=MODS) == {TEXT: True, HIDDEN: True, SECRET: False, thread: False}
     assert await view(CAT, user_id=BOB) == await view(CAT) == {TEXT: True, HIDDEN: False}

@@ -72,7 +72,7 @@ class DeviceEnv:
         await self.notifier.send_due()
         async with asyncio.timeout(10):
             await self.notifier.outbox.idle.wait()
-        found = sorted(self.got, key=lambda each: each[0])
+        found = sorted(self.got, key=lambda item: item[0])
         self.got.clear()
         return found
 
@@ -96,16 +96,16 @@ class DeviceEnv:
 
     async def why(self, user_id: int) -> list[str]:
         """Return the results and rules that a user sees, newest first."""
-        shown = await self.app.call("list_notification_decisions", user_id)
-        return [f"{each['result']} {each['rule']}" for each in shown]
+        result = await self.app.call("list_notification_decisions", user_id)
+        return [f"{item['result']} {item['rule']}" for item in result]
 
 
 @pytest.fixture
 async def phones(app: AppHarness) -> DeviceEnv:
-    made = DeviceEnv(app)
+    env = DeviceEnv(app)
     for user_id in (ANN, BOB, CAT):
-        await made.add(user_id)
-    return made
+        await env.add(user_id)
+    return env
 
 
 async def say(app: AppHarness, who: int, content: str, channel: int = TEXT, **more: Any) -> int:
@@ -115,8 +115,8 @@ async def say(app: AppHarness, who: int, content: str, channel: int = TEXT, **mo
 
 
 async def dm(app: AppHarness, who: int, other: int) -> int:
-    made = await app.call("create_dm", who, {"recipient_id": str(other)})
-    return int(made["id"])
+    created = await app.call("create_dm", who, {"recipient_id": str(other)})
+    return int(created["id"])
 
 
 async def line_up(
@@ -261,7 +261,7 @@ async def test_a_burst_in_many_channels_is_one_notification(app: AppHarness, pho
         await say(app, ANN, f"<@{BOB}>", channel)
         app.clock.seconds += 1
     found = [notice for _, notice in await phones.notices()]
-    assert [notice.tag for notice in found] == [*(f"c{each}" for each in channels[:3]), "burst"]
+    assert [notice.tag for notice in found] == [*(f"c{item}" for item in channels[:3]), "burst"]
     assert found[-1].title == "4 messages in 1 community"
     ((_, notice),) = await phones.notices(20)
     assert (notice.tag, notice.title) == ("burst", "5 messages in 1 community")
@@ -273,7 +273,7 @@ async def test_a_burst_in_many_channels_is_one_notification(app: AppHarness, pho
     for channel, message in zip(channels, newest, strict=True):
         await app.call("ack_message", BOB, channel_id=channel, message_id=message)
         cleared += [notice.tag for _, notice in await phones.notices() if notice.kind == "read"]
-    assert cleared == [*(f"c{each}" for each in channels[:3]), "burst"]
+    assert cleared == [*(f"c{item}" for item in channels[:3]), "burst"]
 
 
 async def test_reading_on_one_device_clears_the_others(app: AppHarness, phones: DeviceEnv):
@@ -614,7 +614,7 @@ async def test_a_push_that_is_tried_again_has_the_present_text(
     await app.call("delete_message", ANN, channel_id=channel, message_id=second)
     del phones.answers[address]
     fresh = phones.notifier.decision_log.get_unsaved
-    await wait_until(lambda: any(each.rule == "deleted" for each in fresh(BOB)))
+    await wait_until(lambda: any(item.rule == "deleted" for item in fresh(BOB)))
     assert await phones.new() == []
     assert await phones.why(BOB) == ["never deleted", "sent dm"]
 

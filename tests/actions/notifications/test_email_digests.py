@@ -36,7 +36,7 @@ class DigestEnv:
             self.app.clock.seconds += MINUTE
             await self.digests.scan_mentions()
             await self.digests.send_due()
-        found = [(letter["To"].partition("@")[0], text_of(letter)) for letter in self.box.letters]
+        found = [(email["To"].partition("@")[0], text_of(email)) for email in self.box.letters]
         self.box.letters.clear()
         return found
 
@@ -124,7 +124,7 @@ async def test_readers_choose_how_often_and_whether_with_text(post: DigestEnv) -
     ((to, text),) = await post.later(20)
     assert to == "bob"
     assert "1 mention on Hearth" in text
-    assert not any(each in text for each in ("secret", "cat:", "#text", str(TEXT)))
+    assert not any(item in text for item in ("secret", "cat:", "#text", str(TEXT)))
 
 
 async def test_a_mail_server_that_is_away_gets_one_mail_later(post: DigestEnv) -> None:
@@ -139,7 +139,7 @@ async def test_a_mail_server_that_is_away_gets_one_mail_later(post: DigestEnv) -
     post.digests = DigestSender(post.app.leader)
     assert await post.later(90) == []
     why = await post.app.call("list_notification_decisions", BOB)
-    assert [(each["result"], each["way"]) for each in why] == [("sent", "mail")] * 2
+    assert [(item["result"], item["way"]) for item in why] == [("sent", "mail")] * 2
 
 
 async def test_a_daily_mail_arrives_at_eight_in_the_readers_time_zone(post: DigestEnv) -> None:

@@ -28,9 +28,9 @@ async def test_a_change_is_kept_and_told_to_the_persons_other_sessions(app: AppH
         "time_zone": "Europe/Berlin",
         "allowed_user_ids": [str(BOB), str(BOB)],
     }
-    shown = await app.call("update_notification_preferences", ANN, change)
+    result = await app.call("update_notification_preferences", ANN, change)
     now = FIRST | change | {"keywords": ["release", "two words"], "allowed_user_ids": [str(BOB)]}
-    assert shown == now
+    assert result == now
     ((event,),) = [commit.events for commit in app.commits]
     assert (event.user_id, event.name) == (ANN, "NOTIFICATION_PREFERENCES_UPDATE")
     app.commits.clear()

@@ -61,9 +61,9 @@ async def test_adding_a_bot_creates_its_role_and_integration(app: AppHarness) ->
     await authorize(app, ANN, query, guild_id=GUILD, permissions=P.KICK_MEMBERS)
     added = ["GUILD_ROLE_CREATE", "GUILD_MEMBER_ADD", "INTEGRATION_CREATE"]
     (event,) = [e for commit in app.commits for e in commit.events if e.name == added[-1]]
-    told = json.loads(encode(event.data(await app.entry.load_aggregate(GUILD))))
-    assert told.pop("guild_id") == str(GUILD)
-    assert response_errors("list_guild_integrations", [told]) == []
+    result = json.loads(encode(event.data(await app.entry.load_aggregate(GUILD))))
+    assert result.pop("guild_id") == str(GUILD)
+    assert response_errors("list_guild_integrations", [result]) == []
     assert app.take_events() == [*added, "GUILD_INTEGRATIONS_UPDATE", AUDIT, AUDIT, AUDIT]
     role = await role_of_bot(app)
     assert role is not None
@@ -71,7 +71,7 @@ async def test_adding_a_bot_creates_its_role_and_integration(app: AppHarness) ->
     assert (await app.snapshot()).members[APP].roles == (role.id,)
     listed = await app.call("list_guild_integrations", ANN, **HERE)
     assert response_errors("list_guild_integrations", listed) == []
-    assert [(each["id"], each["user"]["id"]) for each in listed] == [(str(APP), str(ANN))]
+    assert [(item["id"], item["user"]["id"]) for item in listed] == [(str(APP), str(ANN))]
 
     await authorize(app, ANN, authorize_params("bot"), guild_id=GUILD, permissions=0)
     assert app.take_events() == []
@@ -88,8 +88,8 @@ async def test_users_give_only_what_they_have(app: AppHarness) -> None:
         MISSING_PERMISSIONS, name, CAT, YES, query=authorize_params("bot", permissions=8)
     )
     for who, names in ((BOB, []), (CAT, ["Den"])):
-        shown = await app.call("get_oauth2_request", who, query=authorize_params("bot"))
-        assert [guild["name"] for guild in shown["guilds"]] == names
+        result = await app.call("get_oauth2_request", who, query=authorize_params("bot"))
+        assert [guild["name"] for guild in result["guilds"]] == names
     await add_bot(app, ANN, P.BAN_MEMBERS | P.MANAGE_MESSAGES)
     await add_bot(app, CAT, 0)
     role = await role_of_bot(app)
@@ -122,8 +122,8 @@ async def test_a_bot_that_requires_the_code_joins_at_the_exchange(app: AppHarnes
     app.take_events()
     late = token_form("authorization_code", code=cats["code"])
     await app.expect_error(OAUTH2_REFUSED, "create_oauth2_token", NO_TOKEN, late)
-    made = await app.call("create_oauth2_token", NO_TOKEN, late | {"code": anns["code"]})
-    assert made["guild"]["id"] == anns["guild_id"] == str(GUILD)
+    created = await app.call("create_oauth2_token", NO_TOKEN, late | {"code": anns["code"]})
+    assert created["guild"]["id"] == anns["guild_id"] == str(GUILD)
     assert APP in (await app.snapshot()).members
 
 
@@ -171,9 +171,11 @@ async def test_a_webhook_needs_the_permission_in_its_channel(app: AppHarness) ->
     assert (await app.call("get_oauth2_request", BOB, query=query))["guilds"] == []
     (choice,) = (await app.call("get_oauth2_request", CAT, query=query))["guilds"]
     assert [channel["name"] for channel in choice["channels"]] == ["text", "hidden"]
-    made = (await obtain_tokens(app, CAT, "webhook.incoming", webhook_channel_id=HIDDEN))["webhook"]
-    assert (made["channel_id"], made["application_id"]) == (str(HIDDEN), str(APP))
-    assert made["url"].endswith(made["token"])
+    created = (await obtain_tokens(app, CAT, "webhook.incoming", webhook_channel_id=HIDDEN))[
+        "webhook"
+    ]
+    assert (created["channel_id"], created["application_id"]) == (str(HIDDEN), str(APP))
+    assert created["url"].endswith(created["token"])
 
 
 async def test_commands_without_a_bot_end_with_their_application(app: AppHarness) -> None:
@@ -224,7 +226,7 @@ async def readable(app: AppHarness) -> set[int]:
     assert views is not None
     seen = visible_channels(views, bot.roles, APP)
     bits = {
-        id: resolve_permissions(snapshot, bot, each, now) for id, each in snapshot.channels.items()
+        id: resolve_permissions(snapshot, bot, item, now) for id, item in snapshot.channels.items()
     }
     assert {*views.ids(seen)} == {id for id in bits if bits[id] & P.VIEW_CHANNEL}
     found = {
@@ -245,9 +247,9 @@ async def test_a_capped_bot_follows_the_user_who_added_it(app: AppHarness) -> No
     assert await readable(app) == everywhere
     await app.expect_error(MISSING_PERMISSIONS, "ban_user_from_guild", APP, user_id=BOB, **HERE)
     await app.expect_error(MISSING_PERMISSIONS, "delete_guild_member", APP, user_id=CAT, **HERE)
-    shown = await app.call("get_guild_bot", BOB, user_id=APP, **HERE)
-    assert int(shown["withheld"]) & P.BAN_MEMBERS
-    assert int(shown["permissions"]) & P.KICK_MEMBERS
+    result = await app.call("get_guild_bot", BOB, user_id=APP, **HERE)
+    assert int(result["withheld"]) & P.BAN_MEMBERS
+    assert int(result["permissions"]) & P.KICK_MEMBERS
 
     timeout = {"communication_disabled_until": timestamp(app.leader.wall_ms() + 1000)}
     await app.call("update_guild_member", ANN, timeout, user_id=CAT, **HERE)
@@ -279,8 +281,8 @@ async def test_a_capped_bot_follows_the_user_who_added_it(app: AppHarness) -> No
 async def test_the_cap_reaches_the_webhooks_that_a_bot_created(app: AppHarness) -> None:
     await capped_administrator(app)
     await let_mods_manage(app, P.MANAGE_WEBHOOKS)
-    made = await app.call("create_webhook", APP, {"name": "Relay"}, channel_id=TEXT)
-    at: dict[str, Any] = {"webhook_id": int(made["id"]), "webhook_token": made["token"]}
+    created = await app.call("create_webhook", APP, {"name": "Relay"}, channel_id=TEXT)
+    at: dict[str, Any] = {"webhook_id": int(created["id"]), "webhook_token": created["token"]}
     await app.call("execute_webhook", NO_TOKEN, {"content": "x"}, **at)
     await let_mods_manage(app)
     await app.expect_error(MISSING_PERMISSIONS, "execute_webhook", NO_TOKEN, {"content": "x"}, **at)
@@ -293,8 +295,8 @@ async def test_the_cap_reaches_the_channels_that_a_bot_followed(app: AppHarness)
     at: dict[str, Any] = {"channel_id": int(news["id"])}
     await app.call("follow_channel", APP, {"webhook_channel_id": TEXT}, **at)
     for text in ("within", "beyond"):
-        made = await app.call("create_message", ANN, {"content": text}, **at)
-        await app.call("crosspost_message", ANN, message_id=int(made["id"]), **at)
+        created = await app.call("create_message", ANN, {"content": text}, **at)
+        await app.call("crosspost_message", ANN, message_id=int(created["id"]), **at)
         await crossposts.step(app.leader)
         await let_mods_manage(app)
     assert (await app.call("list_messages", ANN, channel_id=TEXT))[0]["content"] == "within"
@@ -303,8 +305,8 @@ async def test_the_cap_reaches_the_channels_that_a_bot_followed(app: AppHarness)
 async def test_a_bot_rests_from_commands_until_somebody_takes_it_over(app: AppHarness) -> None:
     await capped_administrator(app)
     wish = {"name": "ping", "description": "Pong"}
-    made = await app.call("create_application_command", APP, wish, application_id=APP)
-    data = {"id": made["id"], "version": made["version"]}
+    created = await app.call("create_application_command", APP, wish, application_id=APP)
+    data = {"id": created["id"], "version": created["version"]}
     run = {"type": 2, "application_id": APP, "channel_id": TEXT, "data": data}
     await app.call("ban_user_from_guild", ANN, user_id=CAT, **HERE)
     app.take_events()
@@ -318,8 +320,8 @@ async def test_a_bot_rests_from_commands_until_somebody_takes_it_over(app: AppHa
 async def test_a_capped_bot_gets_no_commands_from_channels_beyond_the_cap(app: AppHarness) -> None:
     await capped_administrator(app)
     wish = {"name": "ping", "description": "Pong"}
-    made = await app.call("create_application_command", APP, wish, application_id=APP)
-    data = {"id": made["id"], "version": made["version"]}
+    created = await app.call("create_application_command", APP, wish, application_id=APP)
+    data = {"id": created["id"], "version": created["version"]}
     run = {"type": 2, "application_id": APP, "channel_id": HIDDEN, "data": data}
     await app.call("create_interaction", ANN, run)
     await app.call("delete_guild_member_role", ANN, user_id=CAT, role_id=MODS, **HERE)
@@ -359,8 +361,8 @@ async def test_the_cap_outlasts_the_account_and_only_administrators_lift_it(
 async def test_a_capped_bot_counts_no_private_threads_beyond_the_cap(app: AppHarness) -> None:
     await capped_administrator(app)
     for members in ([APP], [APP], [APP, CAT]):
-        made = await app.call("create_thread", ANN, {"name": "t", "type": 12}, channel_id=TEXT)
+        created = await app.call("create_thread", ANN, {"name": "t", "type": 12}, channel_id=TEXT)
         for user_id in members:
-            await app.call("add_thread_member", ANN, channel_id=int(made["id"]), user_id=user_id)
+            await app.call("add_thread_member", ANN, channel_id=int(created["id"]), user_id=user_id)
     found = await app.call("thread_search", APP, query={"limit": "1"}, channel_id=TEXT)
     assert (len(found["threads"]), found["total_results"], found["has_more"]) == (1, 1, False)

@@ -116,12 +116,12 @@ async def test_a_code_needs_its_client_address_and_verifier(app: AppHarness) -> 
         ("unsupported_grant_type", {"grant_type": "password"}),
     ):
         assert await error_of(app, good | fault) == error, fault
-    made = await app.call("create_oauth2_token", NO_TOKEN, good)
-    assert await use_token(app, made)
-    directory: Any = app.leader.metadata
-    stored = repr(await rows(directory))
+    created = await app.call("create_oauth2_token", NO_TOKEN, good)
+    assert await use_token(app, created)
+    store: Any = app.leader.metadata
+    stored = repr(await rows(store))
     assert not [
-        text for text in (code, made["access_token"], made["refresh_token"]) if text in stored
+        text for text in (code, created["access_token"], created["refresh_token"]) if text in stored
     ]
 
 
@@ -133,8 +133,8 @@ async def test_a_code_works_once_and_a_second_use_ends_its_tokens(app: AppHarnes
     assert await error_of(app, body | {"code_verifier": VERIFIER}) == "invalid_grant"
     both = [app.call("create_oauth2_token", NO_TOKEN, body) for _ in range(2)]
     results = await asyncio.gather(*both, return_exceptions=True)
-    (made,) = [result for result in results if not isinstance(result, BaseException)]
-    assert not await use_token(app, made)
+    (created,) = [result for result in results if not isinstance(result, BaseException)]
+    assert not await use_token(app, created)
     assert await use_token(app, other)
 
 
@@ -173,18 +173,18 @@ async def test_client_credentials_act_for_the_owner_and_keep_log_ins(app: AppHar
     login = await obtain_tokens(app, ANN, "identify")
     assert await error_of(app, token_form("client_credentials", scope="bot")) == "invalid_scope"
     body = token_form("client_credentials")
-    made = [await app.call("create_oauth2_token", NO_TOKEN, body) for _ in range(52)]
-    assert "refresh_token" not in made[-1]
+    created = [await app.call("create_oauth2_token", NO_TOKEN, body) for _ in range(52)]
+    assert "refresh_token" not in created[-1]
     assert len(await app.leader.metadata.list_access_tokens(ANN, APP)) == 50
     assert await use_token(app, login)
-    assert await use_token(app, made[-1])
+    assert await use_token(app, created[-1])
     assert (await app.call("get_my_user", BEARER))["id"] == str(ANN)
 
 
 async def test_each_scope_opens_its_operations_only(app: AppHarness) -> None:
     await create_application(app)
     await use_token(app, await obtain_tokens(app, BOB, "guilds"))
-    assert [each["name"] for each in await app.call("list_my_guilds", BEARER)] == ["Den"]
+    assert [item["name"] for item in await app.call("list_my_guilds", BEARER)] == ["Den"]
     await app.expect_error(MISSING_SCOPE, "get_my_user", BEARER)
     await app.expect_error(MISSING_SCOPE, "get_my_guild_member", BEARER, guild_id=GUILD)
     await app.expect_error(MISSING_SCOPE, "get_openid_connect_userinfo", BEARER)
@@ -205,11 +205,11 @@ async def test_each_scope_opens_its_operations_only(app: AppHarness) -> None:
 async def test_operations_without_a_scope_refuse_bearer_tokens(app: AppHarness) -> None:
     await create_application(app)
     scope = " ".join(scope for scope in OAUTH_SCOPES if scope not in ("bot", "webhook.incoming"))
-    made = await app.call(
+    created = await app.call(
         "create_oauth2_token", NO_TOKEN, token_form("client_credentials", scope=scope)
     )
-    assert await use_token(app, made)
-    assert await app.entry.tokens.authenticate(f"Bearer {made['access_token']}") is None
+    assert await use_token(app, created)
+    assert await app.entry.tokens.authenticate(f"Bearer {created['access_token']}") is None
     for operation in OPERATIONS.values():
         assert operation.oauth in ("", "*", *OAUTH_SCOPES)
         if not operation.oauth:
@@ -236,7 +236,7 @@ async def test_a_revocation_ends_all_codes_and_tokens(app: AppHarness, end: str)
         await app.call("revoke_oauth2_token", NO_TOKEN, body | {"client_id": str(OTHER_APP)})
         assert await use_token(app, one)
         await app.call("revoke_oauth2_token", NO_TOKEN, body)
-    assert [await use_token(app, each) for each in (one, two, others)] == [False, False, True]
+    assert [await use_token(app, item) for item in (one, two, others)] == [False, False, True]
     assert await error_of(app, token_form("authorization_code", code=code)) == "invalid_grant"
     assert not (await app.call("get_oauth2_request", BOB, query=query))["authorized"]
 
@@ -249,7 +249,7 @@ async def test_a_user_who_takes_back_their_account_ends_all_grants(
     session = await register(app, "dan")
     who = await app.entry.tokens.authenticate(session)
     assert who is not None
-    made, others = (
+    created, others = (
         await obtain_tokens(app, who.user_id, "openid"),
         await obtain_tokens(app, BOB, "openid"),
     )
@@ -262,8 +262,8 @@ async def test_a_user_who_takes_back_their_account_ends_all_grants(
         await call_with_token(app, None, "reset_password", wish)
     else:
         await operate(app, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
-    assert [await use_token(app, each) for each in (made, others)] == [False, True]
-    assert await error_of(app, token_form("refresh_token", refresh_token=made["refresh_token"]))
+    assert [await use_token(app, item) for item in (created, others)] == [False, True]
+    assert await error_of(app, token_form("refresh_token", refresh_token=created["refresh_token"]))
 
 
 @pytest.mark.parametrize("suspended", [BOB, APP])
@@ -271,10 +271,10 @@ async def test_tokens_rest_while_the_user_or_bot_is_suspended(
     app: AppHarness, suspended: int
 ) -> None:
     await create_application(app)
-    made = await obtain_tokens(app, BOB, "identify")
+    created = await obtain_tokens(app, BOB, "identify")
     await app.leader.write([Account(user_id=suspended, disabled=SUSPENDED)])
-    assert not await use_token(app, made)
-    assert await error_of(app, token_form("refresh_token", refresh_token=made["refresh_token"]))
+    assert not await use_token(app, created)
+    assert await error_of(app, token_form("refresh_token", refresh_token=created["refresh_token"]))
 
 
 async def test_a_bot_adds_a_user_to_a_guild(app: AppHarness) -> None:
@@ -295,8 +295,8 @@ async def test_a_bot_adds_a_user_to_a_guild(app: AppHarness) -> None:
     await app.expect_error(INVALID_OAUTH2_TOKEN, "add_guild_member", APP, bobs, **at)
     for more in ({"roles": [MODS]}, {"nick": "D"}, {"mute": True}, {"flags": 4}):
         await app.expect_error(MISSING_PERMISSIONS, "add_guild_member", APP, good | more, **at)
-    made = await app.call("add_guild_member", APP, good, **at)
-    assert response_errors("add_guild_member", made) == []
+    created = await app.call("add_guild_member", APP, good, **at)
+    assert response_errors("add_guild_member", created) == []
     assert app.take_events() == ["GUILD_MEMBER_ADD"]
     assert await app.call("add_guild_member", APP, good, **at) is None
 

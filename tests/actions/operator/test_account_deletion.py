@@ -73,39 +73,39 @@ async def is_refused(app: AppHarness, error: ErrorSpec, user: str, *, purge: boo
 
 
 async def test_personal_data_is_deleted(app: AppHarness, dan: int) -> None:
-    directory = app.leader.metadata
+    store = app.leader.metadata
     app.take_events()
     await operate(app, "delete_user", "dan")
     # Friends of the deleted user are notified.
     assert app.take_events().count("RELATIONSHIP_REMOVE") == 2
-    assert await directory.user_state(dan) == UserState()
-    assert await directory.account(dan) == Account(user_id=dan, disabled=3)
-    assert await directory.credential(dan) is None
-    assert await directory.user_tokens(dan) == await directory.recovery_codes(dan) == []
-    assert await directory.second_factor(dan) is None
-    assert await directory.one_time_links("reset") == []
-    assert await directory.asset(f"avatars/{dan}") is None
-    assert await directory.bans(OTHER, 10) == []
-    assert await directory.user_guild_ids(dan) == []
+    assert await store.user_state(dan) == UserState()
+    assert await store.account(dan) == Account(user_id=dan, disabled=3)
+    assert await store.credential(dan) is None
+    assert await store.user_tokens(dan) == await store.recovery_codes(dan) == []
+    assert await store.second_factor(dan) is None
+    assert await store.one_time_links("reset") == []
+    assert await store.asset(f"avatars/{dan}") is None
+    assert await store.bans(OTHER, 10) == []
+    assert await store.user_guild_ids(dan) == []
     # Data that other users stored about the deleted user is deleted too.
     for user_id in (BOB, CAT):
         assert await app.call("list_relationships", user_id) == []
-    assert await directory.notes(BOB) == []
+    assert await store.notes(BOB) == []
 
 
 async def test_bots_are_deleted_with_their_owner(app: AppHarness, dan: int) -> None:
-    directory = app.leader.metadata
+    store = app.leader.metadata
     await operate(app, "delete_user", "dan")
-    (bot,) = await directory.users([BOT])
+    (bot,) = await store.users([BOT])
     assert (bot.username, bot.bot) == (f"deleted_user_{BOT:x}", True)
-    assert await directory.user_tokens(BOT) == []
-    assert await directory.bot_application(BOT) is None
+    assert await store.user_tokens(BOT) == []
+    assert await store.bot_application(BOT) is None
     assert not {dan, BOT} & {*(await app.snapshot()).members}
 
 
 async def test_messages_and_reactions_stay(app: AppHarness, dan: int) -> None:
-    made = await app.call("create_message", dan, {"content": "hi"}, channel_id=TEXT)
-    at = {"channel_id": TEXT, "message_id": int(made["id"])}
+    created = await app.call("create_message", dan, {"content": "hi"}, channel_id=TEXT)
+    at = {"channel_id": TEXT, "message_id": int(created["id"])}
     await app.call("add_my_message_reaction", dan, emoji_name="👍", **at)
     await operate(app, "delete_user", "dan")
     (shown,) = await app.call("list_messages", BOB, channel_id=TEXT)
@@ -132,12 +132,12 @@ async def test_the_other_participant_keeps_the_dm(app: AppHarness, dan: int, clo
 
 
 async def test_groups_get_a_new_owner(app: AppHarness, dan: int) -> None:
-    made = await app.call("create_dm", dan, {"recipients": [BOB, CAT]})
-    group = int(made["id"])
+    created = await app.call("create_dm", dan, {"recipients": [BOB, CAT]})
+    group = int(created["id"])
     await operate(app, "delete_user", "dan")
-    shown = await app.call("get_channel", BOB, channel_id=group)
-    assert [recipient["id"] for recipient in shown["recipients"]] == [str(CAT)]
-    assert shown["owner_id"] in (str(BOB), str(CAT))
+    result = await app.call("get_channel", BOB, channel_id=group)
+    assert [recipient["id"] for recipient in result["recipients"]] == [str(CAT)]
+    assert result["owner_id"] in (str(BOB), str(CAT))
     assert await app.leader.metadata.dm_channel_ids(dan) == []
 
 

@@ -38,15 +38,15 @@ DAY_S = 86_400
 @pytest.fixture
 async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
     """Run a mail server. The operator dan has a confirmed address, and the operator ann none."""
-    async with mailbox() as made:
+    async with mailbox() as created:
         account = SmtpSettings(
-            server="127.0.0.1", port=made.port, tls="none", sender="hearth@mail.test", name="Den"
+            server="127.0.0.1", port=created.port, tls="none", sender="hearth@mail.test", name="Den"
         )
         app.leader.email.mailer = SmtpMailer(account, app.clock.now)
-        await register_confirmed(app, made)
+        await register_confirmed(app, created)
         for name in ("dan", "ann"):
             await operate(app, "add_operator", user=name)
-        yield made
+        yield created
 
 
 async def shown(app: AppHarness) -> list[tuple[int, list[str]]]:
@@ -66,9 +66,7 @@ async def mailed(app: AppHarness, box: Mailbox, after_s: float = 0.0) -> list[st
     app.clock.seconds += after_s
     await email_alerts(app.leader)
     await send_due_emails(app.leader)
-    found = [
-        text_of(letter) for letter in box.letters if "needs your attention" in letter["Subject"]
-    ]
+    found = [text_of(email) for email in box.letters if "needs your attention" in email["Subject"]]
     box.letters.clear()
     return found
 
@@ -207,7 +205,7 @@ async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path
     async def keys(reserve_bytes: int) -> list[str]:
         settings.reserve_bytes = reserve_bytes
         await check_disk_space(app.leader)
-        return [each.key for each in app.leader.alerts.active()]
+        return [thread.key for thread in app.leader.alerts.active()]
 
     assert await keys(1 << 60) == ["disk-full"]
     # After an alert, the disk must have a tenth more space than the limit.
@@ -216,7 +214,7 @@ async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path
 
 
 def keys(app: AppHarness) -> set[str]:
-    return {each.key for each in app.leader.alerts.active()}
+    return {thread.key for thread in app.leader.alerts.active()}
 
 
 async def test_a_dismissed_alert_returns_while_the_service_fails(app: AppHarness) -> None:

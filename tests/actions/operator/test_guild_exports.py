@@ -110,8 +110,8 @@ async def lively(app: AppHarness) -> int:
     await run("create_message", voice, uploads=await upload(app, "v.ogg", opus()), **in_channel)
     answers = [{"poll_media": {"text": text}} for text in ("Tea", "Coffee")]
     for question in ("Open?", "Over?"):
-        asked = {"poll": {"question": {"text": question}, "answers": answers, "duration": 768}}
-        poll = await make("create_message", asked, **in_channel)
+        request = {"poll": {"question": {"text": question}, "answers": answers, "duration": 768}}
+        poll = await make("create_message", request, **in_channel)
         await run("create_poll_vote", {"answer_ids": [2]}, BOB, message_id=poll, **in_channel)
         if question == "Over?":
             await run("poll_expire", message_id=poll, **in_channel)
@@ -119,9 +119,11 @@ async def lively(app: AppHarness) -> int:
         "create_webhook", {"name": "CI", "avatar": data_uri(still(width=5))}, **in_channel
     )
     app.principals[NOBODY] = ANONYMOUS
-    said = {"content": "Built", "username": "Robot", "components": [row(link())]}
+    reported = {"content": "Built", "username": "Robot", "components": [row(link())]}
     by = {"webhook_id": int(hook["id"]), "webhook_token": hook["token"]}
-    await run("execute_webhook", said, NOBODY, query={"wait": "1", "with_components": "1"}, **by)
+    await run(
+        "execute_webhook", reported, NOBODY, query={"wait": "1", "with_components": "1"}, **by
+    )
 
     await run("create_thread_from_message", {"name": "Side"}, BOB, message_id=first, **in_channel)
     secret = await make("create_thread", {"name": "Secret", "type": 12}, **in_channel)
@@ -141,14 +143,14 @@ _OF_SERVER = {"features", "proxy_url", "last_pin_timestamp"}
 def comparable(value: Any) -> Any:
     """Return a reply without what depends on the server or the reader. Users go by name."""
     if isinstance(value, list):
-        return [comparable(each) for each in value]
+        return [comparable(item) for item in value]
     if not isinstance(value, dict):
         return value
     if "username" in value:
         return [value["username"], value.get("global_name"), value["avatar"]]
     shown = {k: comparable(v) for k, v in value.items() if k not in _PERSONAL | _OF_SERVER}
-    for each in value.get("mentions", ()):
-        shown["content"] = shown["content"].replace(each["id"], each["username"])
+    for item in value.get("mentions", ()):
+        shown["content"] = shown["content"].replace(item["id"], item["username"])
     if shown.get("url"):
         shown["url"] = shown["url"].partition("?")[0]
     return shown
@@ -172,7 +174,7 @@ async def seen(app: AppHarness, guild: int, owner: int) -> dict[str, Any]:
     found = {
         "guild": await get("get_guild", guild_id=guild),
         "bans": [[b["user"], b["reason"]] for b in await get("list_guild_bans", guild_id=guild)],
-        "channels": sorted(channels, key=lambda each: each["id"]),
+        "channels": sorted(channels, key=lambda item: item["id"]),
     }
     for channel in channels:
         if channel["type"] not in (4, 15):
@@ -218,7 +220,7 @@ async def test_another_server_shows_the_same(
     with zipfile.ZipFile(path) as archive:
         everything = b"".join(archive.read(name) for name in archive.namelist())
         assert json.loads(archive.read("guild.json"))["id"] == str(guild)
-        sizes = [(each.filename, each.file_size) for each in archive.filelist]
+        sizes = [(item.filename, item.file_size) for item in archive.filelist]
     assert [text in everything for text in (b"Psst", b"Between us", b"Elsewhere")] == [1, 0, 0]
     run, after = await imported(move, path)
     assert after == before
@@ -252,7 +254,7 @@ async def test_a_damaged_export_is_read_as_far_as_it_is_whole(
     move: ImportEnv, tmp_path: Path
 ) -> None:
     shutil.unpack_archive(GOLDEN, tmp_path)
-    by_size = sorted((tmp_path / "messages").iterdir(), key=lambda each: each.stat().st_size)
+    by_size = sorted((tmp_path / "messages").iterdir(), key=lambda item: item.stat().st_size)
     lines = by_size[-1].read_bytes().splitlines()
     kept = [b"\xef\xbb\xbf" + lines[0], b"\xff[", lines[1], lines[0], b"", lines[2], lines[3][:50]]
     by_size[-1].write_bytes(b"\r\n".join(kept).replace(b'"url":"files/', b'"url":"../../'))
@@ -271,14 +273,14 @@ async def test_a_damaged_export_is_read_as_far_as_it_is_whole(
 
 async def finished(app: AppHarness, token: str) -> Any:
     async def is_written() -> bool:
-        return all(each.status != QUEUED for each in await app.leader.metadata.guild_exports())
+        return all(item.status != QUEUED for item in await app.leader.metadata.guild_exports())
 
     await poll_until(is_written)
     return await call_with_token(app, token, "get_guild_export", guild_id=GUILD)
 
 
 def sizes(data: Path) -> list[int]:
-    return [each.stat().st_size for each in data.glob("exports/*")]
+    return [path.stat().st_size for path in data.glob("exports/*")]
 
 
 async def test_only_the_owner_exports_and_downloads(app: AppHarness, tmp_path: Path) -> None:

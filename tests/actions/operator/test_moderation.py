@@ -61,7 +61,7 @@ async def is_refused(app: AppHarness, error: ErrorSpec, name: str, **body: Any) 
 async def noted(app: AppHarness) -> list[tuple[str, int, int]]:
     """Return the operator log, newest entry first."""
     found = await app.leader.metadata.operator_log(100)
-    return [(each.action, each.target_id, each.uid) for each in found]
+    return [(item.action, item.target_id, item.uid) for item in found]
 
 
 def roles_of(app: AppHarness, user_id: int) -> tuple[int, ...]:
@@ -92,7 +92,7 @@ async def test_the_operator_grants_and_revokes_roles(app: AppHarness) -> None:
         assert roles_of(app, BOB) == (MODS,)
     assert await operate(app, "revoke_role", **{**wish, "role": str(MODS)}) == {"id": str(MODS)}
     assert roles_of(app, BOB) == ()
-    assert [each[:2] for each in await noted(app)] == [
+    assert [item[:2] for item in await noted(app)] == [
         ("revoke_role", BOB),
         ("grant_role", BOB),
         ("grant_role", BOB),
@@ -126,7 +126,7 @@ async def test_the_operator_transfers_and_deletes_a_guild(app: AppHarness) -> No
     assert GUILD not in app.leader.aggregates
     assert await app.leader.metadata.guild_ids() == []
     await is_refused(app, UNKNOWN_GUILD, "show_guild", guild=str(GUILD))
-    assert [each[0] for each in await noted(app)] == ["delete_guild", "transfer_guild"]
+    assert [item[0] for item in await noted(app)] == ["delete_guild", "transfer_guild"]
 
 
 async def test_the_operator_deletes_a_message(app: AppHarness) -> None:
@@ -163,10 +163,10 @@ async def test_the_operator_ends_sessions(app: AppHarness) -> None:
     application = Application(id=BOT, bot_id=BOT, owner_id=ANN, name="Pinger")
     token = Token(hash=b"bot", user_id=BOT, created_at_ms=0)
     await runtime.save([User(id=BOT, username="pinger", bot=True), application, token])
-    made = (await operate(app, "reset_bot_token", user="pinger"))["token"]
+    created = (await operate(app, "reset_bot_token", user="pinger"))["token"]
     (kept,) = await runtime.metadata.user_tokens(BOT)
     assert kept.hash != b"bot"
-    who = await runtime.tokens.authenticate(made)
+    who = await runtime.tokens.authenticate(created)
     assert who is not None
     assert who.user_id == BOT
     assert await noted(app) == [
@@ -188,8 +188,8 @@ async def test_lists_continue_after_the_last_id(app: AppHarness) -> None:
 
 
 async def test_dms_have_no_invites(app: AppHarness) -> None:
-    made = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
-    await is_refused(app, NOT_IN_DM, "create_invite", channel=made["id"])
+    created = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    await is_refused(app, NOT_IN_DM, "create_invite", channel=created["id"])
 
 
 async def test_backups_need_a_data_directory(app: AppHarness) -> None:

@@ -23,9 +23,9 @@ from tests.support.memory_stores import MemoryLog
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    yield env
+    await env.close()
 
 
 async def expect_error(
@@ -114,12 +114,12 @@ async def test_rate_limit_errors_say_when_to_retry(app: AppHarness):
     for _ in range(5):
         await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
     app.take_events()
-    said = await expect_error(
+    error = await expect_error(
         app, RATE_LIMITED, "create_message", BOB, {"content": "x"}, channel_id=TEXT
     )
-    assert said.extra["retry_after"] == 5.0
-    assert said.rate_limit is not None
-    assert said.rate_limit.remaining == 0
+    assert error.extra["retry_after"] == 5.0
+    assert error.rate_limit is not None
+    assert error.rate_limit.remaining == 0
     app.clock.seconds += 5
     assert await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
 

@@ -45,7 +45,7 @@ async def test_with_a_full_disk_each_channel_operation_succeeds_or_changes_nothi
     fill_disk(app)
     changes = [
         operation.name
-        for operation in sorted(OPERATIONS.values(), key=lambda each: each.method == "DELETE")
+        for operation in sorted(OPERATIONS.values(), key=lambda item: item.method == "DELETE")
         if operation.method not in ("", "GET")
         and "{channel_id}" in operation.path
         and issubclass(operation.scope, ChannelScope)

@@ -99,11 +99,11 @@ async def add_passkey(
 ) -> tuple[Authenticator, int]:
     """Create a passkey, and return its device and its ID."""
     device = device or Authenticator()
-    asked = await call_with_token(app, token, "create_passkey", {"password": password})
-    made = await call_with_token(
-        app, token, "create_passkey", {"name": "Phone", **device.create(asked)}
+    requested = await call_with_token(app, token, "create_passkey", {"password": password})
+    created = await call_with_token(
+        app, token, "create_passkey", {"name": "Phone", **device.create(requested)}
     )
-    return device, int(made["id"])
+    return device, int(created["id"])
 
 
 async def passkey_login_body(app: AppHarness, device: Authenticator) -> dict[str, str]:

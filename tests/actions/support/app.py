@@ -192,7 +192,7 @@ class AppHarness:
         directory = SharedStores.directory or await memory_store()
         log = MemoryLog(wall=clock.wall)
         blobs, drafts = MemoryBlobStore(wall=clock.wall), tempfile.TemporaryDirectory()
-        more: dict[str, Any] = {
+        extra: dict[str, Any] = {
             "metadata": directory,
             "log": log,
             "blobs": blobs,
@@ -202,12 +202,12 @@ class AppHarness:
             "tasks": tasks,
             "search": await FtsIndex.open(None),
         }
-        more["settings"] = RuntimeSettings(key=bytes(32))
-        leader = Runtime(**more, placement=LocalPlacement(), ids=SnowflakeGenerator(0))
+        extra["settings"] = RuntimeSettings(key=bytes(32))
+        leader = Runtime(**extra, placement=LocalPlacement(), ids=SnowflakeGenerator(0))
         entry = leader
         if runtimes == 2:
-            more["log"] = FollowerLog(log)
-            entry = Runtime(**more, placement=RemotePlacement(leader), ids=SnowflakeGenerator(1))
+            extra["log"] = FollowerLog(log)
+            entry = Runtime(**extra, placement=RemotePlacement(leader), ids=SnowflakeGenerator(1))
         entry.receivers.append(lambda aggregate, before, commit: commits.append(commit))
         users = [
             User(id=i, username=name) for i, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat"))
@@ -300,12 +300,12 @@ class AppHarness:
     async def state(self) -> dict[str, object]:
         """Return what a rejected call must not change: SQL rows and slow mode counters."""
         state: dict[str, object] = {"slow mode": dict(self.leader.counters.slow_mode.rows)}
-        directory = self.leader.metadata
-        assert isinstance(directory, SqlMetadataStore)
+        store = self.leader.metadata
+        assert isinstance(store, SqlMetadataStore)
         # Tasks of earlier calls may write anything. PostgreSQL's tests also run on SQLite.
         tasks = {task.get_name() for task in self.leader.tasks._running if not task.done()}
-        if tasks <= {"read-marks", "interactions"} and directory is not SharedStores.directory:
-            state |= await directory._database.read(_all_rows)
+        if tasks <= {"read-marks", "interactions"} and store is not SharedStores.directory:
+            state |= await store._database.read(_all_rows)
         return state
 
     async def join(self, user_id: int) -> None:

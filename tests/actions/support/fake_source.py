@@ -64,11 +64,11 @@ class FakeSource:
     def say(self, channel_id: int, numbers: range | list[int], **more: Any) -> None:
         """Add messages, each with its number in ID and text."""
         author = ForeignUser(id=EVE, username="eve")
-        said = self.said.setdefault(channel_id, [])
+        reported = self.said.setdefault(channel_id, [])
         for number in numbers:
             fields = {"id": old_id(number), "author": author, "content": f"word{number}"} | more
-            said.append(ForeignMessage(**fields))
-        said.sort(key=lambda each: each.id)
+            reported.append(ForeignMessage(**fields))
+        reported.sort(key=lambda item: item.id)
 
     async def open(self, wish: SourceSpec) -> ImportSource:
         """Replace the server's source factory."""
@@ -81,7 +81,7 @@ class FakeSource:
             raise ImportSourceError("token_refused")
 
     async def survey(self) -> SourceSurvey:
-        counts = {id: len(said) for id, said in self.said.items()}
+        counts = {id: len(reported) for id, reported in self.said.items()}
         guild, threads = await self.get_guild(), len(self.side)
         return SourceSurvey(guild=guild, threads=threads, messages=counts, losses=self.foreseen)
 
@@ -103,15 +103,15 @@ class FakeSource:
     async def iter_messages(
         self, channel_id: int, after: int
     ) -> AsyncIterator[list[ForeignMessage]]:
-        said = [each for each in self.said.get(channel_id, []) if each.id > after]
-        for start in range(0, len(said), PAGE):
+        reported = [item for item in self.said.get(channel_id, []) if item.id > after]
+        for start in range(0, len(reported), PAGE):
             if self.pages_left == 0:
                 self.held.set()
                 await self.released.wait()
             elif self.pages_left is not None:
                 self.pages_left -= 1
             self._authorize()
-            yield said[start : start + PAGE]
+            yield reported[start : start + PAGE]
 
     async def read_file(self, url: str, max_bytes: int) -> AsyncIterator[bytes]:
         if url not in self.files:

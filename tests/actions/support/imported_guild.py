@@ -66,12 +66,12 @@ class ImportedGuild:
             channel_id=channel_id or self.channel_id,
             author_id=ids[user.id],
             type=0,
-            content=text.format(*(f"<@{each}>" for each in named)),
+            content=text.format(*(f"<@{item}>" for item in named)),
             mentions=named,
         )
         async with self.authors.apply_claims([] if user.id in out else [message]) as final:
-            for each in final:
-                entry = LogEntry(EntryKind.IMPORT, each.channel_id, each.id, encode_record(each))
+            for item in final:
+                entry = LogEntry(EntryKind.IMPORT, item.channel_id, item.id, encode_record(item))
                 await self.runtime.append(await self.runtime.load_aggregate(self.guild_id), entry)
         return message.id
 
@@ -83,7 +83,7 @@ class ImportedGuild:
 
     async def writers(self, channel_id: int = 0) -> list[str]:
         """Return the usernames of the authors of the messages."""
-        return [each["author"]["username"] for each in await self.read(channel_id)]
+        return [item["author"]["username"] for item in await self.read(channel_id)]
 
     async def steer(self, step: str, user_id: int = 0, *, by: int = ANN, of: int = EVE.id) -> Any:
         """Take an administrator's step. The member asks before ann assigns."""

@@ -21,7 +21,7 @@ REDIRECT_URI = "https://dashboard.example/back"
 
 async def create_application(app: AppHarness, id: int = APP, **more: Any) -> None:
     """Save a public application of Ann with a client secret."""
-    made = Application(
+    created = Application(
         id=id,
         bot_id=id,
         owner_id=ANN,
@@ -30,7 +30,7 @@ async def create_application(app: AppHarness, id: int = APP, **more: Any) -> Non
         redirect_uris=(REDIRECT_URI, f"{REDIRECT_URI}?a=b"),
         secret_hash=hash_client_secret(SECRET),
     )
-    await app.leader.save([User(id=id, username=f"robot{id}", bot=True), replace(made, **more)])
+    await app.leader.save([User(id=id, username=f"robot{id}", bot=True), replace(created, **more)])
     app.bots.add(id)
     app.principals[NO_TOKEN] = ANONYMOUS
 
@@ -51,8 +51,8 @@ async def authorize(
     app: AppHarness, who: int, query: dict[str, str], **body: Any
 ) -> dict[str, str]:
     """Grant a request, and return the parameters of the redirect."""
-    made = await app.call("answer_oauth2_request", who, {"authorize": True, **body}, query=query)
-    return dict(parse_qsl(urlsplit(made["location"]).query))
+    created = await app.call("answer_oauth2_request", who, {"authorize": True, **body}, query=query)
+    return dict(parse_qsl(urlsplit(created["location"]).query))
 
 
 async def add_bot(app: AppHarness, who: int, permissions: int) -> None:

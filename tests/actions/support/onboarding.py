@@ -22,14 +22,14 @@ async def call_in_guild(
 async def form_errors(app: AppHarness, name: str, who: int, body: Any, **more: Any) -> str:
     """Return the errors of a call with an invalid form, as text."""
     app.take_events()
-    refused = await app.expect_error(INVALID_FORM, name, who, body, **{"guild_id": GUILD, **more})
-    return str(refused.body["errors"])
+    error = await app.expect_error(INVALID_FORM, name, who, body, **{"guild_id": GUILD, **more})
+    return str(error.body["errors"])
 
 
 async def create_accounts(app: AppHarness, first: int = DAN, count: int = 2) -> list[int]:
     """Create accounts that are not members."""
     ids = list(range(first, first + count))
-    await app.leader.save([User(id=each, username=f"u{each}") for each in ids])
+    await app.leader.save([User(id=item, username=f"u{item}") for item in ids])
     return ids
 
 
@@ -37,8 +37,8 @@ async def add_old_members(app: AppHarness, ages_ms: list[int]) -> list[int]:
     """Add members who joined this long ago."""
     ids, now = await create_accounts(app, 10_000, len(ages_ms)), app.leader.wall_ms()
     members = [
-        Member(guild_id=GUILD, user_id=each, joined_at_ms=now - age)
-        for each, age in zip(ids, ages_ms, strict=True)
+        Member(guild_id=GUILD, user_id=item, joined_at_ms=now - age)
+        for item, age in zip(ids, ages_ms, strict=True)
     ]
     aggregate = await app.leader.load_aggregate(GUILD)
     async with aggregate.call_state.lock:

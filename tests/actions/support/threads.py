@@ -12,18 +12,18 @@ async def start_thread(app: AppHarness, who: int = BOB, kind: int = PUBLIC, **mo
     """Start a thread without a message, and return its ID."""
     channel_id = more.pop("channel_id", TEXT)
     body = {"name": "aside", "type": kind, **more}
-    made = await app.call("create_thread", who, body, channel_id=channel_id)
+    created = await app.call("create_thread", who, body, channel_id=channel_id)
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def send_message(app: AppHarness, who: int, channel_id: int, content: str = "hi") -> int:
     """Send a message, and return its ID. Rate limits begin anew."""
     app.clock.seconds += 5
     body = {"content": content}
-    made = await app.call("create_message", who, body, channel_id=channel_id)
+    created = await app.call("create_message", who, body, channel_id=channel_id)
     app.leader.mentions.is_dirty = True  # No consumer runs here that would notice.
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def edit_thread(app: AppHarness, who: int, thread_id: int, **body: Any) -> Any:

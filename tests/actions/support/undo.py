@@ -45,8 +45,10 @@ async def history(app: AppHarness, channel_id: int = TEXT) -> list[Any]:
 
 async def list_undoable(app: AppHarness, who: int = ANN, **query: object) -> list[Any]:
     """Return the actions that can be undone; without a query, those of cat."""
-    asked = {name: str(value) for name, value in (query or {"user_id": CAT}).items()}
-    return (await app.call("list_moderator_actions", who, query=asked, **GUILD_PARAMS))["actions"]
+    requested = {name: str(value) for name, value in (query or {"user_id": CAT}).items()}
+    return (await app.call("list_moderator_actions", who, query=requested, **GUILD_PARAMS))[
+        "actions"
+    ]
 
 
 def outlooks(actions: list[Any]) -> list[tuple[str, str]]:
@@ -66,7 +68,7 @@ async def undo(app: AppHarness, who: int = ANN, **body: object) -> Any:
 async def wait_for_deletions(app: AppHarness) -> None:
     """Wait for deletions that run in the background."""
     names = ("ban-sweep", "purge-channels", "erase-copies", "restore-messages")
-    await asyncio.gather(*(each for each in asyncio.all_tasks() if each.get_name() in names))
+    await asyncio.gather(*(item for item in asyncio.all_tasks() if item.get_name() in names))
     await asyncio.sleep(0)
 
 
@@ -76,18 +78,18 @@ async def capture_state(app: AppHarness) -> dict[str, Any]:
     assert stored is not None
     found = [
         {
-            "guild": each.guild,
+            "guild": item.guild,
             "channels": {
                 id: (one.name, one.topic, one.parent_id, one.position, frozenset(one.overwrites))
-                for id, one in each.channels.items()
+                for id, one in item.channels.items()
             },
-            "threads": {id: (one.channel, one.members) for id, one in each.threads.items()},
-            "roles": dict(each.roles),
-            "members": dict(each.members),
-            "webhooks": dict(each.webhooks),
+            "threads": {id: (one.channel, one.members) for id, one in item.threads.items()},
+            "roles": dict(item.roles),
+            "members": dict(item.members),
+            "webhooks": dict(item.webhooks),
             "bans": await app.leader.metadata.bans(GUILD, 100),
         }
-        for each in (await app.snapshot(), stored)
+        for item in (await app.snapshot(), stored)
     ]
     assert found[0] == found[1]
     assert await app.leader.metadata.check() == []

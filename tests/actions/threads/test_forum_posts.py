@@ -39,9 +39,9 @@ class Forum:
         """Create a post, and return its ID."""
         self.app.clock.seconds += 1
         body = {"name": name, "message": {"content": f"About {name}"}, "applied_tags": tags}
-        made = await self.app.call("create_thread", who, body, channel_id=self.id)
+        created = await self.app.call("create_thread", who, body, channel_id=self.id)
         self.app.take_events()
-        return int(made["id"])
+        return int(created["id"])
 
     async def refuses(self, error: ErrorSpec, **body: Any) -> Any:
         """Try a post of bob's that must fail; return the errors of its fields."""
@@ -68,18 +68,18 @@ async def test_a_post_is_a_thread_with_a_first_message(app: AppHarness, forum: F
     await patch(app, forum.shown, default_thread_rate_limit_per_user=30)
     app.take_events()
     body = {"name": "Help", "message": {"content": f"<@{CAT}>?"}, "applied_tags": [forum.bug] * 2}
-    made = await app.call("create_thread", BOB, body, channel_id=forum.id)
-    told = app.take_events()
-    assert told.index("THREAD_CREATE") < told.index("MESSAGE_CREATE")
-    assert made["id"] == made["message"]["id"] == made["message"]["channel_id"]
-    assert (made["type"], made["applied_tags"], made["rate_limit_per_user"]) == (
+    created = await app.call("create_thread", BOB, body, channel_id=forum.id)
+    events = app.take_events()
+    assert events.index("THREAD_CREATE") < events.index("MESSAGE_CREATE")
+    assert created["id"] == created["message"]["id"] == created["message"]["channel_id"]
+    assert (created["type"], created["applied_tags"], created["rate_limit_per_user"]) == (
         11,
         [forum.bug],
         30,
     )
-    post = int(made["id"])
+    post = int(created["id"])
     assert await member_ids(app, post) == [BOB, CAT]
-    assert await app.call("list_messages", CAT, channel_id=post) == [made["message"]]
+    assert await app.call("list_messages", CAT, channel_id=post) == [created["message"]]
     await send_message(app, CAT, post)
     await unread.step(app.leader)
     assert (await app.call("get_channel", CAT, channel_id=post))["message_count"] == 1
@@ -99,9 +99,9 @@ async def test_a_rejected_post_leaves_nothing_behind(app: AppHarness, forum: For
     assert await forum.names() == []
     body = {"name": "x", "message": {"content": "x"}}
     await app.expect_error(errors.INVALID_FORM, "create_thread", BOB, body, channel_id=TEXT)
-    said = {"content": "x"}
+    reported = {"content": "x"}
     await app.expect_error(
-        errors.NOT_A_TEXT_CHANNEL, "create_message", BOB, said, channel_id=forum.id
+        errors.NOT_A_TEXT_CHANNEL, "create_message", BOB, reported, channel_id=forum.id
     )
 
 
@@ -113,8 +113,10 @@ async def test_posting_and_answering_are_two_permissions(app: AppHarness, forum:
 
     await deny(P.SEND_MESSAGES_IN_THREADS | P.CREATE_PUBLIC_THREADS)
     post = await forum.post()
-    said = {"content": "x"}
-    await app.expect_error(errors.MISSING_PERMISSIONS, "create_message", BOB, said, channel_id=post)
+    reported = {"content": "x"}
+    await app.expect_error(
+        errors.MISSING_PERMISSIONS, "create_message", BOB, reported, channel_id=post
+    )
     await deny(P.SEND_MESSAGES)
     await forum.refuses(errors.MISSING_PERMISSIONS)
     await send_message(app, BOB, post)
@@ -182,7 +184,7 @@ async def test_the_search_filters_by_tags_and_has_first_messages(
     await archive_and_evict(app, old)
     await app.call("delete_message", BOB, channel_id=bare, message_id=bare)
     first = (await forum.search())["first_messages"]
-    assert [each["content"] for each in first] == ["About both", "About old"]
+    assert [item["content"] for item in first] == ["About both", "About old"]
     assert first[1]["reactions"][0]["me"]
     tags = MultiDict([("tag", forum.bug), ("tag", forum.idea)])
     for setting, names in (("match_some", ["both", "old"]), ("match_all", ["both"])):
@@ -206,8 +208,8 @@ async def test_a_new_post_makes_its_forum_unread(app: AppHarness, forum: Forum) 
         return [state.last_message_id for state in states if state.channel_id == forum.id]
 
     post = await forum.post()
-    shown = await app.call("get_channel", CAT, channel_id=forum.id)
-    assert shown["last_message_id"] == str(post)
+    result = await app.call("get_channel", CAT, channel_id=forum.id)
+    assert result["last_message_id"] == str(post)
     assert (await read_up_to(BOB), await read_up_to(CAT)) == ([post], [])
     await app.call("ack_guild", CAT, guild_id=GUILD)
     assert await read_up_to(CAT) == [post]
@@ -227,11 +229,11 @@ async def test_a_post_takes_the_files_that_were_sent_to_its_forum(
 ) -> None:
     body: dict[str, Any] = {"name": "Help", "message": {}}
     upload = await uploaded_file(app)
-    made = await app.call("create_thread", BOB, body, uploads=[upload], channel_id=forum.id)
-    (file,) = made["message"]["attachments"]
+    created = await app.call("create_thread", BOB, body, uploads=[upload], channel_id=forum.id)
+    (file,) = created["message"]["attachments"]
     stored = await app.leader.metadata.file(int(file["id"]))
     assert stored is not None
-    assert stored.channel_id == int(made["id"])
+    assert stored.channel_id == int(created["id"])
 
 
 async def test_a_webhook_creates_a_post_and_answers_in_it(app: AppHarness, forum: Forum) -> None:

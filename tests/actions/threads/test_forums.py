@@ -14,9 +14,9 @@ TAGS = [{"name": "bug", "emoji_name": "🐛"}, {"name": "idea"}, {"name": "done"
 async def make_forum(app: AppHarness, **more: Any) -> dict[str, Any]:
     """Create a forum with the tags bug, idea, and the moderated tag done."""
     body = {"name": "Help Desk", "type": 15, "available_tags": TAGS, **more}
-    made = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
+    created = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
     app.commits.clear()
-    return made
+    return created
 
 
 async def patch(app: AppHarness, forum: dict[str, Any], **body: Any) -> dict[str, Any]:
@@ -32,16 +32,16 @@ async def test_a_forum_keeps_its_settings(app: AppHarness, kind: int) -> None:
         "default_forum_layout": 2,
         "default_tag_setting": "match_all",
     }
-    made = await make_forum(app, type=kind, **settings)
-    assert made.items() >= {"name": "help-desk", "type": kind, **settings}.items()
-    assert [(t["name"], t["emoji_name"], t["moderated"]) for t in made["available_tags"]] == [
+    created = await make_forum(app, type=kind, **settings)
+    assert created.items() >= {"name": "help-desk", "type": kind, **settings}.items()
+    assert [(t["name"], t["emoji_name"], t["moderated"]) for t in created["available_tags"]] == [
         ("bug", "🐛", False),
         ("idea", None, False),
         ("done", None, True),
     ]
-    assert await app.call("get_channel", BOB, channel_id=int(made["id"])) == made
+    assert await app.call("get_channel", BOB, channel_id=int(created["id"])) == created
     await app.snapshot()
-    reset = await patch(app, made, **dict.fromkeys(settings), available_tags=None)
+    reset = await patch(app, created, **dict.fromkeys(settings), available_tags=None)
     assert [reset[name] for name in settings] == [None, None, None, 0, "match_some"]
     assert reset["available_tags"] == []
 
@@ -80,8 +80,8 @@ async def test_a_tag_keeps_its_id_and_the_audit_log_keeps_the_old_tags(app: AppH
 )
 async def test_a_wrong_setting_is_named(app: AppHarness, body: dict[str, Any], path: str) -> None:
     forum = int((await make_forum(app))["id"])
-    refused = await app.expect_error(INVALID_FORM, "update_channel", ANN, body, channel_id=forum)
-    errors = refused.body["errors"]
+    error = await app.expect_error(INVALID_FORM, "update_channel", ANN, body, channel_id=forum)
+    errors = error.body["errors"]
     for step in path.split("."):
         errors = errors[step]
     assert errors["_errors"]

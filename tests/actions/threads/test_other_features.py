@@ -39,16 +39,16 @@ assert play
 
 async def test_search_finds_active_and_archived_threads_for_those_inside(app: AppHarness) -> None:
     threads = [await start_thread(app), *[await start_thread(app, kind=PRIVATE) for _ in range(2)]]
-    said = [await send_message(app, BOB, thread, "needle") for thread in threads]
-    for each in threads[:2]:
-        await archive_and_evict(app, each)
-    assert await result_ids(app, BOB, content="needle") == said[::-1]
-    assert await result_ids(app, CAT, content="needle") == said[:1]
+    reported = [await send_message(app, BOB, thread, "needle") for thread in threads]
+    for item in threads[:2]:
+        await archive_and_evict(app, item)
+    assert await result_ids(app, BOB, content="needle") == reported[::-1]
+    assert await result_ids(app, CAT, content="needle") == reported[:1]
     assert await result_ids(app, CAT, channel_id=threads[1]) == []
     reply = await run_search(app, BOB, channel_id=threads[1])
-    assert [each["id"] for each in reply["threads"] + reply["members"]] == [str(threads[1])] * 2
+    assert [item["id"] for item in reply["threads"] + reply["members"]] == [str(threads[1])] * 2
     await let_cat_moderate(app)
-    assert await result_ids(app, CAT, content="needle") == said[::-1]
+    assert await result_ids(app, CAT, content="needle") == reported[::-1]
 
 
 async def test_only_members_of_a_thread_are_notified(app: AppHarness, phones: DeviceEnv) -> None:
@@ -65,12 +65,12 @@ async def test_a_mention_reveals_no_private_thread(app: AppHarness, phones: Devi
     thread = await start_thread(app, ANN, PRIVATE, invitable=False)
     await app.call("add_thread_member", ANN, channel_id=thread, user_id=BOB)
     await app.call("update_guild_role", ANN, {"mentionable": True}, guild_id=GUILD, role_id=MODS)
-    said = await send_message(app, BOB, thread, f"<@{ANN}> <@{CAT}> <@&{MODS}>")
+    reported = await send_message(app, BOB, thread, f"<@{ANN}> <@{CAT}> <@&{MODS}>")
     assert [to for to, _ in await phones.new(600)] == [ANN]
     await unread.step(app.leader)
     await archive_and_evict(app, thread)
     assert await app.call("list_recent_mentions", CAT) == []
-    assert [each["id"] for each in await app.call("list_recent_mentions", ANN)] == [str(said)]
+    assert [item["id"] for item in await app.call("list_recent_mentions", ANN)] == [str(reported)]
 
 
 async def test_a_webhook_posts_in_threads_of_its_channel(app: AppHarness) -> None:
@@ -78,12 +78,12 @@ async def test_a_webhook_posts_in_threads_of_its_channel(app: AppHarness) -> Non
     thread, other = await start_thread(app), await start_thread(app, ANN, channel_id=HIDDEN)
     await archive_and_evict(app, thread)
     query, body = {"thread_id": str(thread), "wait": "true"}, {"content": "x"}
-    made = await hook.call("execute_webhook", body, query=query)
-    assert (made["channel_id"], app.take_events()) == (
+    created = await hook.call("execute_webhook", body, query=query)
+    assert (created["channel_id"], app.take_events()) == (
         str(thread),
         ["THREAD_UPDATE", "MESSAGE_CREATE"],
     )
-    at: dict[str, Any] = {"message_id": int(made["id"])}
+    at: dict[str, Any] = {"message_id": int(created["id"])}
     await hook.expect_error(errors.UNKNOWN_MESSAGE, "get_webhook_message", **at)
     edited = await hook.call("update_webhook_message", {"content": "y"}, query=query, **at)
     assert edited["content"] == "y"
@@ -132,9 +132,9 @@ async def test_a_scheduled_message_wakes_its_thread(app: AppHarness) -> None:
 async def test_files_of_an_archived_private_thread_stay_with_its_members(app: AppHarness) -> None:
     thread = await start_thread(app, kind=PRIVATE)
     uploads = [await uploaded_file(app, data=b"eggs")]
-    made = await app.call("create_message", BOB, {}, uploads=uploads, channel_id=thread)
+    created = await app.call("create_message", BOB, {}, uploads=uploads, channel_id=thread)
     await archive_and_evict(app, thread)
-    body = {"attachment_urls": [made["attachments"][0]["url"]]}
+    body = {"attachment_urls": [created["attachments"][0]["url"]]}
     for who, count in ((BOB, 1), (CAT, 0)):
         renewed = await app.call("refresh_attachment_urls", who, body)
         assert len([url for url in renewed["refreshed_urls"] if url["refreshed"]]) == count
@@ -162,8 +162,8 @@ async def test_an_export_names_only_threads_that_the_user_sees(
     app: AppHarness, folder: Path
 ) -> None:
     kept, left = await start_thread(app, kind=PRIVATE), await start_thread(app, kind=PRIVATE)
-    for each in (kept, left):
-        await send_message(app, BOB, each)
+    for item in (kept, left):
+        await send_message(app, BOB, item)
     await app.call("leave_thread", BOB, channel_id=left)
     await archive_and_evict(app, kept)
     files = await export(app, BOB)

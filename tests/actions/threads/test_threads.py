@@ -30,9 +30,9 @@ async def test_a_thread_from_a_message_has_its_id_and_opens_with_it(app: AppHarn
     source = await send_message(app, ANN, TEXT, "Tea?")
     app.take_events()
     at = {"channel_id": TEXT, "message_id": source}
-    made = await app.call("create_thread_from_message", BOB, {"name": "Tea"}, **at)
-    assert (made["id"], made["type"], made["owner_id"]) == (str(source), 11, str(BOB))
-    assert made["member"]["user_id"] == str(BOB)
+    created = await app.call("create_thread_from_message", BOB, {"name": "Tea"}, **at)
+    assert (created["id"], created["type"], created["owner_id"]) == (str(source), 11, str(BOB))
+    assert created["member"]["user_id"] == str(BOB)
     assert app.take_events() == [
         *("THREAD_CREATE", "THREAD_MEMBERS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"),
         *("MESSAGE_CREATE", "MESSAGE_UPDATE"),
@@ -63,8 +63,8 @@ async def test_the_author_of_the_starting_message_joins(app: AppHarness, blocks:
 
 
 async def test_only_public_threads_are_announced_in_their_channel(app: AppHarness) -> None:
-    made = await app.call("create_thread", BOB, {"name": "secret"}, channel_id=TEXT)
-    assert (made["type"], made["thread_metadata"]["invitable"]) == (PRIVATE, True)
+    created = await app.call("create_thread", BOB, {"name": "secret"}, channel_id=TEXT)
+    assert (created["type"], created["thread_metadata"]["invitable"]) == (PRIVATE, True)
     public = await start_thread(app)
     (notice,) = await app.call("list_messages", CAT, channel_id=TEXT)
     assert (notice["id"], notice["type"], notice["content"]) == (str(public), 18, "aside")
@@ -91,9 +91,9 @@ async def test_counters_leave_out_the_first_message_and_survive_archiving(app: A
     await archive_and_evict(app, source)
     await app.call("delete_message", BOB, channel_id=source, message_id=first)
     app.leader.mentions.is_dirty = True
-    shown = await app.call("get_channel", ANN, channel_id=source)
-    counts = [shown[name] for name in ("message_count", "total_message_sent", "member_count")]
-    assert (counts, shown["last_message_id"]) == ([1, 2, 3], str(last))
+    result = await app.call("get_channel", ANN, channel_id=source)
+    counts = [result[name] for name in ("message_count", "total_message_sent", "member_count")]
+    assert (counts, result["last_message_id"]) == ([1, 2, 3], str(last))
 
 
 async def test_a_private_thread_is_for_its_members_and_moderators(app: AppHarness) -> None:
@@ -258,7 +258,7 @@ async def test_members_who_leave_the_guild_leave_its_threads(app: AppHarness) ->
     await archive_and_evict(app, archived)
     await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
     assert app.take_events().count("THREAD_MEMBERS_UPDATE") == 1
-    assert [await member_ids(app, each) for each in (active, archived)] == [[], []]
+    assert [await member_ids(app, item) for item in (active, archived)] == [[], []]
     assert await app.leader.metadata.thread_memberships(BOB) == []
 
 

@@ -33,13 +33,13 @@ FIREFOX = {"agent": "Mozilla/5.0 (X11; Linux x86_64) Firefox/153.0", "address": 
 @pytest.fixture
 async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
     """Run a mail server, and let both runtimes use it."""
-    async with mailbox() as made:
+    async with mailbox() as created:
         account = SmtpSettings(
-            server="127.0.0.1", port=made.port, tls="none", sender="hearth@mail.test", name="Den"
+            server="127.0.0.1", port=created.port, tls="none", sender="hearth@mail.test", name="Den"
         )
         for runtime in (app.leader, app.entry):
             runtime.email.mailer = SmtpMailer(account, runtime.clock.now)
-        yield made
+        yield created
 
 
 async def register_confirmed(
@@ -67,11 +67,11 @@ async def test_an_address_is_confirmed_by_its_link(app: AppHarness, box: Mailbox
     shown = await call_with_token(app, token, "update_my_user", body)
     assert (shown["email"], shown["verified"]) == (ADDRESS, False)
     await send_due_emails(app.leader)
-    letter = await box.next("Confirm")
-    assert letter["To"] == ADDRESS
-    assert letter["From"] == "Den <hearth@mail.test>"
-    link = link_in(letter).partition("#verify=")[2]
-    assert link in text_of(letter, "html")
+    email = await box.next("Confirm")
+    assert email["To"] == ADDRESS
+    assert email["From"] == "Den <hearth@mail.test>"
+    link = link_in(email).partition("#verify=")[2]
+    assert link in text_of(email, "html")
     app.take_events()
     for _ in range(2):  # Email programs may open a link before the user does.
         await call_with_token(app, None, "verify_email", {"token": link})
@@ -200,8 +200,8 @@ async def test_a_mailed_link_does_not_replace_the_second_factor(
     await enable_totp(app, token)
     reset = await forgotten(app, box, "dan")
     body: dict[str, Any] = {"token": reset, "password": "another horse"}
-    asked = await call_with_token(app, None, "reset_password", body)
-    assert (asked["mfa"], asked["totp"], "token" in asked) == (True, True, False)
+    requested = await call_with_token(app, None, "reset_password", body)
+    assert (requested["mfa"], requested["totp"], "token" in requested) == (True, True, False)
     wrong = {**body, "code": "000000"}
     await expect_error(app, INVALID_MFA_CODE, None, "reset_password", wrong)
     app.clock.seconds += 30
@@ -237,11 +237,9 @@ async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Ma
     # The browser decides until the account has a language.
     await call_with_token(app, None, "forgot_password", {"login": "dan"}, **german)
     await poll_until(lambda: send_due_emails(app.leader))
-    letter = await box.next("Neues Passwort festlegen")
-    assert "Du kannst ein neues Passwort für dein Konto dan auf Hearth festlegen." in text_of(
-        letter
-    )
-    assert '<html lang="de">' in text_of(letter, "html")
+    email = await box.next("Neues Passwort festlegen")
+    assert "Du kannst ein neues Passwort für dein Konto dan auf Hearth festlegen." in text_of(email)
+    assert '<html lang="de">' in text_of(email, "html")
     await log_in(app, "dan", **FIREFOX, **german)
     await poll_until(lambda: send_due_emails(app.leader))
     assert "Firefox auf Linux, von der Adresse" in text_of(await box.next("Neue Anmeldung"))

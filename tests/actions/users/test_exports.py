@@ -76,14 +76,14 @@ def read(path: Path) -> dict[str, Any]:
 
 async def export(app: AppHarness, who: int) -> dict[str, Any]:
     """Create an export for a user."""
-    asked = await app.call("create_harvest", who)
+    requested = await app.call("create_harvest", who)
     await made(app)
-    told = await app.call("get_harvest", who)
-    assert (told["harvest_id"], told["status"]) == (asked["harvest_id"], COMPLETED)
-    path = f"/api/v10/users/@me/harvest/{told['harvest_id']}/download"
-    assert told["download_url"] == path
-    file = await app.call("download_harvest", who, harvest_id=int(told["harvest_id"]))
-    assert file["name"] == f"data-{told['harvest_id']}.zip"
+    result = await app.call("get_harvest", who)
+    assert (result["harvest_id"], result["status"]) == (requested["harvest_id"], COMPLETED)
+    path = f"/api/v10/users/@me/harvest/{result['harvest_id']}/download"
+    assert result["download_url"] == path
+    file = await app.call("download_harvest", who, harvest_id=int(result["harvest_id"]))
+    assert file["name"] == f"data-{result['harvest_id']}.zip"
     return read(Path(file["path"]))
 
 
@@ -131,9 +131,9 @@ async def test_an_export_contains_all_personal_data(app: AppHarness, folder: Pat
     assert found["settings"]["0"]["theme"] == "light"
     (guild,) = found["guilds"]
     assert (guild["name"], guild["nick"], guild["owner"]) == ("Den", "Bobby", False)
-    dms = {int(each["id"]): each for each in found["dms"]}
+    dms = {int(item["id"]): item for item in found["dms"]}
     assert {
-        id: sorted(other["username"] for other in each["recipients"]) for id, each in dms.items()
+        id: sorted(other["username"] for other in item["recipients"]) for id, item in dms.items()
     } == {dm_id: ["cat"], group_id: ["ann", "cat"]}
     assert icon
     assert dms[group_id]["icon"] == icon
@@ -252,8 +252,8 @@ async def test_one_export_a_day_is_allowed_and_kept_for_a_week(
 ) -> None:
     assert await app.call("get_harvest", BOB) is None
     first = await app.call("create_harvest", BOB)
-    refused = await app.expect_error(RATE_LIMITED, "create_harvest", BOB)
-    assert refused.extra["retry_after"] == EXPORT_INTERVAL_MS / 1000
+    error = await app.expect_error(RATE_LIMITED, "create_harvest", BOB)
+    assert error.extra["retry_after"] == EXPORT_INTERVAL_MS / 1000
     await made(app)
     await app.expect_error(RATE_LIMITED, "create_harvest", BOB)
     assert files(folder) == [f"{first['harvest_id']}.zip"]
@@ -275,8 +275,8 @@ async def test_one_export_a_day_is_allowed_and_kept_for_a_week(
 
 
 async def test_users_cannot_download_exports_of_others(app: AppHarness, folder: Path) -> None:
-    asked = await app.call("create_harvest", BOB)
-    id = int(asked["harvest_id"])
+    requested = await app.call("create_harvest", BOB)
+    id = int(requested["harvest_id"])
     assert f"{id}.zip" not in files(folder)
     await made(app)
     await app.expect_error(ROUTE_NOT_FOUND, "download_harvest", ANN, harvest_id=id)
@@ -309,8 +309,8 @@ async def test_an_interrupted_export_restarts_with_the_server(
     await resume_exports(app.leader)
     assert files(folder) == sorted([f"{waiting.id}.zip", f"{gone.id}.zip"])
     assert read(folder / f"{waiting.id}.zip")["account"]["user"]["username"] == "bob"
-    told = await app.call("get_harvest", BOB)
-    assert told["status"] == COMPLETED
+    result = await app.call("get_harvest", BOB)
+    assert result["status"] == COMPLETED
 
 
 async def test_a_stopped_export_leaves_no_partial_file(app: AppHarness, folder: Path) -> None:
@@ -323,23 +323,23 @@ async def test_a_stopped_export_leaves_no_partial_file(app: AppHarness, folder: 
 
     await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
     page, log.page = log.page, held
-    asked = await app.call("create_harvest", BOB)
+    requested = await app.call("create_harvest", BOB)
     await reached.wait()
-    assert files(folder) == [f"{asked['harvest_id']}.zip.new"]
+    assert files(folder) == [f"{requested['harvest_id']}.zip.new"]
     await app.leader.tasks.close()
     assert files(folder) == []
     log.page = page
-    told = await app.leader.metadata.harvest(BOB)
-    assert told is not None
-    assert told.status == QUEUED
+    received = await app.leader.metadata.harvest(BOB)
+    assert received is not None
+    assert received.status == QUEUED
 
 
 async def test_an_export_can_be_repeated_after_a_full_disk(app: AppHarness, folder: Path) -> None:
     app.leader.settings.reserve_bytes = 1 << 62
     await app.call("create_harvest", BOB)
     await made(app)
-    told = await app.call("get_harvest", BOB)
-    assert (told["status"], told["download_url"]) == (FAILED, None)
+    result = await app.call("get_harvest", BOB)
+    assert (result["status"], result["download_url"]) == (FAILED, None)
     assert files(folder) == []
     with pytest.raises(ApiError) as caught:
         await operate(app, "bob")

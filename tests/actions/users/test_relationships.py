@@ -36,11 +36,11 @@ DAN, BOT = 1004, 1005
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    made = await AppHarness.build(request.param)
-    await made.leader.save([User(id=DAN, username="dan"), User(id=BOT, username="bot", bot=True)])
-    made.commits.clear()
-    yield made
-    await made.close()
+    env = await AppHarness.build(request.param)
+    await env.leader.save([User(id=DAN, username="dan"), User(id=BOT, username="bot", bot=True)])
+    env.commits.clear()
+    yield env
+    await env.close()
 
 
 def told(app: AppHarness) -> list[tuple[int, str, Any]]:
@@ -66,7 +66,7 @@ async def expect_error(
 async def listed(app: AppHarness, who: int) -> dict[str, int]:
     """Return the relationships of a user, by the other user's name."""
     found = await app.call("list_relationships", who)
-    return {each["user"]["username"]: each["type"] for each in found}
+    return {item["user"]["username"]: item["type"] for item in found}
 
 
 async def ask(app: AppHarness, who: int, whom: int, **body: int) -> None:
@@ -184,8 +184,8 @@ async def test_a_blocked_user_sees_only_the_end_of_the_friendship(app: AppHarnes
 
 
 async def test_a_block_stops_direct_messages_both_ways(app: AppHarness):
-    made = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
-    at = {"channel_id": int(made["id"])}
+    created = await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    at = {"channel_id": int(created["id"])}
     await app.call("create_message", ANN, {"content": "hi"}, **at)
     await ask(app, BOB, ANN, type=2)
     for who in (ANN, BOB):
@@ -196,8 +196,8 @@ async def test_a_block_stops_direct_messages_both_ways(app: AppHarness):
 
 
 async def test_friends_can_message_each_other_without_a_shared_guild(app: AppHarness):
-    made = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})
-    at = {"channel_id": int(made["id"])}
+    created = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})
+    at = {"channel_id": int(created["id"])}
     await expect_error(app, CANNOT_MESSAGE_USER, "create_message", BOB, {"content": "x"}, **at)
     await befriend(app, BOB, DAN)
     await app.call("create_message", BOB, {"content": "x"}, **at)
@@ -272,8 +272,8 @@ async def test_presence_is_visible_to_friends_only(app: AppHarness):
 
 async def test_an_open_dm_shows_presence_without_a_block(app: AppHarness):
     await befriend(app, BOB, DAN)
-    made = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})
-    await app.call("create_message", BOB, {"content": "x"}, channel_id=int(made["id"]))
+    created = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})
+    await app.call("create_message", BOB, {"content": "x"}, channel_id=int(created["id"]))
     await app.call("delete_relationship", BOB, user_id=DAN)
     app.commits.clear()
     await show(app, DAN, "online")

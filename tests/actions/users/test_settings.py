@@ -75,15 +75,15 @@ async def test_changed_settings_are_kept_and_others_have_defaults(app: AppHarnes
         "restricted_guilds": [str(GUILD)],
         "nobody_documents_this": {"x": 1},
     }
-    shown = await app.call("update_user_settings", ANN, change)
+    result = await app.call("update_user_settings", ANN, change)
     ((to, name, d),) = told(app)
     assert (to, name) == (ANN, "USER_SETTINGS_UPDATE")
     assert d.keys() == change.keys() - {"nobody_documents_this"}
-    assert shown["theme"] == d["theme"] == "light"
-    assert shown["guild_checklists"] == [str(GUILD)]
-    assert shown["guild_folders"][0]["guild_ids"] == [str(GUILD)]
-    assert shown["restricted_guilds"] == [str(GUILD)]
-    assert shown["custom_status"]["text"] == "away"
+    assert result["theme"] == d["theme"] == "light"
+    assert result["guild_checklists"] == [str(GUILD)]
+    assert result["guild_folders"][0]["guild_ids"] == [str(GUILD)]
+    assert result["restricted_guilds"] == [str(GUILD)]
+    assert result["custom_status"]["text"] == "away"
     await app.call("update_user_settings", ANN, {"developer_mode": True, "custom_status": None})
     kept = await app.call("get_user_settings", ANN)
     assert (kept["theme"], kept["developer_mode"], kept["custom_status"]) == ("light", True, None)
@@ -138,17 +138,17 @@ async def test_notification_settings_need_membership_of_the_guild(app: AppHarnes
         "channel_overrides": {str(TEXT): {"muted": True, "collapsed": True}},
     }
     at = {"guild_id": str(GUILD)}
-    shown = await app.call("update_notification_settings", BOB, patch, **at)
+    result = await app.call("update_notification_settings", BOB, patch, **at)
     ((to, name, d),) = told(app)
-    assert (to, name, d) == (BOB, "USER_GUILD_SETTINGS_UPDATE", shown)
-    assert shown["guild_id"] == str(GUILD)
-    assert (shown["muted"], shown["suppress_everyone"], shown["suppress_roles"]) == (
+    assert (to, name, d) == (BOB, "USER_GUILD_SETTINGS_UPDATE", result)
+    assert result["guild_id"] == str(GUILD)
+    assert (result["muted"], result["suppress_everyone"], result["suppress_roles"]) == (
         True,
         True,
         False,
     )
-    assert shown["mute_config"]["selected_time_window"] == 900
-    (override,) = shown["channel_overrides"]
+    assert result["mute_config"]["selected_time_window"] == 900
+    (override,) = result["channel_overrides"]
     assert (override["channel_id"], override["muted"], override["collapsed"]) == (
         str(TEXT),
         True,
@@ -156,21 +156,21 @@ async def test_notification_settings_need_membership_of_the_guild(app: AppHarnes
     )
     await app.call("update_notification_settings", BOB, patch, **at)
     assert told(app) == []
-    more = {"channel_overrides": {str(HIDDEN): {"message_notifications": 2}}, "muted": False}
-    shown = await app.call("update_notification_settings", BOB, more, **at)
-    assert (shown["muted"], shown["mute_config"], shown["message_notifications"]) == (
+    extra = {"channel_overrides": {str(HIDDEN): {"message_notifications": 2}}, "muted": False}
+    result = await app.call("update_notification_settings", BOB, extra, **at)
+    assert (result["muted"], result["mute_config"], result["message_notifications"]) == (
         False,
         None,
         1,
     )
-    assert [override["channel_id"] for override in shown["channel_overrides"]] == [
+    assert [override["channel_id"] for override in result["channel_overrides"]] == [
         str(TEXT),
         str(HIDDEN),
     ]
     # Default settings are not stored.
-    more = {"channel_overrides": {str(HIDDEN): {"message_notifications": 3}}}
-    shown = await app.call("update_notification_settings", BOB, more, **at)
-    assert [override["channel_id"] for override in shown["channel_overrides"]] == [str(TEXT)]
+    extra = {"channel_overrides": {str(HIDDEN): {"message_notifications": 3}}}
+    result = await app.call("update_notification_settings", BOB, extra, **at)
+    assert [override["channel_id"] for override in result["channel_overrides"]] == [str(TEXT)]
     app.commits.clear()
     await app.expect_error(UNKNOWN_GUILD, "update_notification_settings", BOB, {}, guild_id="7")
 
@@ -178,14 +178,14 @@ async def test_notification_settings_need_membership_of_the_guild(app: AppHarnes
 async def test_settings_of_a_channel_end_with_it(app: AppHarness):
     # An ID without a channel is all that a crash leaves.
     muted, lost = {"muted": True}, 7
-    both = {"channel_overrides": {str(each): muted for each in (TEXT, HIDDEN)}}
-    old = {"channel_overrides": {str(each): muted for each in (HIDDEN, lost)}}
+    both = {"channel_overrides": {str(item): muted for item in (TEXT, HIDDEN)}}
+    old = {"channel_overrides": {str(item): muted for item in (HIDDEN, lost)}}
     for user_id, body in ((ANN, both), (BOB, both), (CAT, old)):
         await app.call("update_notification_settings", user_id, body, guild_id=str(GUILD))
 
     async def channels(user_id: int) -> set[int]:
-        (den,) = await app.leader.metadata.notification_settings(user_id)
-        return {override.channel_id for override in den.overrides}
+        (guild,) = await app.leader.metadata.notification_settings(user_id)
+        return {override.channel_id for override in guild.overrides}
 
     async def is_forgotten() -> bool:
         return await channels(ANN) == await channels(BOB) == {HIDDEN}
@@ -207,15 +207,15 @@ async def test_a_mute_expires(app: AppHarness):
     end = timestamp(int((wall + 60) * 1000))
     patch = {"muted": True, "mute_config": {"end_time": end, "selected_time_window": 60}}
     body = {"guilds": {"@me": patch, str(GUILD): {"channel_overrides": {str(TEXT): patch}}}}
-    private, den = await app.call("update_all_notification_settings", BOB, body)
+    private, guild = await app.call("update_all_notification_settings", BOB, body)
     assert (private["guild_id"], private["muted"]) == (None, True)
-    assert den["channel_overrides"][0]["muted"]
+    assert guild["channel_overrides"][0]["muted"]
     app.clock.seconds += 61
-    private, den = await app.call(
+    private, guild = await app.call(
         "update_all_notification_settings", BOB, {"guilds": {"@me": {}, str(GUILD): {}}}
     )
     assert (private["muted"], private["mute_config"]) == (False, None)
-    assert not den["channel_overrides"][0]["muted"]
+    assert not guild["channel_overrides"][0]["muted"]
 
 
 async def test_errors_name_invalid_notification_settings(app: AppHarness):

@@ -20,9 +20,9 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 
 async def dm(app: AppHarness, one: int, other: int) -> int:
     """Open a DM between two users."""
-    made = await app.call("create_dm", one, {"recipient_id": str(other)})
+    created = await app.call("create_dm", one, {"recipient_id": str(other)})
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def dial(app: AppHarness, who: int, channel: int, **more: Any) -> None:
@@ -58,17 +58,19 @@ async def test_a_call_rings_and_ends_with_its_last_participant(app: AppHarness) 
         "VOICE_STATE_UPDATE",
         "VOICE_SERVER_UPDATE",
     ]
-    made = (await snapshot(app, channel)).calls[channel]
-    assert (made.ringing, made.joined) == ((), (ANN,))
+    created = (await snapshot(app, channel)).calls[channel]
+    assert (created.ringing, created.joined) == ((), (ANN,))
     ((message),) = await app.call("list_messages", BOB, channel_id=channel)
-    assert (message["id"], message["type"]) == (str(made.message_id), 3)
+    assert (message["id"], message["type"]) == (str(created.message_id), 3)
     assert message["call"] == {"participants": [str(ANN)], "ended_timestamp": None}
     await app.call("ring_call", ANN, {"recipients": None}, channel_id=channel)
     assert app.take_events() == ["CALL_UPDATE"]
     assert (await snapshot(app, channel)).calls[channel].ringing == (BOB,)
-    asked = await app.call("request_call_connect", BOB, {"channel_id": channel}, channel_id=channel)
-    assert (asked["ringing"], asked["region"]) == ([str(BOB)], "hearth")
-    assert [state["user_id"] for state in asked["voice_states"]] == [str(ANN)]
+    requested = await app.call(
+        "request_call_connect", BOB, {"channel_id": channel}, channel_id=channel
+    )
+    assert (requested["ringing"], requested["region"]) == ([str(BOB)], "hearth")
+    assert [state["user_id"] for state in requested["voice_states"]] == [str(ANN)]
     await dial(app, BOB, channel)
     assert app.take_events() == ["VOICE_STATE_UPDATE", "CALL_UPDATE", "VOICE_SERVER_UPDATE"]
     assert (await snapshot(app, channel)).calls[channel].ringing == ()
@@ -119,8 +121,8 @@ async def test_calls_need_permission_to_message_the_other(app: AppHarness) -> No
 
 async def test_leaving_a_group_ends_its_call_for_the_user(app: AppHarness) -> None:
     wish = {"recipients": [str(BOB), str(CAT)]}
-    made = await app.call("create_dm", ANN, wish)
-    channel = int(made["id"])
+    created = await app.call("create_dm", ANN, wish)
+    channel = int(created["id"])
     for who in (ANN, BOB):
         await dial(app, who, channel)
     assert set((await snapshot(app, channel)).voice_states) == {ANN, BOB}

@@ -41,23 +41,27 @@ async def put(app: AppHarness, guild_id: int, *ids: int) -> None:
 async def test_a_sound_is_created_changed_and_deleted(app: AppHarness) -> None:
     await grant(app, P.CREATE_GUILD_EXPRESSIONS)
     body = {"name": "honk", "volume": 0.35, "emoji_name": "📯", "sound": data_uri(mp3())}
-    made = await app.call(CREATE, BOB, body, guild_id=GUILD)
-    assert (made["volume"], made["emoji_name"], made["user"]["username"]) == (0.35, "📯", "bob")
-    plain = {key: value for key, value in made.items() if key != "user"}
+    created = await app.call(CREATE, BOB, body, guild_id=GUILD)
+    assert (created["volume"], created["emoji_name"], created["user"]["username"]) == (
+        0.35,
+        "📯",
+        "bob",
+    )
+    plain = {key: value for key, value in created.items() if key != "user"}
     (name, _, told), (_, _, entry) = await InteractionEnv(app).events()
     assert (name, told, entry["action_type"]) == ("GUILD_SOUNDBOARD_SOUND_CREATE", plain, 130)
     assert schema_errors("SoundboardSoundResponse", told, "") == []
     listed = await app.call("list_guild_soundboard_sounds", CAT, guild_id=GUILD)
     assert listed == {"items": [plain]}
-    at: Any = {"guild_id": GUILD, "sound_id": int(made["sound_id"])}
+    at: Any = {"guild_id": GUILD, "sound_id": int(created["sound_id"])}
     await app.expect_error(MISSING_PERMISSIONS, "delete_guild_soundboard_sound", CAT, **at)
     patch = {"volume": None, "emoji_name": None}
     changed = await app.call("update_guild_soundboard_sound", BOB, patch, **at)
-    assert changed == made | {"volume": 1, "emoji_name": None}
+    assert changed == created | {"volume": 1, "emoji_name": None}
     (name, _, _), (_, _, entry) = await InteractionEnv(app).events()
     assert name == "GUILD_SOUNDBOARD_SOUND_UPDATE"
     assert {"key": "volume", "old_value": 0.35, "new_value": 1} in entry["changes"]
-    path = f"soundboard-sounds/{made['sound_id']}"
+    path = f"soundboard-sounds/{created['sound_id']}"
     asset = await app.leader.metadata.asset(path)
     assert asset is not None
     assert await app.leader.metadata.filter_referenced_blobs([asset.blob])
@@ -82,8 +86,8 @@ async def test_limits_of_files_and_sounds(app: AppHarness) -> None:
         ("emoji_id", 9, "EMOJI_INVALID"),
     ):
         body = {"name": "honk", "sound": data_uri(opus()), field: value}
-        refused = await app.expect_error(INVALID_FORM, CREATE, ANN, body, guild_id=GUILD)
-        assert refused.extra["errors"][field]["_errors"][0]["code"] == code
+        error = await app.expect_error(INVALID_FORM, CREATE, ANN, body, guild_id=GUILD)
+        assert error.extra["errors"][field]["_errors"][0]["code"] == code
     for file in (opus(), wav(5.2)):
         await app.call(CREATE, ANN, {"name": "honk", "sound": data_uri(file)}, guild_id=GUILD)
     await put(app, GUILD, *range(5002, 5000 + MAX_GUILD_SOUNDS))
@@ -103,8 +107,8 @@ async def test_users_in_a_voice_channel_play_sounds(app: AppHarness) -> None:
     app.take_events()
     for body in (own, {"sound_id": 1}, external):
         await app.call(SEND, BOB, body, channel_id=talk)
-    played = [told for _, _, told in await InteractionEnv(app).events()]
-    assert [each["sound_id"] for each in played] == ["5000", "1", "5001"]
+    played = [received for _, _, received in await InteractionEnv(app).events()]
+    assert [item["sound_id"] for item in played] == ["5000", "1", "5001"]
     place = {"guild_id": str(GUILD), "channel_id": str(talk), "user_id": str(BOB)}
     assert played[0] == place | {"sound_id": "5000", "sound_volume": 0.25, "emoji": None}
     await app.expect_error(UNKNOWN_SOUND, SEND, CAT, external, channel_id=talk)

@@ -31,9 +31,9 @@ WHERE = {"guild_id": GUILD}
 async def channel(app: AppHarness, **more: Any) -> int:
     """Create a channel as ann: a voice channel, unless the fields say otherwise."""
     body = {"name": "talk", "type": 2, **more}
-    made = await app.call("create_guild_channel", ANN, body, **WHERE)
+    created = await app.call("create_guild_channel", ANN, body, **WHERE)
     app.take_events()
-    return int(made["id"])
+    return int(created["id"])
 
 
 async def send_voice_state(
@@ -52,10 +52,10 @@ async def states(app: AppHarness) -> dict[int, VoiceState]:
 
 async def grant(app: AppHarness, permissions: int) -> None:
     """Give bob a role with these permissions."""
-    made = await app.call(
+    created = await app.call(
         "create_guild_role", ANN, {"name": "r", "permissions": str(permissions)}, **WHERE
     )
-    await app.call("add_guild_member_role", ANN, user_id=BOB, role_id=int(made["id"]), **WHERE)
+    await app.call("add_guild_member_role", ANN, user_id=BOB, role_id=int(created["id"]), **WHERE)
     app.take_events()
 
 
@@ -76,10 +76,10 @@ async def test_members_join_change_their_state_and_leave(app: AppHarness) -> Non
     assert app.take_events() == JOINED
     first = (await states(app))[BOB]
     assert (first.channel_id, first.self_mute, first.suppress) == (talk, True, False)
-    shown = await app.call("get_self_voice_state", BOB, **WHERE)
-    assert shown["session_id"] == first.session_id != first.session
-    assert (shown["channel_id"], shown["guild_id"]) == (str(talk), str(GUILD))
-    assert shown["member"]["user"]["id"] == str(BOB)
+    result = await app.call("get_self_voice_state", BOB, **WHERE)
+    assert result["session_id"] == first.session_id != first.session
+    assert (result["channel_id"], result["guild_id"]) == (str(talk), str(GUILD))
+    assert result["member"]["user"]["id"] == str(BOB)
     await send_voice_state(app, BOB, talk, self_deaf=True)
     assert app.take_events() == ["VOICE_STATE_UPDATE"]
     assert (await states(app))[BOB].self_deaf
@@ -175,8 +175,8 @@ async def test_a_moderator_mutes_moves_and_disconnects(app: AppHarness) -> None:
         "VOICE_STATE_UPDATE",
         "GUILD_AUDIT_LOG_ENTRY_CREATE",
     ]
-    shown = await app.call("get_voice_state", ANN, **at)
-    assert (shown["mute"], shown["deaf"]) == (True, True)
+    result = await app.call("get_voice_state", ANN, **at)
+    assert (result["mute"], result["deaf"]) == (True, True)
     await app.call("update_guild_member", ANN, {"channel_id": str(two)}, **at)
     assert [e.entry.action_type for e in events(app, "GUILD_AUDIT_LOG_ENTRY_CREATE")] == [26]
     assert (await states(app))[BOB].channel_id == two
@@ -238,7 +238,7 @@ async def test_losing_access_disconnects_a_member(app: AppHarness, by: str) -> N
     else:
         await app.call("leave_guild", BOB, **WHERE)
     left = events(app, "VOICE_STATE_UPDATE")
-    assert {each.user_id for each in left if each.gone} >= {BOB}
+    assert {item.user_id for item in left if item.gone} >= {BOB}
     assert set(await states(app)) == (set() if by == "channel" else {ANN})
 
 
@@ -301,9 +301,9 @@ async def test_moderators_invite_speakers_on_a_stage(app: AppHarness) -> None:
     )
     await app.call("update_voice_state", ANN, {"suppress": False}, user_id=BOB, **WHERE)
     snapshot = await app.snapshot()
-    asked = snapshot.voice_states[BOB]
-    assert (asked.suppress, asked.request_to_speak_ms is None) == (False, False)
-    assert not media_permissions(snapshot, asked, app.entry.wall_ms())[0]
+    requested = snapshot.voice_states[BOB]
+    assert (requested.suppress, requested.request_to_speak_ms is None) == (False, False)
+    assert not media_permissions(snapshot, requested, app.entry.wall_ms())[0]
     await app.call(me, BOB, {"request_to_speak_timestamp": None}, **WHERE)
     snapshot = await app.snapshot()
     assert media_permissions(snapshot, snapshot.voice_states[BOB], app.entry.wall_ms())[0]
@@ -329,33 +329,33 @@ async def test_a_stage_opens_and_closes(app: AppHarness) -> None:
     stage = await channel(app, type=13)
     body = {"channel_id": str(stage), "topic": "news"}
     await app.expect_error(MISSING_PERMISSIONS, "create_stage_instance", BOB, body)
-    made = await app.call("create_stage_instance", ANN, body)
-    audit, said = "GUILD_AUDIT_LOG_ENTRY_CREATE", "MESSAGE_CREATE"
-    assert app.take_events() == [audit, "STAGE_INSTANCE_CREATE", said]
-    assert (made["topic"], made["privacy_level"]) == ("news", 2)
+    created = await app.call("create_stage_instance", ANN, body)
+    audit, reported = "GUILD_AUDIT_LOG_ENTRY_CREATE", "MESSAGE_CREATE"
+    assert app.take_events() == [audit, "STAGE_INSTANCE_CREATE", reported]
+    assert (created["topic"], created["privacy_level"]) == ("news", 2)
     await app.expect_error(STAGE_OPEN, "create_stage_instance", ANN, body)
     at = {"channel_id": stage}
-    assert await app.call("get_stage_instance", BOB, **at) == made
+    assert await app.call("get_stage_instance", BOB, **at) == created
     changed = await app.call("update_stage_instance", ANN, {"topic": "more"}, **at)
-    assert changed == {**made, "topic": "more"}
-    assert app.take_events() == [audit, "STAGE_INSTANCE_UPDATE", said]
+    assert changed == {**created, "topic": "more"}
+    assert app.take_events() == [audit, "STAGE_INSTANCE_UPDATE", reported]
     await app.call("update_stage_instance", ANN, {"topic": "more"}, **at)
     assert app.take_events() == []
     await app.call("delete_stage_instance", ANN, **at)
-    assert app.take_events() == [audit, "STAGE_INSTANCE_DELETE", said]
+    assert app.take_events() == [audit, "STAGE_INSTANCE_DELETE", reported]
     await app.expect_error(UNKNOWN_STAGE_INSTANCE, "get_stage_instance", ANN, **at)
     # The stage closes when the last participant leaves.
     await app.call("create_stage_instance", ANN, body)
     await send_voice_state(app, BOB, stage)
     app.take_events()
     await send_voice_state(app, BOB, None)
-    told: list[str] = []
+    received: list[str] = []
     async with asyncio.timeout(10):
         # The system message follows in the background.
-        while said not in told:
+        while reported not in received:
             await asyncio.sleep(0)
-            told += app.take_events()
-    assert told == [*LEFT, "STAGE_INSTANCE_DELETE", said]
+            received += app.take_events()
+    assert received == [*LEFT, "STAGE_INSTANCE_DELETE", reported]
     text = {"channel_id": str(TEXT), "topic": "news"}
     await app.expect_error(WRONG_CHANNEL_TYPE, "create_stage_instance", ANN, text)
 
@@ -365,8 +365,12 @@ async def test_opening_a_stage_can_notify_everyone(app: AppHarness) -> None:
     body = {"channel_id": str(stage), "topic": "news", "send_start_notification": True}
     await app.call("create_stage_instance", ANN, body)
     assert app.take_events()[-1] == "MESSAGE_CREATE"
-    (said,) = await app.call("list_messages", BOB, query={}, channel_id=stage)
-    assert (said["type"], said["content"], said["mention_everyone"]) == (27, "news", True)
+    (reported,) = await app.call("list_messages", BOB, query={}, channel_id=stage)
+    assert (reported["type"], reported["content"], reported["mention_everyone"]) == (
+        27,
+        "news",
+        True,
+    )
     # A member without MENTION_EVERYONE can open a stage, but notifies nobody.
     await app.call("delete_stage_instance", ANN, channel_id=stage)
     await grant(app, STAGE_MODERATOR)
@@ -376,8 +380,8 @@ async def test_opening_a_stage_can_notify_everyone(app: AppHarness) -> None:
         await app.call("update_guild_role", ANN, role, role_id=GUILD, **WHERE)
         app.take_events()
         await app.call("create_stage_instance", BOB, body)
-        said = (await app.call("list_messages", BOB, query={}, channel_id=stage))[0]
-        assert (said["type"], said["mention_everyone"]) == (27, bool(permission))
+        reported = (await app.call("list_messages", BOB, query={}, channel_id=stage))[0]
+        assert (reported["type"], reported["mention_everyone"]) == (27, bool(permission))
         await app.call("delete_stage_instance", BOB, channel_id=stage)
 
 
@@ -400,13 +404,15 @@ async def test_system_messages_report_the_events_of_a_stage(app: AppHarness) -> 
     # The stage ends when the last participant leaves.
     await send_voice_state(app, BOB, None)
     wanted = [(27, ANN, "news"), (29, BOB, ""), (29, ANN, ""), (31, ANN, "more"), (28, BOB, "more")]
-    said: list[tuple[int, int, str]] = []
+    reported: list[tuple[int, int, str]] = []
     async with asyncio.timeout(10):
         # System messages follow in the background.
-        while len(said) < len(wanted):
+        while len(reported) < len(wanted):
             found = await app.call("list_messages", ANN, query={}, channel_id=stage)
-            said = [(each["type"], int(each["author"]["id"]), each["content"]) for each in found]
-    assert said[::-1] == wanted
+            reported = [
+                (item["type"], int(item["author"]["id"]), item["content"]) for item in found
+            ]
+    assert reported[::-1] == wanted
     # Nobody can edit these messages, but a moderator can delete them.
     app.take_events()
     last = int(found[0]["id"])
@@ -433,8 +439,8 @@ async def test_participants_set_the_status_of_a_voice_channel(app: AppHarness) -
     app.take_events()
     await app.call("update_voice_channel_status", BOB, body, **at)
     assert app.take_events() == ["GUILD_AUDIT_LOG_ENTRY_CREATE", "VOICE_CHANNEL_STATUS_UPDATE"]
-    asked = {"guild_id": GUILD, "fields": ["status", "voice_start_time"]}
-    info = await app.call("request_channel_info", CAT, asked, **WHERE)
+    request = {"guild_id": GUILD, "fields": ["status", "voice_start_time"]}
+    info = await app.call("request_channel_info", CAT, request, **WHERE)
     (found,) = info["channels"]
     assert (found["id"], found["status"]) == (str(talk), "chess")
     assert found["voice_start_time"] == app.entry.wall_ms() // 1000
@@ -465,8 +471,8 @@ async def test_voice_states_in_hidden_channels_are_hidden(app: AppHarness) -> No
     await send_voice_state(app, CAT, talk)
     app.take_events()
     await app.expect_error(UNKNOWN_VOICE_STATE, "get_voice_state", BOB, user_id=CAT, **WHERE)
-    asked = {"guild_id": GUILD, "fields": ["voice_start_time"]}
-    info = await app.call("request_channel_info", BOB, asked, **WHERE)
+    request = {"guild_id": GUILD, "fields": ["voice_start_time"]}
+    info = await app.call("request_channel_info", BOB, request, **WHERE)
     assert info["channels"] == []
     await app.expect_error(
         UNKNOWN_VOICE_STATE, "update_voice_state", BOB, {"suppress": True}, user_id=CAT, **WHERE

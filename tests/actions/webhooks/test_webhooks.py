@@ -52,9 +52,9 @@ class Hook:
         cls, app: AppHarness, who: int = ANN, channel: int = TEXT, **body: Any
     ) -> "Hook":
         body = {"name": "Builds", **body}
-        made = cls(app, await app.call("create_webhook", who, body, channel_id=channel))
+        instance = cls(app, await app.call("create_webhook", who, body, channel_id=channel))
         assert app.take_events() == CHANGED
-        return made
+        return instance
 
     async def call(self, name: str, body: Any = None, **more: Any) -> Any:
         self.app.clock.seconds += 2
@@ -62,9 +62,9 @@ class Hook:
 
     async def post(self, content: str | None = "Done", **body: Any) -> Any:
         query = {"wait": "true"}
-        made = await self.call("execute_webhook", {"content": content, **body}, query=query)
+        created = await self.call("execute_webhook", {"content": content, **body}, query=query)
         assert self.app.take_events() == ["MESSAGE_CREATE"]
-        return made
+        return created
 
     async def expect_error(
         self, error: errors.ErrorSpec, name: str, body: Any = None, **more: Any
@@ -137,8 +137,8 @@ async def test_a_leaked_webhook_is_found_replaced_and_cleaned_up(
     )
     other = await app.call("create_message", BOB, {"content": "Stop it"}, channel_id=TEXT)
     app.take_events()
-    shown = await app.call("get_webhook", ANN, webhook_id=int(spam["webhook_id"]))
-    assert shown["last_used_at"] == spam["timestamp"]
+    result = await app.call("get_webhook", ANN, webhook_id=int(spam["webhook_id"]))
+    assert result["last_used_at"] == spam["timestamp"]
 
     async def is_stored() -> bool:
         restarted = WebhookCache(app.leader.metadata, app.leader.tasks)
@@ -154,7 +154,7 @@ async def test_a_leaked_webhook_is_found_replaced_and_cleaned_up(
     assert await app.call(name, ANN, {"seconds": 3600}, webhook_id=hook.id) == {"deleted": 1}
     assert app.take_events() == ["MESSAGE_DELETE_BULK", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     left = await app.call("list_messages", ANN, channel_id=TEXT)
-    assert [each["id"] for each in left] == [other["id"], old["id"]]
+    assert [item["id"] for item in left] == [other["id"], old["id"]]
     assert await app.leader.metadata.file(int(spam["attachments"][0]["id"])) is None
     await Hook(app, fresh).post()
 
@@ -166,7 +166,7 @@ async def test_managers_reach_only_their_channels(app: AppHarness, hook: Hook) -
     await allow(app, HIDDEN, CAT, deny=P.MANAGE_WEBHOOKS)
     for who, error in ((BOB, errors.MISSING_ACCESS), (CAT, errors.MISSING_PERMISSIONS)):
         listed = await app.call("get_guild_webhooks", who, guild_id=GUILD)
-        assert [int(each["id"]) for each in listed] == [hook.id]
+        assert [int(item["id"]) for item in listed] == [hook.id]
         await app.expect_error(error, "get_webhook", who, webhook_id=secret.id)
         await app.expect_error(
             error, "update_webhook", who, {"channel_id": HIDDEN}, webhook_id=hook.id
@@ -177,9 +177,9 @@ async def test_managers_reach_only_their_channels(app: AppHarness, hook: Hook) -
 
 async def test_limits_and_the_end_of_a_channel(app: AppHarness, hook: Hook) -> None:
     body = {"name": "x"}
-    made = await app.call("create_guild_channel", ANN, body | {"type": 4}, guild_id=GUILD)
+    created = await app.call("create_guild_channel", ANN, body | {"type": 4}, guild_id=GUILD)
     app.take_events()
-    category = int(made["id"])
+    category = int(created["id"])
     await app.expect_error(
         errors.WRONG_CHANNEL_TYPE, "create_webhook", ANN, body, channel_id=category
     )
@@ -229,20 +229,20 @@ async def test_everyone_is_mentioned_only_if_the_channel_allows_it(
     app: AppHarness, hook: Hook
 ) -> None:
     async def mentions(**body: Any) -> tuple[bool, int, int]:
-        made = await hook.post(f"@everyone <@&{MODS}> <@{BOB}>", **body)
-        return made["mention_everyone"], len(made["mention_roles"]), len(made["mentions"])
+        created = await hook.post(f"@everyone <@&{MODS}> <@{BOB}>", **body)
+        return created["mention_everyone"], len(created["mention_roles"]), len(created["mentions"])
 
-    asked = {"parse": ["everyone", "roles", "users"]}
-    assert await mentions(allowed_mentions=asked) == (False, 0, 1)
+    request = {"parse": ["everyone", "roles", "users"]}
+    assert await mentions(allowed_mentions=request) == (False, 0, 1)
     await allow(app, TEXT, MODS, P.MENTION_EVERYONE)
-    assert await mentions(allowed_mentions=asked) == (False, 0, 1)
-    edit = {"content": "@everyone", "allowed_mentions": asked}
+    assert await mentions(allowed_mentions=request) == (False, 0, 1)
+    edit = {"content": "@everyone", "allowed_mentions": request}
     at = int((await hook.post())["id"])
     assert not (await hook.call("update_webhook_message", edit, message_id=at))["mention_everyone"]
 
     # Users cannot write here, so only webhooks and privileged roles get this right.
     await allow(app, TEXT, GUILD, P.MENTION_EVERYONE, P.SEND_MESSAGES)
-    assert await mentions(allowed_mentions=asked) == (True, 1, 1)
+    assert await mentions(allowed_mentions=request) == (True, 1, 1)
     assert await mentions() == (False, 0, 1)
     assert await mentions(allowed_mentions={"parse": []}) == (False, 0, 0)
 
@@ -271,13 +271,13 @@ async def test_an_edit_keeps_the_author_and_the_listed_files(app: AppHarness, ho
         await uploaded_file(app, "_a.txt"),
         await uploaded_file(app, "_b.txt", filename="b.txt"),
     ]
-    made = await hook.call(
+    created = await hook.call(
         "execute_webhook", {"username": "CI"}, query={"wait": "1"}, uploads=files
     )
-    at, kept = int(made["id"]), made["attachments"][1]
+    at, kept = int(created["id"]), created["attachments"][1]
     edit = {"content": "New", "username": "Other", "attachments": [kept]}
     changed = await hook.call("update_webhook_message", edit, message_id=at)
-    assert (changed["author"], changed["content"]) == (made["author"], "New")
+    assert (changed["author"], changed["content"]) == (created["author"], "New")
     assert [attachment["filename"] for attachment in changed["attachments"]] == ["b.txt"]
     assert (await hook.call("get_webhook_message", message_id=at))["edited_timestamp"]
     await hook.call("delete_webhook_message", message_id=at)
@@ -286,38 +286,38 @@ async def test_an_edit_keeps_the_author_and_the_listed_files(app: AppHarness, ho
 
 
 async def test_only_webhooks_of_applications_send_buttons(app: AppHarness, hook: Hook) -> None:
-    asked = {"wait": "true", "with_components": "true"}
+    request = {"wait": "true", "with_components": "true"}
     assert (await hook.post(components=[row(link())]))["components"] == []
-    links = await hook.call("execute_webhook", {"components": [row(link())]}, query=asked)
+    links = await hook.call("execute_webhook", {"components": [row(link())]}, query=request)
     assert len(links["components"]) == len(app.take_events()) == 1
     body = {"components": [row(button())]}
     for name, more in (
         ("execute_webhook", {}),
         ("update_webhook_message", {"message_id": int(links["id"])}),
     ):
-        refused = await hook.expect_error(errors.INVALID_FORM, name, body, query=asked, **more)
-        assert [path[:12] for path in error_codes(refused.extra["errors"])] == ["components.0"]
+        error = await hook.expect_error(errors.INVALID_FORM, name, body, query=request, **more)
+        assert [path[:12] for path in error_codes(error.extra["errors"])] == ["components.0"]
 
     app.bots.add(CAT)
     await allow(app, TEXT, CAT, P.MANAGE_WEBHOOKS)
     own = await Hook.make(app, CAT)
-    made = await own.post(None, **body)
-    assert (made["application_id"], len(made["components"])) == (str(CAT), 1)
+    created = await own.post(None, **body)
+    assert (created["application_id"], len(created["components"])) == (str(CAT), 1)
     assert "token" not in await app.call("get_webhook", ANN, webhook_id=own.id)
     await allow(app, TEXT, CAT)
     assert "token" in await app.call("get_webhook", CAT, webhook_id=own.id)
 
 
 async def test_its_messages_work_like_all_others(app: AppHarness, hook: Hook) -> None:
-    made = await hook.post(f"Kiln ready <@{BOB}>", username="Oven", embeds=[{"title": "Hot"}])
-    id, author = int(made["id"]), made["author"]
-    assert (author["id"], author["username"]) == (made["webhook_id"], "Oven")
+    created = await hook.post(f"Kiln ready <@{BOB}>", username="Oven", embeds=[{"title": "Hot"}])
+    id, author = int(created["id"]), created["author"]
+    assert (author["id"], author["username"]) == (created["webhook_id"], "Oven")
     assert (author["bot"], author["discriminator"]) == (True, "0000")
     at = {"channel_id": TEXT, "message_id": id}
 
     reply = {"content": "Kiln?", "message_reference": {"message_id": id}}
-    answer = await app.call("create_message", BOB, reply, channel_id=TEXT)
-    assert (answer["referenced_message"]["author"], answer["mentions"]) == (author, [])
+    response = await app.call("create_message", BOB, reply, channel_id=TEXT)
+    assert (response["referenced_message"]["author"], response["mentions"]) == (author, [])
     await app.call("add_my_message_reaction", BOB, emoji_name="👍", **at)
     await app.call("create_pin", CAT, **at)
     pins = await app.call("list_pins", BOB, channel_id=TEXT)
@@ -338,10 +338,10 @@ async def test_its_messages_work_like_all_others(app: AppHarness, hook: Hook) ->
 
 
 async def test_notifications_show_its_name_and_its_embed(app: AppHarness, hook: Hook) -> None:
-    made = await hook.post(None, username="Oven", embeds=[{"title": "Too **hot**"}])
-    message = decode_record(app.leader.log.get(TEXT, int(made["id"])) or b"")
-    told = summarize_message(app.leader.aggregates[GUILD], message, lambda _: True, ENGLISH)
-    assert (told.author, told.text) == ("Oven", "Too hot")
+    created = await hook.post(None, username="Oven", embeds=[{"title": "Too **hot**"}])
+    message = decode_record(app.leader.log.get(TEXT, int(created["id"])) or b"")
+    received = summarize_message(app.leader.aggregates[GUILD], message, lambda _: True, ENGLISH)
+    assert (received.author, received.text) == ("Oven", "Too hot")
 
 
 @pytest.mark.parametrize("app", [1], indirect=True)

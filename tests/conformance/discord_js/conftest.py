@@ -69,12 +69,12 @@ class NodeProcess:
     async def _read(self) -> None:
         assert self.process.stdout is not None
         async for line in self.process.stdout:
-            said = json.loads(line)
-            if "answered" in said:
-                RECORDER.saw(**said["answered"])
+            reported = json.loads(line)
+            if "answered" in reported:
+                RECORDER.saw(**reported["answered"])
                 continue
-            self.told.append(said)
-            self._untold.append(said)
+            self.told.append(reported)
+            self._untold.append(reported)
             self._news.set()
         self._news.set()
 
@@ -82,8 +82,8 @@ class NodeProcess:
         try:
             async with asyncio.timeout(within):
                 while True:
-                    for index, said in enumerate(self._untold):
-                        if said.get(key) == value and wanted.items() <= said.items():
+                    for index, reported in enumerate(self._untold):
+                        if reported.get(key) == value and wanted.items() <= reported.items():
                             return self._untold.pop(index)
                     assert not self._reader.done(), f"node ended; it said {self.told[-9:]}"
                     self._news.clear()
@@ -110,7 +110,7 @@ class NodeProcess:
 
     def events(self, name: str) -> list[dict[str, Any]]:
         """Return every event of this name so far."""
-        return [said for said in self.told if said.get("event") == name]
+        return [reported for reported in self.told if reported.get("event") == name]
 
     async def end(self) -> None:
         """Log out and wait for the end of the process."""
@@ -157,9 +157,9 @@ class JsGuildEnv:
 
     async def say(self, who: Client, content: str) -> str:
         """Send a message as a user; return its ID."""
-        answer = await who.post(f"/channels/{self.channel}/messages", {"content": content})
-        assert answer.status == 200, answer.body
-        return answer.body["id"]
+        response = await who.post(f"/channels/{self.channel}/messages", {"content": content})
+        assert response.status == 200, response.body
+        return response.body["id"]
 
     async def close(self) -> None:
         """Log everyone out."""
@@ -183,6 +183,6 @@ async def guild_env(server: Server) -> AsyncIterator[JsGuildEnv]:
     """A new guild."""
     if server.process is None:
         server.start()
-    made = JsGuildEnv(server)
-    yield made
-    await made.close()
+    env = JsGuildEnv(server)
+    yield env
+    await env.close()

@@ -4,7 +4,7 @@ from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
 async def test_a_rule(guild_env: JsGuildEnv) -> None:
-    told = await guild_env.run(
+    result = await guild_env.run(
         await guild_env.node(),
         """
         const rules = guild.autoModerationRules;
@@ -20,4 +20,4 @@ async def test_a_rule(guild_env: JsGuildEnv) -> None:
         return [rule.enabled, rule.triggerMetadata.mentionTotalLimit, count, entry.target.name];
         """,
     )
-    assert told == [True, 4, 1, "Mentions"]
+    assert result == [True, 4, 1, "Mentions"]

@@ -52,7 +52,7 @@ def test_every_core_operation_with_a_method_is_driven() -> None:
 
 async def test_channels(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const made = await guild.channels.create({name: "plans", type: 0, topic: "What next"});
@@ -69,7 +69,7 @@ async def test_channels(guild_env: JsGuildEnv) -> None:
           overwrites: one.permissionOverwrites.cache.size};
         """,
     )
-    assert told == {
+    assert result == {
         "edited": ["done", None, True],
         "all": 5,
         "one": [True, "done"],
@@ -79,7 +79,7 @@ async def test_channels(guild_env: JsGuildEnv) -> None:
 
 async def test_webhooks(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const hook = await channel.createWebhook({name: "Builds"});
@@ -95,11 +95,11 @@ async def test_webhooks(guild_env: JsGuildEnv) -> None:
           (await channel.fetchWebhooks()).size, (await guild.fetchWebhooks()).size];
         """,
     )
-    assert told == ["Deploys", "CI", "Done", True, 0, 0]
+    assert result == ["Deploys", "CI", "Done", True, 0, 0]
 
 
 async def test_prune(guild_env: JsGuildEnv) -> None:
-    told = await guild_env.run(
+    result = await guild_env.run(
         await guild_env.node(),
         """
         return [await guild.members.prune({dry: true, days: 30, roles: ["5", "6"]}),
@@ -107,12 +107,12 @@ async def test_prune(guild_env: JsGuildEnv) -> None:
           await guild.members.prune({days: 7, count: false})];
         """,
     )
-    assert told == [0, 0, None]
+    assert result == [0, 0, None]
 
 
 async def test_events_templates_and_the_widget(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const startAt = Date.parse("2070-01-01T10:00:00Z");
@@ -137,12 +137,12 @@ async def test_events_templates_and_the_widget(guild_env: JsGuildEnv) -> None:
         return [events, templates, widget];
         """,
     )
-    assert told == [["Walk", [2], 0, 1], ["Den", 1], [True, True]]
+    assert result == [["Walk", [2], 0, 1], ["Den", 1], [True, True]]
 
 
 async def test_roles(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const first = await guild.roles.create({name: "first", permissions: ["SendMessages"]});
@@ -164,7 +164,7 @@ async def test_roles(guild_env: JsGuildEnv) -> None:
         """,
         bob=str(guild_env.bob.id),
     )
-    assert told == {
+    assert result == {
         "edited": ["crew", True],
         "all": 4,
         "had": True,
@@ -177,7 +177,7 @@ async def test_roles(guild_env: JsGuildEnv) -> None:
 
 async def test_members_and_bans(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const {bob, name} = values;
@@ -199,7 +199,7 @@ async def test_members_and_bans(guild_env: JsGuildEnv) -> None:
         bob=str(guild_env.bob.id),
         name=guild_env.bob.name,
     )
-    assert told == {
+    assert result == {
         "listed": 3,
         "found": [str(guild_env.bob.id)],
         "nick": "Robot",
@@ -212,7 +212,7 @@ async def test_members_and_bans(guild_env: JsGuildEnv) -> None:
 
 async def test_invites(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const made = await channel.createInvite({maxAge: 300, maxUses: 2, unique: true});
@@ -225,7 +225,7 @@ async def test_invites(guild_env: JsGuildEnv) -> None:
           members: read.memberCount, ofGuild: ofGuild.size, ofChannel: ofChannel.size, gone};
         """,
     )
-    assert told == {
+    assert result == {
         "made": [300, 2],
         "guild": str(guild_env.guild),
         "members": 3,
@@ -240,7 +240,7 @@ async def test_reactions_and_pins(guild_env: JsGuildEnv) -> None:
     message = await guild_env.say(guild_env.bob, "react to this")
     bob = f"/channels/{guild_env.channel}/messages/{message}/reactions/%F0%9F%91%8D/@me"
     assert (await guild_env.bob.put(bob)).status == 204
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const message = await channel.messages.fetch({message: values.message, force: true});
@@ -264,14 +264,14 @@ async def test_reactions_and_pins(guild_env: JsGuildEnv) -> None:
         message=message,
         bob=str(guild_env.bob.id),
     )
-    assert told == {"users": 2, "left": 0, "pins": [message], "old": [message], "none": 0}
+    assert result == {"users": 2, "left": 0, "pins": [message], "old": [message], "none": 0}
 
 
 async def test_messages_are_purged(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
     for number in range(3):
         await guild_env.say(guild_env.bob, str(number))
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const gone = await channel.bulkDelete(2);
@@ -279,12 +279,12 @@ async def test_messages_are_purged(guild_env: JsGuildEnv) -> None:
         return [gone.size, left.map((each) => each.content)];
         """,
     )
-    assert told == [2, ["0"]]
+    assert result == [2, ["0"]]
 
 
 async def test_files(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const data = Buffer.from(values.image.split(",")[1], "base64");
@@ -306,7 +306,7 @@ async def test_files(guild_env: JsGuildEnv) -> None:
         """,
         image=IMAGE,
     )
-    assert told == {
+    assert result == {
         "width": 40,
         "height": 20,
         "about": "a picture",
@@ -318,7 +318,7 @@ async def test_files(guild_env: JsGuildEnv) -> None:
 
 async def test_emojis(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const made = await guild.emojis.create({attachment: values.image, name: "wave"});
@@ -332,12 +332,12 @@ async def test_emojis(guild_env: JsGuildEnv) -> None:
         """,
         image=IMAGE,
     )
-    assert told == {"all": 1, "one": "wave", "author": True, "edited": "waves", "left": 0}
+    assert result == {"all": 1, "one": "wave", "author": True, "edited": "waves", "left": 0}
 
 
 async def test_direct_messages_and_users(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const user = await client.users.fetch(values.ann, {force: true});
@@ -347,7 +347,7 @@ async def test_direct_messages_and_users(guild_env: JsGuildEnv) -> None:
         """,
         ann=str(guild_env.ann.id),
     )
-    assert told == {
+    assert result == {
         "name": guild_env.ann.name,
         "dm": True,
         "to": str(guild_env.ann.id),
@@ -364,7 +364,7 @@ async def test_a_bot_can_change_its_name(guild_env: JsGuildEnv) -> None:
 
 async def test_voice_states(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const stage = await guild.channels.create({ name: "stage", type: 13 });
@@ -394,7 +394,7 @@ async def test_voice_states(guild_env: JsGuildEnv) -> None:
           other: other === stage.id, topic, left: me.voice.channelId };
         """,
     )
-    assert told == {
+    assert result == {
         "before": True,
         "asked": True,
         "after": False,
@@ -418,14 +418,14 @@ async def test_a_bot_can_invite_a_speaker_on_a_stage(guild_env: JsGuildEnv) -> N
         await state.setSuppressed(false);
     """
     await guild_env.run(node, code, bob=str(guild_env.bob.id))
-    told = await gateway.event("VOICE_STATE_UPDATE")
-    assert told["suppress"] is False
-    assert told["request_to_speak_timestamp"] is not None
+    event = await gateway.event("VOICE_STATE_UPDATE")
+    assert event["suppress"] is False
+    assert event["request_to_speak_timestamp"] is not None
 
 
 async def test_guild_and_regions(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const edited = await guild.edit({name: "Forest", description: "trees"});
@@ -439,7 +439,7 @@ async def test_guild_and_regions(guild_env: JsGuildEnv) -> None:
         """,
     )
     edited = {"edited": ["Forest", "trees"], "one": "Forest", "preview": "trees"}
-    assert told == {**edited, "all": 1, "regions": 1}
+    assert result == {**edited, "all": 1, "regions": 1}
 
 
 @pytest.mark.parametrize("feature", ["stickers", "scheduledEvents", "autoModerationRules"])
@@ -450,7 +450,7 @@ async def test_lists_of_unsupported_features_are_empty(guild_env: JsGuildEnv, fe
 
 async def test_more_empty_lists(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const threads = await guild.channels.fetchActiveThreads();
@@ -473,5 +473,5 @@ async def test_more_empty_lists(guild_env: JsGuildEnv) -> None:
         };
         """,
     )
-    assert told == dict.fromkeys(told, 0)
-    assert len(told) == 15
+    assert result == dict.fromkeys(result, 0)
+    assert len(result) == 15

@@ -4,7 +4,7 @@ from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
 async def test_a_forum_with_tags_and_a_post(guild_env: JsGuildEnv) -> None:
-    told = await guild_env.run(
+    result = await guild_env.run(
         await guild_env.node(),
         """
         const forum = await guild.channels.create({
@@ -22,4 +22,4 @@ async def test_a_forum_with_tags_and_a_post(guild_env: JsGuildEnv) -> None:
         return [first.content, first.attachments.first().name, tagged.flags.bitfield, tags[0].name];
         """,
     )
-    assert told == ["Why?", "a.txt", 2, "idea"]
+    assert result == ["Why?", "a.txt", 2, "idea"]

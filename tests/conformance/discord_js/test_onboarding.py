@@ -4,7 +4,7 @@ from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
 async def test_onboarding_and_invites(guild_env: JsGuildEnv) -> None:
-    told = await guild_env.run(
+    result = await guild_env.run(
         await guild_env.node(),
         """
         const welcomeChannels = [{channel, description: "Say hi", emoji: "👋"}];
@@ -29,4 +29,4 @@ async def test_onboarding_and_invites(guild_env: JsGuildEnv) -> None:
         bob=str(guild_env.bob.id),
     )
     expected = {"screen": "Say hi", "role": "tea", "paused": True, "vanity": None}
-    assert told == {**expected, "listed": str(guild_env.bob.id)}
+    assert result == {**expected, "listed": str(guild_env.bob.id)}

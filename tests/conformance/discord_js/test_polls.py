@@ -6,7 +6,7 @@ from tests.support.samples.audio_video import mp3
 
 async def test_polls_forwards_and_announcements(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const asked = await channel.send({poll: {question: {text: "Tea?"}, duration: 1,
@@ -23,12 +23,12 @@ async def test_polls_forwards_and_announcements(guild_env: JsGuildEnv) -> None:
           forward.messageSnapshots.first().content];
         """,
     )
-    assert told == [0, True, ["Crossposted"], "news", "Hello"]
+    assert result == [0, True, ["Crossposted"], "news", "Hello"]
 
 
 async def test_soundboard(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
-    told = await guild_env.run(
+    result = await guild_env.run(
         node,
         """
         const file = Buffer.from(values.file, "hex");
@@ -48,4 +48,4 @@ async def test_soundboard(guild_env: JsGuildEnv) -> None:
         """,
         file=mp3().hex(),
     )
-    assert told == ["horn", 0.5, 6]
+    assert result == ["horn", 0.5, 6]

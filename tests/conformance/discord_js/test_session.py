@@ -22,7 +22,7 @@ async def test_login_fills_the_caches(guild_env: JsGuildEnv) -> None:
     assert caches["roles"] == ["@everyone", guild_env.account.name]
     assert caches["admin"]
     assert await node.do("application") == str(guild_env.ann.id)
-    everybody = {str(each.id) for each in (guild_env.ann, guild_env.bob, guild_env.account)}
+    everybody = {str(item.id) for item in (guild_env.ann, guild_env.bob, guild_env.account)}
     assert set(await node.do("members", **guild_env.at)) == everybody
     one = await node.do("members", **guild_env.at, options={"user": [str(guild_env.bob.id)]})
     assert one == [str(guild_env.bob.id)]
@@ -35,25 +35,25 @@ async def test_login_fills_the_caches(guild_env: JsGuildEnv) -> None:
 async def test_echo_reply_edit_and_delete(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
     await node.do("echo")
-    asked = await guild_env.say(guild_env.bob, "echo this")
-    told = await node.event("messageCreate", id=asked)
-    assert (told["content"], told["author"]) == ("echo this", str(guild_env.bob.id))
+    requested = await guild_env.say(guild_env.bob, "echo this")
+    event = await node.event("messageCreate", id=requested)
+    assert (event["content"], event["author"]) == ("echo this", str(guild_env.bob.id))
     echo = await node.event("messageCreate", author=str(guild_env.account.id))
     assert echo["content"] == "echo this"
-    reply = await node.do("reply", **guild_env.at, message=asked, body="a reply")
-    assert (reply["reference"], reply["mentions"]) == (asked, [str(guild_env.bob.id)])
+    reply = await node.do("reply", **guild_env.at, message=requested, body="a reply")
+    assert (reply["reference"], reply["mentions"]) == (requested, [str(guild_env.bob.id)])
     body = {"content": "edited", "embeds": [{"title": "An embed", "color": 255}]}
     edited = await node.do("edit", **guild_env.at, message=reply["id"], body=body)
     assert (edited["content"], edited["embeds"]) == ("edited", ["An embed"])
     assert edited["edited"]
-    told = await node.event("messageUpdate", id=reply["id"])
-    assert (told["before"], told["content"]) == ("a reply", "edited")
+    event = await node.event("messageUpdate", id=reply["id"])
+    assert (event["before"], event["content"]) == ("a reply", "edited")
     assert await node.do("history", **guild_env.at, limit=10) == [
         "edited",
         "echo this",
         "echo this",
     ]
-    assert await node.do("history", **guild_env.at, limit=1, after=asked) == ["echo this"]
+    assert await node.do("history", **guild_env.at, limit=1, after=requested) == ["echo this"]
     await node.do("delete", **guild_env.at, message=reply["id"])
     assert (await node.event("messageDelete", id=reply["id"]))["content"] == "edited"
 
@@ -62,8 +62,8 @@ async def test_rejections_carry_their_codes(guild_env: JsGuildEnv) -> None:
     node = await guild_env.node()
     refused = await node.ask("send", guild=str(guild_env.guild), channel="1", body="x")
     assert (refused["error"]["code"], refused["error"]["status"]) == (10003, 404)
-    asked = await guild_env.say(guild_env.bob, "mine")
-    refused = await node.ask("edit", **guild_env.at, message=asked, body="yours")
+    requested = await guild_env.say(guild_env.bob, "mine")
+    refused = await node.ask("edit", **guild_env.at, message=requested, body="yours")
     assert (refused["error"]["code"], refused["error"]["status"]) == (50005, 403)
     refused = await node.ask("send", **guild_env.at, body={"embeds": [{"title": "x" * 257}]})
     assert (refused["error"]["code"], refused["error"]["status"]) == (50035, 400)
@@ -85,8 +85,8 @@ async def test_channels_roles_and_members(guild_env: JsGuildEnv) -> None:
     role = await node.do("role", **guild_env.at, body={"name": "crew", "reason": "crew"})
     held = await node.do("give", **guild_env.at, user=str(guild_env.bob.id), role=role)
     assert set(held) == {str(guild_env.guild), role}
-    told = await node.event("guildMemberUpdate", id=str(guild_env.bob.id))
-    assert set(told["roles"]) == {str(guild_env.guild), role}
+    event = await node.event("guildMemberUpdate", id=str(guild_env.bob.id))
+    assert set(event["roles"]) == {str(guild_env.guild), role}
     assert await node.do("timeout", **guild_env.at, user=str(guild_env.bob.id), ms=60_000)
     await node.do("kick", **guild_env.at, user=str(guild_env.bob.id))
     guild_env.server.join(guild_env.guild, guild_env.bob.name)
@@ -121,8 +121,8 @@ async def test_a_lost_connection_is_resumed(guild_env: JsGuildEnv) -> None:
         for number in range(10, 15):
             await guild_env.say(guild_env.bob, str(number))
         await node.event("messageCreate", content="14")
-        said = [told["content"] for told in node.events("messageCreate")]
-        assert said == [str(number) for number in range(15)]
+        reported = [received["content"] for received in node.events("messageCreate")]
+        assert reported == [str(number) for number in range(15)]
         assert len(node.events("shardReady")) == 1
         await node.end()
 
@@ -131,9 +131,9 @@ async def test_a_lost_connection_is_resumed(guild_env: JsGuildEnv) -> None:
 async def socket_activated_env(tmp_path: Path) -> AsyncIterator[JsGuildEnv]:
     """A guild on a server whose listening socket stays open during a restart."""
     server = SocketActivatedServer(tmp_path / "data").start()
-    made = JsGuildEnv(server)
-    yield made
-    await made.close()
+    env = JsGuildEnv(server)
+    yield env
+    await env.close()
     if server.process is not None:
         assert server.stop() == 0
     server.socket.close()
@@ -154,8 +154,8 @@ async def test_a_session_resumes_after_a_normal_restart(socket_activated_env: Js
     for number in range(10, 15):
         await guild_env.say(guild_env.bob, str(number))
     await node.event("messageCreate", content="14")
-    said = [told["content"] for told in node.events("messageCreate")]
-    assert said == [str(number) for number in range(15)]
+    reported = [received["content"] for received in node.events("messageCreate")]
+    assert reported == [str(number) for number in range(15)]
     assert len(node.events("shardReady")) == 1
     assert (await node.do("send", **guild_env.at, body="goes on"))["content"] == "goes on"
 

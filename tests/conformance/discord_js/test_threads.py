@@ -4,7 +4,7 @@ from tests.conformance.discord_js.conftest import JsGuildEnv
 
 
 async def test_threads_from_their_start_to_their_deletion(guild_env: JsGuildEnv) -> None:
-    told = await guild_env.run(
+    result = await guild_env.run(
         await guild_env.node(),
         """
         const created = new Promise((resolve) => client.once("threadCreate", resolve));
@@ -30,7 +30,7 @@ async def test_threads_from_their_start_to_their_deletion(guild_env: JsGuildEnv)
         """,
         bob=str(guild_env.bob.id),
     )
-    assert told == {
+    assert result == {
         "heard": "Tea",
         "bob": str(guild_env.bob.id),
         "members": 2,

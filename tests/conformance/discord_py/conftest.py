@@ -169,11 +169,11 @@ class PyGuildEnv:
 
     async def say(self, who: Client, content: str, **more: Any) -> int:
         """Send a message as a user; return its ID."""
-        answer = await who.post(
+        response = await who.post(
             f"/channels/{self.channel_id}/messages", {"content": content, **more}
         )
-        assert answer.status == 200, answer.body
-        return int(answer.body["id"])
+        assert response.status == 200, response.body
+        return int(response.body["id"])
 
     async def close(self) -> None:
         """Log everyone out."""
@@ -204,6 +204,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 async def guild_env(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[PyGuildEnv]:
     """A new guild, with discord.py pointed to the server."""
     point_library_at(monkeypatch, server.url)
-    made = PyGuildEnv(server)
-    yield made
-    await made.close()
+    env = PyGuildEnv(server)
+    yield env
+    await env.close()

@@ -31,18 +31,20 @@ async def test_the_application_is_changed(guild_env: PyGuildEnv) -> None:
 
 async def test_an_emoji_of_the_application_is_used(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
-    made = await bot.create_application_emoji(name="wave", image=PNG)
-    assert made.is_application_owned()
-    assert await made.read() == PNG
-    view = discord.ui.View().add_item(discord.ui.Button(url="https://example.org", emoji=made))
-    sent = await guild_env.text(bot).send(str(made), view=view)
-    await sent.add_reaction(made)
+    created = await bot.create_application_emoji(name="wave", image=PNG)
+    assert created.is_application_owned()
+    assert await created.read() == PNG
+    view = discord.ui.View().add_item(discord.ui.Button(url="https://example.org", emoji=created))
+    sent = await guild_env.text(bot).send(str(created), view=view)
+    await sent.add_reaction(created)
     message = await guild_env.text(bot).fetch_message(sent.id)
     (row,) = message.components
     assert isinstance(row, discord.ActionRow)
     assert isinstance(button := row.children[0], discord.Button)
-    assert [str(message.reactions[0].emoji), str(button.emoji), message.content] == [str(made)] * 3
-    await made.edit(name="hello")
-    assert (await bot.fetch_application_emoji(made.id)).name == "hello"
-    await made.delete()
+    assert [str(message.reactions[0].emoji), str(button.emoji), message.content] == [
+        str(created)
+    ] * 3
+    await created.edit(name="hello")
+    assert (await bot.fetch_application_emoji(created.id)).name == "hello"
+    await created.delete()
     assert await bot.fetch_application_emojis() == []

@@ -27,12 +27,12 @@ async def test_a_rule_and_its_actions(guild_env: PyGuildEnv) -> None:
     await rule.edit(enabled=True)
     assert (await bot.next_event("automod_rule_update")).enabled
     assert (await guild.fetch_automod_rule(rule.id)).trigger.regex_patterns == ["d.g"]
-    assert [each.id for each in await guild.fetch_automod_rules()] == [rule.id]
+    assert [item.id for item in await guild.fetch_automod_rules()] == [rule.id]
 
     refused = await guild_env.bob.post(f"/channels/{text.id}/messages", {"content": "my cats"})
     assert (refused.code, refused.body["message"]) == (200000, "No cats")
     done = [await bot.next_event("automod_action") for _ in actions]
-    assert {(each.content, each.matched_keyword) for each in done} == {("my cats", "cat*")}
+    assert {(item.content, item.matched_keyword) for item in done} == {("my cats", "cat*")}
     alert = await text.fetch_message(done[1].alert_system_message_id)
     assert (alert.type, alert.author.id) == (
         discord.MessageType.auto_moderation_action,
@@ -43,7 +43,7 @@ async def test_a_rule_and_its_actions(guild_env: PyGuildEnv) -> None:
 
     await rule.delete()
     assert (await bot.next_event("automod_rule_delete")).name == "Cats"
-    entries = [each async for each in guild.audit_logs(limit=6)]
+    entries = [item async for item in guild.audit_logs(limit=6)]
     assert [entry.action.value for entry in entries] == [142, 145, 144, 143, 141, 140]
     assert (entries[3].extra.channel, entries[4].after.enabled) == (text, True)
     assert entries[5].after.trigger.keyword_filter == ["cat*"]

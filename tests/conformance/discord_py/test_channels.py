@@ -10,30 +10,30 @@ VIEW_SEND = 1 << 10 | 1 << 11
 
 async def test_a_text_channel_is_created_changed_and_deleted(guild_env: PyGuildEnv) -> None:
     bot, other = await guild_env.bot(), await guild_env.bot()
-    made = await guild_env.guild(bot).create_text_channel(
+    created = await guild_env.guild(bot).create_text_channel(
         "plans", topic="What next", slowmode_delay=5, nsfw=True, default_auto_archive_duration=60
     )
-    assert (made.name, made.topic, made.slowmode_delay, made.nsfw) == (
+    assert (created.name, created.topic, created.slowmode_delay, created.nsfw) == (
         "plans",
         "What next",
         5,
         True,
     )
-    assert made.default_auto_archive_duration == 60
-    assert made.category is None
-    told = await other.next_event("guild_channel_create")
-    assert (told.id, told.topic) == (made.id, "What next")
-    edited = await made.edit(name="done", topic=None, slowmode_delay=0, nsfw=False)
+    assert created.default_auto_archive_duration == 60
+    assert created.category is None
+    event = await other.next_event("guild_channel_create")
+    assert (event.id, event.topic) == (created.id, "What next")
+    edited = await created.edit(name="done", topic=None, slowmode_delay=0, nsfw=False)
     assert edited is not None
     assert (edited.name, edited.slowmode_delay, edited.nsfw) == ("done", 0, False)
     assert not edited.topic
     before, after = await other.next_event("guild_channel_update")
     assert (before.name, after.name) == ("plans", "done")
-    await made.delete()
-    assert (await other.next_event("guild_channel_delete")).id == made.id
-    assert guild_env.guild(other).get_channel(made.id) is None
+    await created.delete()
+    assert (await other.next_event("guild_channel_delete")).id == created.id
+    assert guild_env.guild(other).get_channel(created.id) is None
     with pytest.raises(discord.NotFound) as refused:
-        await made.send("too late")
+        await created.send("too late")
     assert refused.value.code == 10003
 
 
@@ -43,12 +43,12 @@ async def test_voice_channels_and_categories_are_created(guild_env: PyGuildEnv) 
     assert (await other.next_event("guild_channel_create")).id == category.id
     voice = await category.create_voice_channel("Stage", bitrate=96000, user_limit=7)
     assert (voice.bitrate, voice.user_limit, voice.category) == (96000, 7, category)
-    told = await other.next_event("guild_channel_create")
-    assert told.category == guild_env.guild(other).get_channel(category.id)
+    event = await other.next_event("guild_channel_create")
+    assert event.category == guild_env.guild(other).get_channel(category.id)
     text = await category.create_text_channel("notes")
     assert [channel.name for channel in category.channels] == ["notes", "Stage"]
-    said = await voice.send("in the voice channel's chat")
-    assert said.channel == voice
+    reported = await voice.send("in the voice channel's chat")
+    assert reported.channel == voice
     edited = await voice.edit(name="Hall", bitrate=64000, user_limit=0)
     assert edited is not None
     assert (edited.name, edited.bitrate, edited.user_limit) == ("Hall", 64000, 0)
@@ -86,11 +86,11 @@ async def test_a_clone_copies_all_settings(guild_env: PyGuildEnv) -> None:
         guild.default_role: discord.PermissionOverwrite(send_messages=False),
         guild.me: discord.PermissionOverwrite(send_messages=True, attach_files=False),
     }
-    made = await guild.create_text_channel("one", topic="Both", overwrites=overwrites)
-    cloned = await made.clone(name="two")
-    assert cloned.id != made.id
+    created = await guild.create_text_channel("one", topic="Both", overwrites=overwrites)
+    cloned = await created.clone(name="two")
+    assert cloned.id != created.id
     assert (cloned.name, cloned.topic) == ("two", "Both")
-    assert cloned.overwrites == made.overwrites == overwrites
+    assert cloned.overwrites == created.overwrites == overwrites
 
 
 async def test_overwrites_are_set_and_deleted(guild_env: PyGuildEnv) -> None:
@@ -103,8 +103,8 @@ async def test_overwrites_are_set_and_deleted(guild_env: PyGuildEnv) -> None:
     assert before.overwrites == {}
     seen = after.overwrites_for(bob)
     assert (seen.send_messages, seen.embed_links, seen.view_channel) == (False, True, None)
-    answer = await guild_env.bob.post(f"/channels/{channel.id}/messages", {"content": "x"})
-    assert (answer.status, answer.code) == (403, 50013)
+    response = await guild_env.bob.post(f"/channels/{channel.id}/messages", {"content": "x"})
+    assert (response.status, response.code) == (403, 50013)
     there = guild_env.guild(other).get_member(guild_env.bob.id)
     assert there is not None
     assert not guild_env.text(other).permissions_for(there).send_messages

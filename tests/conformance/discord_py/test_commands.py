@@ -22,24 +22,24 @@ async def test_commands_are_synchronised_changed_and_limited(guild_env: PyGuildE
     tree, guild = app_commands.CommandTree(bot), guild_env.guild(bot)
     for place in (None, guild):
         tree.add_command(roll, guild=place)
-        (made,) = await tree.sync(guild=place)
+        (created,) = await tree.sync(guild=place)
         await guild_env.bob.event(CHANGED)
-        assert made.default_member_permissions == discord.Permissions(kick_members=True)
+        assert created.default_member_permissions == discord.Permissions(kick_members=True)
         (listed,) = await tree.fetch_commands(guild=place)
-        assert listed.to_dict() == made.to_dict()
-        await made.edit(description="Throw a die")
-        assert (await tree.fetch_command(made.id, guild=place)).description == "Throw a die"
+        assert listed.to_dict() == created.to_dict()
+        await created.edit(description="Throw a die")
+        assert (await tree.fetch_command(created.id, guild=place)).description == "Throw a die"
 
-        path = f"/applications/{made.application_id}/guilds/{guild.id}/commands/{made.id}"
+        path = f"/applications/{created.application_id}/guilds/{guild.id}/commands/{created.id}"
         nowhere = {"id": str(guild.id - 1), "type": 3, "permission": False}
         await guild_env.ann.put(f"{path}/permissions", {"permissions": [nowhere]})
-        told = await bot.next_event("raw_app_command_permissions_update")
-        assert isinstance(told.permissions[0].target, app_commands.AllChannels)
-        assert not (await made.fetch_permissions(guild)).permissions[0].permission
-        (entry,) = [each async for each in guild.audit_logs(limit=1)]
-        assert entry.target == made
+        event = await bot.next_event("raw_app_command_permissions_update")
+        assert isinstance(event.permissions[0].target, app_commands.AllChannels)
+        assert not (await created.fetch_permissions(guild)).permissions[0].permission
+        (entry,) = [item async for item in guild.audit_logs(limit=1)]
+        assert entry.target == created
         assert not entry.after.app_command_permissions[0].permission
-        await made.delete()
+        await created.delete()
         assert await tree.fetch_commands(guild=place) == []
 
 
@@ -49,8 +49,8 @@ async def test_the_event_of_permissions_has_discords_form(guild_env: PyGuildEnv)
     path = f"/applications/{bot.id}/guilds/{guild_env.guild_id}/commands"
     nobody = {"permissions": [{"id": guild_env.guild_id, "type": 1, "permission": False}]}
     await guild_env.ann.put(f"{path}/{bot.id}/permissions", nobody)
-    told = await bot.event("APPLICATION_COMMAND_PERMISSIONS_UPDATE")
-    assert object_errors("CommandPermissionsResponse", told, "") == []
+    event = await bot.event("APPLICATION_COMMAND_PERMISSIONS_UPDATE")
+    assert object_errors("CommandPermissionsResponse", event, "") == []
     assert (await guild_env.ann.put(f"{path}/permissions", [])).status == 405
     await guild_env.bob.connect()
     await guild_env.ann.delete(f"/guilds/{guild_env.guild_id}/members/{bot.id}")

@@ -33,13 +33,13 @@ async def test_a_bot_gets_messages_with_each_compression(
         context = context_without_zstd(monkeypatch)
         assert stream == context.COMPRESSION_TYPE
         monkeypatch.setattr(discord.utils, "_ActiveDecompressionContext", context)
-    asked: list[str] = []
+    requested: list[str] = []
     read: list[str] = []
     connect = discord.http.HTTPClient.ws_connect
     decompress = context.decompress
 
     async def seen(self: Any, url: str, **more: Any) -> Any:
-        asked.append(url)
+        requested.append(url)
         return await connect(self, url, **more)
 
     def heard(self: Any, data: bytes, /) -> Any:
@@ -53,5 +53,5 @@ async def test_a_bot_gets_messages_with_each_compression(
     for text in ("x", "long " * 300, "x"):
         await guild_env.say(guild_env.ann, text)
         assert (await bot.next_event("message")).content == text.strip()
-    assert f"compress={stream}" in asked[0]
+    assert f"compress={stream}" in requested[0]
     assert sum('"MESSAGE_CREATE"' in text for text in read) == 3

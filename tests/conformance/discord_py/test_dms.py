@@ -14,22 +14,22 @@ async def test_a_bot_sends_a_direct_message_and_reads_the_answer(guild_env: PyGu
     assert isinstance(sent.channel, discord.DMChannel)
     assert sent.guild is None
     assert sent.channel.recipient == user
-    told = await bot.next_event("message")
-    assert (told.id, told.content) == (sent.id, "hello")
+    event = await bot.next_event("message")
+    assert (event.id, event.content) == (sent.id, "hello")
     path = f"/channels/{sent.channel.id}"
     listed = await guild_env.ann.get("/users/@me/channels")
     assert str(sent.channel.id) in {one["id"] for one in listed.body}
-    answer = await guild_env.ann.post(f"{path}/messages", {"content": "hi back"})
-    assert answer.status == 200, answer.body
-    told = await bot.next_event("message")
+    response = await guild_env.ann.post(f"{path}/messages", {"content": "hi back"})
+    assert response.status == 200, response.body
+    event = await bot.next_event("message")
     # Without the intent for content, a bot can still read messages to itself.
-    assert (told.content, told.author.id) == ("hi back", guild_env.ann.id)
-    assert isinstance(told.channel, discord.DMChannel)
+    assert (event.content, event.author.id) == ("hi back", guild_env.ann.id)
+    assert isinstance(event.channel, discord.DMChannel)
     assert (await guild_env.ann.post(f"{path}/typing")).status == 204
     # Without the intent for members, the user cache is empty, so only the raw event comes.
     raw = await bot.next_event("raw_typing")
     assert (raw.channel_id, raw.user_id, raw.guild_id) == (sent.channel.id, guild_env.ann.id, None)
-    reply = await told.reply("quite")
+    reply = await event.reply("quite")
     assert reply.reference is not None
     assert reply.reference.guild_id is None
     await sent.edit(content="hello again")
@@ -41,10 +41,10 @@ async def test_a_bot_sends_a_direct_message_and_reads_the_answer(guild_env: PyGu
     await sent.delete()
     assert (await bot.next_event("message_delete")).id == sent.id
     with pytest.raises(discord.Forbidden) as caught:
-        await told.delete()
+        await event.delete()
     assert caught.value.code == 50003
-    answer = await guild_env.ann.patch(f"{path}/messages/{told.id}", {"content": "edited"})
-    assert answer.status == 200
+    response = await guild_env.ann.patch(f"{path}/messages/{event.id}", {"content": "edited"})
+    assert response.status == 200
     assert (await bot.next_event("message_edit"))[1].content == "edited"
     fetched = await bot.fetch_channel(sent.channel.id)
     assert isinstance(fetched, discord.DMChannel)
@@ -55,8 +55,8 @@ async def test_reactions_and_pins_in_a_dm(guild_env: PyGuildEnv) -> None:
     user = await bot.fetch_user(guild_env.ann.id)
     sent = await user.send("hello")
     await sent.add_reaction("👍")
-    told, who = await bot.next_event("reaction_add")
-    assert (told.message.id, who.id) == (sent.id, bot.account.id)
+    received, who = await bot.next_event("reaction_add")
+    assert (received.message.id, who.id) == (sent.id, bot.account.id)
     await sent.pin()
     assert [message.id async for message in sent.channel.pins()] == [sent.id]
     channel, _ = await bot.next_event("private_channel_pins_update")
@@ -80,20 +80,22 @@ async def test_bots_cannot_message_strangers_and_other_bots(guild_env: PyGuildEn
 
 async def test_bots_cannot_be_in_groups(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         "/users/@me/channels", {"recipients": [str(guild_env.bob.id), str(bot.account.id)]}
     )
-    assert (answer.status, answer.code) == (400, 50033)
+    assert (response.status, response.code) == (400, 50033)
     cat = guild_env.create_user("cat")
     guild_env.server.join(guild_env.guild_id, cat.name)
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         "/users/@me/channels", {"recipients": [str(guild_env.bob.id), str(cat.id)]}
     )
-    assert made.status == 200, made.body
+    assert created.status == 200, created.body
     with pytest.raises(discord.NotFound):
-        await bot.fetch_channel(int(made.body["id"]))
-    answer = await guild_env.ann.put(f"/channels/{made.body['id']}/recipients/{bot.account.id}", {})
-    assert (answer.status, answer.code) == (400, 50033)
+        await bot.fetch_channel(int(created.body["id"]))
+    response = await guild_env.ann.put(
+        f"/channels/{created.body['id']}/recipients/{bot.account.id}", {}
+    )
+    assert (response.status, response.code) == (400, 50033)
 
 
 async def test_the_icon_of_a_group_has_a_url(guild_env: PyGuildEnv) -> None:
@@ -101,16 +103,16 @@ async def test_the_icon_of_a_group_has_a_url(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     cat = guild_env.create_user("cat")
     guild_env.server.join(guild_env.guild_id, cat.name)
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         "/users/@me/channels", {"recipients": [str(guild_env.bob.id), str(cat.id)]}
     )
-    path = f"/channels/{made.body['id']}"
+    path = f"/channels/{created.body['id']}"
     for image, side in ((still(), 40), (animation(), 24)):
-        answer = await guild_env.ann.patch(path, {"icon": data_uri(image)})
-        assert answer.status == 200, answer.body
+        response = await guild_env.ann.patch(path, {"icon": data_uri(image)})
+        assert response.status == 200, response.body
         assert bot.user is not None
         state = bot._connection  # pyright: ignore[reportPrivateUsage]
-        group = discord.GroupChannel(me=bot.user, state=state, data=answer.body)
+        group = discord.GroupChannel(me=bot.user, state=state, data=response.body)
         assert group.icon is not None
-        assert group.icon.key == answer.body["icon"]
+        assert group.icon.key == response.body["icon"]
         assert max(decode_image(await group.icon.read()).size) == side

@@ -12,18 +12,18 @@ PNG = still("png")
 async def test_an_emoji_is_created_used_changed_and_deleted(guild_env: PyGuildEnv) -> None:
     bot, other = await guild_env.bot(), await guild_env.bot()
     guild = guild_env.guild(bot)
-    made = await guild.create_custom_emoji(name="wave", image=PNG, reason="why")
+    created = await guild.create_custom_emoji(name="wave", image=PNG, reason="why")
     _, before, after = await other.next_event("guild_emojis_update")
     assert (list(before), [emoji.name for emoji in after]) == ([], ["wave"])
-    assert made.user == bot.user
-    assert await made.read() == PNG
-    assert [emoji.id for emoji in await guild.fetch_emojis()] == [made.id]
-    edited = await made.edit(name="hello")
-    assert (await guild.fetch_emoji(made.id)).name == edited.name == "hello"
+    assert created.user == bot.user
+    assert await created.read() == PNG
+    assert [emoji.id for emoji in await guild.fetch_emojis()] == [created.id]
+    edited = await created.edit(name="hello")
+    assert (await guild.fetch_emoji(created.id)).name == edited.name == "hello"
     await guild.delete_emoji(edited)
     await other.next_event("guild_emojis_update", lambda *them: not them[2])
     with pytest.raises(discord.NotFound) as refused:
-        await guild.fetch_emoji(made.id)
+        await guild.fetch_emoji(created.id)
     assert refused.value.code == 10014
 
 

@@ -15,8 +15,8 @@ async def test_files_are_sent_read_kept_and_replaced(guild_env: PyGuildEnv) -> N
         discord.File(io.BytesIO(b"hello"), "a.txt", spoiler=True),
     ]
     sent = await guild_env.text(bot).send("two", files=files)
-    told = await other.next_event("message", lambda message: message.id == sent.id)
-    image, text = told.attachments
+    event = await other.next_event("message", lambda message: message.id == sent.id)
+    image, text = event.attachments
     assert (image.filename, image.width, image.height) == ("p.png", 40, 20)
     assert (image.description, image.content_type) == ("a picture", "image/png")
     assert (text.filename, text.is_spoiler(), text.size) == ("SPOILER_a.txt", True, 5)
@@ -41,8 +41,8 @@ async def test_an_embed_shows_a_file_of_its_message(guild_env: PyGuildEnv) -> No
     embed.set_footer(text="made here", icon_url="attachment://chart.png")
     chart = discord.File(io.BytesIO(still()), "chart.png")
     sent = await guild_env.text(bot).send(embed=embed, file=chart)
-    told = await other.next_event("message")
-    for message in (sent, told):
+    event = await other.next_event("message")
+    for message in (sent, event):
         (shown,) = message.embeds
         assert message.attachments == []
         assert (shown.image.width, shown.image.height) == (40, 20)

@@ -17,8 +17,8 @@ async def test_ban_and_unban(guild_env: PyGuildEnv) -> None:
     await other.next_event("member_remove", lambda member: member.id == guild_env.bob.id)
     ban = await guild.fetch_ban(discord.Object(guild_env.bob.id))
     assert (ban.user.id, ban.reason) == (guild_env.bob.id, "spam")
-    assert [each.user.id async for each in guild.bans(limit=5)] == [guild_env.bob.id]
-    (entry,) = [each async for each in guild.audit_logs(action=discord.AuditLogAction.ban)]
+    assert [item.user.id async for item in guild.bans(limit=5)] == [guild_env.bob.id]
+    (entry,) = [item async for item in guild.audit_logs(action=discord.AuditLogAction.ban)]
     assert (entry.user, entry.target, entry.reason) == (bot.user, user, "spam")
     await guild.unban(discord.Object(guild_env.bob.id))
     _, user = await other.next_event("member_unban")
@@ -33,8 +33,8 @@ async def test_bulk_ban(guild_env: PyGuildEnv) -> None:
     result = await guild_env.guild(bot).bulk_ban(
         [discord.Object(guild_env.bob.id), discord.Object(5)]
     )
-    assert [each.id for each in result.banned] == [guild_env.bob.id]
-    assert [each.id for each in result.failed] == [5]
+    assert [item.id for item in result.banned] == [guild_env.bob.id]
+    assert [item.id for item in result.failed] == [5]
 
 
 async def test_prune(guild_env: PyGuildEnv) -> None:
@@ -47,20 +47,20 @@ async def test_prune(guild_env: PyGuildEnv) -> None:
 
 async def test_invites(guild_env: PyGuildEnv) -> None:
     bot, other = await guild_env.bot(), await guild_env.bot()
-    made = await guild_env.text(bot).create_invite(max_age=300, max_uses=2, unique=True)
-    told = await other.next_event("invite_create")
-    assert (told.code, told.max_uses, told.max_age) == (made.code, 2, 300)
-    fetched = await bot.fetch_invite(made.code, with_counts=True)
+    created = await guild_env.text(bot).create_invite(max_age=300, max_uses=2, unique=True)
+    event = await other.next_event("invite_create")
+    assert (event.code, event.max_uses, event.max_age) == (created.code, 2, 300)
+    fetched = await bot.fetch_invite(created.code, with_counts=True)
     assert fetched.approximate_member_count == 4
     assert fetched.guild is not None
     assert fetched.guild.id == guild_env.guild_id
-    assert [each.code for each in await guild_env.guild(bot).invites()] == [made.code]
+    assert [item.code for item in await guild_env.guild(bot).invites()] == [created.code]
     (listed,) = await guild_env.text(bot).invites()
     assert (listed.uses, listed.inviter) == (0, bot.user)
-    await made.delete()
-    assert (await other.next_event("invite_delete")).code == made.code
+    await created.delete()
+    assert (await other.next_event("invite_delete")).code == created.code
     with pytest.raises(discord.NotFound) as refused:
-        await bot.fetch_invite(made.code)
+        await bot.fetch_invite(created.code)
     assert refused.value.code == 10006
 
 
@@ -99,7 +99,7 @@ async def test_a_guild_can_be_edited(guild_env: PyGuildEnv) -> None:
     assert {*edited.features} == {"COMMUNITY", "INVITES_DISABLED"}
     assert after.preferred_locale is discord.Locale.german
     assert after.afk_timeout == 900
-    (entry,) = [each async for each in guild_env.guild(bot).audit_logs(limit=1)]
+    (entry,) = [item async for item in guild_env.guild(bot).audit_logs(limit=1)]
     assert entry.action is discord.AuditLogAction.guild_update
     assert entry.changes.after.name == "Forest"
 

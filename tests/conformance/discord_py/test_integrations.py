@@ -18,14 +18,14 @@ async def test_an_integration_is_added_listed_and_deleted(guild_env: PyGuildEnv)
     ).status == 200
     role = await bot.next_event("guild_role_create")
     assert (role.is_bot_managed(), role.permissions.kick_members) == (True, True)
-    told = await bot.next_event("integration_create")
-    assert (told.application.id, told.user.id) == (id, guild_env.ann.id)
+    event = await bot.next_event("integration_create")
+    assert (event.application.id, event.user.id) == (id, guild_env.ann.id)
     await bot.next_event("guild_integrations_update")
 
-    listed = {each.id: each for each in await guild_env.guild(bot).integrations()}
+    listed = {item.id: item for item in await guild_env.guild(bot).integrations()}
     assert {*listed} == {bot.application_id, id}
     await listed[id].delete(reason="unused")
     assert (await bot.next_event("raw_integration_delete")).application_id == id
     action = discord.AuditLogAction.integration_delete
-    (entry,) = [each async for each in guild_env.guild(bot).audit_logs(action=action)]
+    (entry,) = [item async for item in guild_env.guild(bot).audit_logs(action=action)]
     assert (entry.reason, entry.before.name) == ("unused", wish["username"])

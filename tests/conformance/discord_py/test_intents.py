@@ -42,52 +42,52 @@ async def test_without_the_members_intent_no_member_events_arrive(guild_env: PyG
 
 
 async def test_without_the_presences_intent_no_presences_arrive(guild_env: PyGuildEnv) -> None:
-    bot, told = await guild_env.bot(intents=without("presences")), await guild_env.bot()
+    bot, received = await guild_env.bot(intents=without("presences")), await guild_env.bot()
     other = await guild_env.bot()
     await other.change_presence(status=discord.Status.dnd)
-    await told.next_event("presence_update", lambda _, m: m.raw_status == "dnd")
+    await received.next_event("presence_update", lambda _, m: m.raw_status == "dnd")
     await marker(guild_env, bot)
     assert "presence_update" not in bot.names()
     assert guild_env.guild(bot).get_member(other.account.id).status is discord.Status.offline  # type: ignore
 
 
 async def test_without_the_typing_intent_no_typing_arrives(guild_env: PyGuildEnv) -> None:
-    bot, told = await guild_env.bot(intents=without("guild_typing")), await guild_env.bot()
+    bot, received = await guild_env.bot(intents=without("guild_typing")), await guild_env.bot()
     await guild_env.text(bot).typing()
-    await told.next_event("typing")
+    await received.next_event("typing")
     await marker(guild_env, bot)
     assert "typing" not in bot.names()
     assert "raw_typing" not in bot.names()
 
 
 async def test_without_the_moderation_intent_no_bans_arrive(guild_env: PyGuildEnv) -> None:
-    bot, told = await guild_env.bot(intents=without("moderation")), await guild_env.bot()
+    bot, received = await guild_env.bot(intents=without("moderation")), await guild_env.bot()
     await guild_env.guild(bot).create_role(name="audited")
-    await told.next_event("audit_log_entry_create")
+    await received.next_event("audit_log_entry_create")
     await marker(guild_env, bot)
     assert "audit_log_entry_create" not in bot.names()
 
 
 async def test_without_the_guilds_intent_no_guild_events_arrive(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot(intents=without("guilds"))
-    told = await guild_env.bot()
+    received = await guild_env.bot()
     assert guild_env.guild(bot).unavailable
     assert not guild_env.guild(bot).channels
-    await guild_env.guild(told).create_text_channel("unheard")
-    await guild_env.text(told).send("heard")
+    await guild_env.guild(received).create_text_channel("unheard")
+    await guild_env.text(received).send("heard")
     await bot.next_event("message")
     heard = {"guild_channel_create", "guild_role_create", "guild_available", "guild_join"}
     assert not heard & set(bot.names())
 
 
 async def test_without_the_content_intent_texts_are_empty(guild_env: PyGuildEnv) -> None:
-    bot, told = await guild_env.bot(intents=without("message_content")), await guild_env.bot()
+    bot, received = await guild_env.bot(intents=without("message_content")), await guild_env.bot()
     embed = discord.Embed(title="secret")
-    sent = await guild_env.text(told).send("secret", embed=embed)
+    sent = await guild_env.text(received).send("secret", embed=embed)
     message = await bot.next_event("message")
     assert (message.id, message.content, message.embeds) == (sent.id, "", [])
-    assert message.author.id == told.account.id
-    message = await told.next_event("message")
+    assert message.author.id == received.account.id
+    message = await received.next_event("message")
     assert (message.content, message.embeds) == ("secret", [embed])
     await sent.edit(content="changed")
     message = await bot.next_event("raw_message_edit")
@@ -113,13 +113,13 @@ async def test_without_the_content_intent_own_messages_and_mentions_have_texts(
 async def test_the_audit_log_reason_is_sent(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     reason = "Größe & 100 % 🔥"
-    made = await guild_env.guild(bot).create_text_channel("audited", reason=reason)
+    created = await guild_env.guild(bot).create_text_channel("audited", reason=reason)
     entry = await bot.next_event(
         "audit_log_entry_create", lambda e: e.action is discord.AuditLogAction.channel_create
     )
-    assert (entry.reason, entry.user_id, entry.target.id) == (reason, bot.account.id, made.id)
+    assert (entry.reason, entry.user_id, entry.target.id) == (reason, bot.account.id, created.id)
     assert entry.after.name == "audited"
-    await made.edit(name="renamed", reason="because")
+    await created.edit(name="renamed", reason="because")
     entry = await bot.next_event(
         "audit_log_entry_create", lambda e: e.action is discord.AuditLogAction.channel_update
     )
@@ -130,7 +130,7 @@ async def test_the_audit_log_reason_is_sent(guild_env: PyGuildEnv) -> None:
         "audit_log_entry_create", lambda e: e.action is discord.AuditLogAction.member_role_update
     )
     assert (entry.reason, [given.id for given in entry.after.roles]) == ("earned", [role.id])
-    await made.set_permissions(role, view_channel=True, reason="shown")
+    await created.set_permissions(role, view_channel=True, reason="shown")
     entry = await bot.next_event(
         "audit_log_entry_create", lambda e: e.action is discord.AuditLogAction.overwrite_create
     )

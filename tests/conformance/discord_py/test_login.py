@@ -62,10 +62,10 @@ async def test_events_of_the_login_come_in_order(guild_env: PyGuildEnv) -> None:
 
 async def test_only_visible_channels_are_in_the_cache(guild_env: PyGuildEnv) -> None:
     hide = {"type": 0, "deny": str(1 << 10)}
-    answer = await guild_env.ann.put(
+    response = await guild_env.ann.put(
         f"/channels/{guild_env.channel_id}/permissions/{guild_env.guild_id}", hide
     )
-    assert answer.status == 204
+    assert response.status == 204
     bot = await guild_env.bot(permissions=0)
     assert guild_env.guild(bot).get_channel(guild_env.channel_id) is None
     assert [channel.name for channel in guild_env.guild(bot).voice_channels] == ["General"]

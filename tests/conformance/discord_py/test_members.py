@@ -29,10 +29,10 @@ async def test_a_member_can_be_timed_out(guild_env: PyGuildEnv) -> None:
     assert entry.user_id == bot.account.id
     assert entry.target.id == guild_env.bob.id
     assert not guild_env.text(other).permissions_for(after).send_messages
-    answer = await guild_env.bob.post(
+    response = await guild_env.bob.post(
         f"/channels/{guild_env.channel_id}/messages", {"content": "x"}
     )
-    assert (answer.status, answer.code) == (403, 50013)
+    assert (response.status, response.code) == (403, 50013)
     await bob.timeout(None)
     _, after = await other.next_event("member_update")
     assert not after.is_timed_out()
@@ -108,7 +108,7 @@ async def test_members_are_loaded_on_request(guild_env: PyGuildEnv) -> None:
     assert [member.id for member in guild.members] == [bot.account.id]
     assert not guild.chunked
     chunked = await guild.chunk()
-    assert {each.id for each in chunked} == {guild_env.ann.id, guild_env.bob.id, bot.account.id}
+    assert {item.id for item in chunked} == {guild_env.ann.id, guild_env.bob.id, bot.account.id}
     assert guild.chunked
 
 
@@ -117,12 +117,12 @@ async def test_members_can_be_searched(guild_env: PyGuildEnv) -> None:
     other = await guild_env.bot(status=discord.Status.idle)
     guild = guild_env.guild(bot)
     found = await guild.query_members(user_ids=[guild_env.bob.id, guild_env.ann.id, 1])
-    assert {each.id for each in found} == {guild_env.bob.id, guild_env.ann.id}
+    assert {item.id for item in found} == {guild_env.bob.id, guild_env.ann.id}
     found = await guild.query_members(guild_env.bob.name[:3].upper(), limit=5)
-    assert guild_env.bob.id in {each.id for each in found}
+    assert guild_env.bob.id in {item.id for item in found}
     assert await guild.query_members("nobody-is-called-so") == []
     found = await guild.query_members(user_ids=[other.account.id, guild_env.bob.id], presences=True)
-    status = {each.id: each.status for each in found}
+    status = {item.id: item.status for item in found}
     assert status == {
         other.account.id: discord.Status.idle,
         guild_env.bob.id: discord.Status.offline,

@@ -18,22 +18,22 @@ async def test_a_sent_message_reaches_its_author_and_others(guild_env: PyGuildEn
     assert sent.type is discord.MessageType.default
     assert sent.edited_at is None
     for client in (bot, other):
-        told = await client.next_event("message")
-        assert (told.id, told.content) == (sent.id, "hello")
-        assert told.channel == guild_env.text(client)
-        assert isinstance(told.author, discord.Member)
-        assert told.author.id == bot.account.id
-        assert told.created_at == sent.created_at
+        event = await client.next_event("message")
+        assert (event.id, event.content) == (sent.id, "hello")
+        assert event.channel == guild_env.text(client)
+        assert isinstance(event.author, discord.Member)
+        assert event.author.id == bot.account.id
+        assert event.created_at == sent.created_at
         assert guild_env.text(client).last_message_id == sent.id
 
 
 async def test_a_message_of_a_user_arrives(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     message_id = await guild_env.say(guild_env.bob, "hi <:wave:1>")
-    told = await bot.next_event("message")
-    assert (told.id, told.content) == (message_id, "hi <:wave:1>")
-    assert told.author == guild_env.guild(bot).get_member(guild_env.bob.id)
-    assert not told.author.bot
+    event = await bot.next_event("message")
+    assert (event.id, event.content) == (message_id, "hi <:wave:1>")
+    assert event.author == guild_env.guild(bot).get_member(guild_env.bob.id)
+    assert not event.author.bot
 
 
 async def test_a_reply_contains_its_reference(guild_env: PyGuildEnv) -> None:
@@ -44,15 +44,15 @@ async def test_a_reply_contains_its_reference(guild_env: PyGuildEnv) -> None:
     assert answer.type is discord.MessageType.reply
     assert answer.reference is not None
     assert answer.reference.message_id == question.id
-    told = await bot.next_event("message")
-    assert told.reference.resolved.content == "question"
-    assert [user.id for user in told.mentions] == [guild_env.bob.id]
+    received = await bot.next_event("message")
+    assert received.reference.resolved.content == "question"
+    assert [user.id for user in received.mentions] == [guild_env.bob.id]
     quiet = await question.reply("quietly", mention_author=False)
     assert quiet.mentions == []
     await question.delete()
-    told = await guild_env.text(bot).fetch_message(answer.id)
-    assert told.reference is not None
-    assert isinstance(told.reference.resolved, discord.DeletedReferencedMessage)
+    received = await guild_env.text(bot).fetch_message(answer.id)
+    assert received.reference is not None
+    assert isinstance(received.reference.resolved, discord.DeletedReferencedMessage)
 
 
 async def test_replying_to_a_missing_message_is_rejected(guild_env: PyGuildEnv) -> None:
@@ -202,13 +202,13 @@ async def test_sending_needs_a_permission(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot(VIEW_SEND_HISTORY)
     channel = guild_env.text(bot)
     message_id = await guild_env.say(guild_env.ann, "mine")
-    told = await bot.next_event("message")
-    assert told.id == message_id
+    event = await bot.next_event("message")
+    assert event.id == message_id
     with pytest.raises(discord.Forbidden) as refused:
-        await told.edit(content="yours")
+        await event.edit(content="yours")
     assert refused.value.code == 50005
     with pytest.raises(discord.Forbidden) as refused:
-        await told.delete()
+        await event.delete()
     assert refused.value.code == 50013
     deny = {"type": 0, "deny": str(1 << 11)}
     path = f"/channels/{guild_env.channel_id}/permissions/{guild_env.guild(bot).self_role.id}"  # type: ignore

@@ -30,5 +30,5 @@ async def test_onboarding_and_invites(guild_env: PyGuildEnv) -> None:
     invite = await guild.vanity_invite()
     assert invite is not None
     assert (invite.code, invite.uses) == (f"den{guild.id}", 0)
-    actions = [each.action async for each in guild.audit_logs() if each.changes]
+    actions = [entry.action async for entry in guild.audit_logs() if entry.changes]
     assert discord.AuditLogAction.onboarding_update in actions

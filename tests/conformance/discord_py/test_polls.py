@@ -26,7 +26,7 @@ async def test_a_poll_from_its_question_to_its_result(guild_env: PyGuildEnv) -> 
     assert ended is not None
     assert (ended.is_finalized(), ended.total_votes) == (True, 1)
     result = await bot.next_event(
-        "message", lambda each: each.type is discord.MessageType.poll_result
+        "message", lambda item: item.type is discord.MessageType.poll_result
     )
     assert "Drink?" in result.system_content
 
@@ -40,7 +40,7 @@ async def test_a_message_is_published_and_forwarded(guild_env: PyGuildEnv) -> No
     follower = await news.follow(destination=channel)
     sent = await news.send("Hello")
     await sent.publish()
-    copy = await bot.next_event("message", lambda each: each.flags.is_crossposted)
+    copy = await bot.next_event("message", lambda item: item.flags.is_crossposted)
     assert (copy.content, copy.webhook_id, copy.channel) == ("Hello", follower.id, channel)
     (listed,) = await channel.webhooks()
     assert listed.source_channel is not None
@@ -57,17 +57,17 @@ async def test_a_message_is_published_and_forwarded(guild_env: PyGuildEnv) -> No
 async def test_a_sound_from_its_upload_to_its_deletion(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     guild = guild_env.guild(bot)
-    made = await guild.create_soundboard_sound(name="honk", sound=mp3(), volume=0.5, emoji="📯")
-    assert await bot.next_event("soundboard_sound_create") == made
-    assert await made.read() == mp3()
-    assert (await made.edit(name="horn")).name == "horn"
-    assert await guild.fetch_soundboard_sounds() == [await guild.fetch_soundboard_sound(made.id)]
-    assert list(guild_env.guild(await guild_env.bot()).soundboard_sounds) == [made]
+    created = await guild.create_soundboard_sound(name="honk", sound=mp3(), volume=0.5, emoji="📯")
+    assert await bot.next_event("soundboard_sound_create") == created
+    assert await created.read() == mp3()
+    assert (await created.edit(name="horn")).name == "horn"
+    assert await guild.fetch_soundboard_sounds() == [await guild.fetch_soundboard_sound(created.id)]
+    assert list(guild_env.guild(await guild_env.bot()).soundboard_sounds) == [created]
     first, *_ = await bot.fetch_soundboard_default_sounds()
     assert await first.read() == render_default_sound(first.id)
     await enter(guild_env, bot, guild.voice_channels[0])
-    await guild.voice_channels[0].send_sound(made)
+    await guild.voice_channels[0].send_sound(created)
     effect = await bot.next_event("voice_channel_effect")
-    assert (effect.sound.id, effect.sound.volume, effect.emoji.name) == (made.id, 0.5, "📯")
-    await made.delete()
-    assert await bot.next_event("soundboard_sound_delete") == made
+    assert (effect.sound.id, effect.sound.volume, effect.emoji.name) == (created.id, 0.5, "📯")
+    await created.delete()
+    assert await bot.next_event("soundboard_sound_delete") == created

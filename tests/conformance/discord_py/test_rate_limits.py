@@ -25,9 +25,9 @@ def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 async def strict_env(strict: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[PyGuildEnv]:
     """A new guild on the strict server."""
     point_library_at(monkeypatch, strict.url)
-    made = PyGuildEnv(strict)
-    yield made
-    await made.close()
+    env = PyGuildEnv(strict)
+    yield env
+    await env.close()
 
 
 def traced() -> tuple[Counter[int], aiohttp.TraceConfig]:
@@ -117,8 +117,8 @@ async def test_many_requests_over_the_global_limit_all_succeed(strict_env: PyGui
             bot.fetch_guild(guild),
             bot.fetch_channel(channel),
         )]  # fmt: skip
-        answers = await asyncio.gather(*calls)
-        assert {answer.id for answer in answers} == {channel, guild}
+        responses = await asyncio.gather(*calls)
+        assert {answer.id for answer in responses} == {channel, guild}
     assert statuses[200] >= 96
     assert not [status for status in statuses if status not in (200, 429)]
 
@@ -127,11 +127,11 @@ async def test_requesting_all_members_twice_is_rate_limited(strict_env: PyGuildE
     bot = await strict_env.bot(chunk_guilds_at_startup=False, enable_debug_events=True)
     guild = strict_env.guild(bot)
     members = await guild.chunk()
-    people = strict_env.ann.id, strict_env.bob.id, bot.account.id
-    assert {member.id for member in members} == {*people}
+    users = strict_env.ann.id, strict_env.bob.id, bot.account.id
+    assert {member.id for member in members} == {*users}
     await bot.ws.request_chunks(guild.id, query="", limit=0, nonce="again")
-    told = await bot.next_event("socket_raw_receive", lambda text: '"RATE_LIMITED"' in text)
-    limited = json.loads(told)["d"]
+    event = await bot.next_event("socket_raw_receive", lambda text: '"RATE_LIMITED"' in text)
+    limited = json.loads(event)["d"]
     assert (limited["opcode"], limited["meta"]["nonce"]) == (8, "again")
     assert 0 < limited["retry_after"] <= 30
     # Deleting by ID is another request, and the connection continues.

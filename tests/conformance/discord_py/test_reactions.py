@@ -79,8 +79,8 @@ async def test_custom_emojis_can_be_reactions(guild_env: PyGuildEnv) -> None:
     bot, other = await guild_env.bot(), await guild_env.bot()
     emoji = await guild_env.guild(bot).create_custom_emoji(name="wave", image=still())
     sent = await guild_env.text(bot).send("hi")
-    for each in (emoji, str(emoji)):
-        await sent.add_reaction(each)
+    for item in (emoji, str(emoji)):
+        await sent.add_reaction(item)
     raw = await other.next_event("raw_reaction_add")
     assert (raw.emoji.id, raw.emoji.name, raw.emoji.animated) == (emoji.id, "wave", False)
     fetched = await guild_env.text(bot).fetch_message(sent.id)

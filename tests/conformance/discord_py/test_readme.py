@@ -49,8 +49,8 @@ async def answer(guild_env: PyGuildEnv, asked: str) -> str:
         if int(presence["user"]["id"]) != guild_env.bob.id and presence["status"] == "online":
             break
     await guild_env.say(guild_env.bob, asked)
-    told = await gateway.event("MESSAGE_CREATE")
-    assert told["content"] == asked
+    event = await gateway.event("MESSAGE_CREATE")
+    assert event["content"] == asked
     return (await gateway.event("MESSAGE_CREATE"))["content"]
 
 

@@ -28,9 +28,9 @@ async def tcp_proxy(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIte
 @pytest.fixture
 async def proxied_guild(server: Server, tcp_proxy: TcpProxy) -> AsyncIterator[PyGuildEnv]:
     """A new guild whose bots use the cable. Its users connect directly."""
-    made = PyGuildEnv(server)
-    yield made
-    await made.close()
+    env = PyGuildEnv(server)
+    yield env
+    await env.close()
 
 
 @pytest.fixture(scope="module")
@@ -50,9 +50,9 @@ async def fragile_env(
     if fragile.process is None:
         fragile.start()
     point_library_at(monkeypatch, fragile.url)
-    made = PyGuildEnv(fragile)
-    yield made
-    await made.close()
+    env = PyGuildEnv(fragile)
+    yield env
+    await env.close()
 
 
 async def say(guild_env: PyGuildEnv, numbers: range) -> None:
@@ -86,11 +86,11 @@ async def test_no_message_is_lost_over_several_disconnects(
     """Cut the connection several times while messages arrive."""
     bot = await proxied_guild.bot()
     for start in range(0, 100, 20):
-        said = asyncio.create_task(say(proxied_guild, range(start, start + 20)))
+        reported = asyncio.create_task(say(proxied_guild, range(start, start + 20)))
         await bot.next_event("message", lambda message, at=start + 7: message.content == str(at))
         tcp_proxy.cut()
         tcp_proxy.reconnect()
-        await said
+        await reported
         await bot.next_event("resumed")
     assert await heard(bot, 99) == list(range(100))
     assert bot.names().count("ready") == 1
@@ -125,13 +125,13 @@ async def test_a_session_resumes_after_a_normal_restart(fragile_env: PyGuildEnv)
     assert await asyncio.to_thread(server.stop) == 0
     await asyncio.to_thread(server.start)
     await say(guild_env, range(5, 10))
-    for each in (bot, watcher):
-        await each.next_event("resumed", within=RESTART_TIMEOUT_S)
+    for item in (bot, watcher):
+        await item.next_event("resumed", within=RESTART_TIMEOUT_S)
     await say(guild_env, range(10, 15))
-    for each in (bot, watcher):
-        assert await heard(each, 14) == list(range(15))
-        assert each.names().count("ready") == each.names().count("connect") == 1
-        assert "guild_join" not in each.names()
+    for item in (bot, watcher):
+        assert await heard(item, 14) == list(range(15))
+        assert item.names().count("ready") == item.names().count("connect") == 1
+        assert "guild_join" not in item.names()
 
 
 async def test_no_message_is_lost_over_a_restart(fragile_env: PyGuildEnv) -> None:
@@ -192,8 +192,8 @@ async def test_presences_survive_a_restart(fragile_env: PyGuildEnv) -> None:
     await asyncio.to_thread(guild_env.server.stop)
     await asyncio.to_thread(guild_env.server.start)
     late = await guild_env.bot()
-    for each in (watcher, late):
-        seen = guild_env.guild(each).get_member(bot.account.id)
+    for item in (watcher, late):
+        seen = guild_env.guild(item).get_member(bot.account.id)
         assert seen is not None
         assert (seen.status, seen.activity) == (discord.Status.idle, game)
     await bot.next_event("resumed", within=RESTART_TIMEOUT_S)

@@ -11,30 +11,30 @@ MANAGE_ROLES = 1 << 28
 async def test_a_role_is_created_changed_and_deleted(guild_env: PyGuildEnv) -> None:
     bot, other = await guild_env.bot(), await guild_env.bot()
     permissions = discord.Permissions(kick_members=True)
-    made = await guild_env.guild(bot).create_role(
+    created = await guild_env.guild(bot).create_role(
         name="crew", permissions=permissions, colour=0x3366FF, hoist=True, mentionable=True
     )
-    assert (made.name, made.colour.value, made.hoist, made.mentionable) == (
+    assert (created.name, created.colour.value, created.hoist, created.mentionable) == (
         "crew",
         0x3366FF,
         True,
         True,
     )
-    assert made.permissions == permissions
-    told = await other.next_event("guild_role_create")
-    assert (told.id, told.permissions) == (made.id, permissions)
-    edited = await made.edit(name="team", permissions=discord.Permissions.none(), colour=0)
+    assert created.permissions == permissions
+    event = await other.next_event("guild_role_create")
+    assert (event.id, event.permissions) == (created.id, permissions)
+    edited = await created.edit(name="team", permissions=discord.Permissions.none(), colour=0)
     assert edited is not None
     assert (edited.name, edited.permissions.value, edited.colour.value) == ("team", 0, 0)
     assert edited.hoist
     before, after = await other.next_event("guild_role_update")
     assert (before.name, after.name) == ("crew", "team")
-    assert await guild_env.guild(bot).fetch_role(made.id) == edited
-    await made.delete()
-    assert (await other.next_event("guild_role_delete")).id == made.id
-    assert guild_env.guild(other).get_role(made.id) is None
+    assert await guild_env.guild(bot).fetch_role(created.id) == edited
+    await created.delete()
+    assert (await other.next_event("guild_role_delete")).id == created.id
+    assert guild_env.guild(other).get_role(created.id) is None
     with pytest.raises(discord.NotFound) as refused:
-        await made.edit(name="late")
+        await created.edit(name="late")
     assert refused.value.code == 10011
 
 
@@ -106,7 +106,7 @@ async def test_the_everyone_role_can_be_edited(guild_env: PyGuildEnv) -> None:
     await everyone.edit(permissions=permissions)
     await bot.next_event("guild_role_update")
     assert not everyone.permissions.send_messages
-    answer = await guild_env.bob.post(
+    response = await guild_env.bob.post(
         f"/channels/{guild_env.channel_id}/messages", {"content": "x"}
     )
-    assert (answer.status, answer.code) == (403, 50013)
+    assert (response.status, response.code) == (403, 50013)

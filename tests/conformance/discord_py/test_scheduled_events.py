@@ -13,7 +13,7 @@ START = datetime(2070, 1, 1, 10, tzinfo=UTC)
 async def test_an_event_is_scheduled_attended_and_ended(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     guild = guild_env.guild(bot)
-    made = await guild.create_scheduled_event(
+    created = await guild.create_scheduled_event(
         name="Picnic",
         start_time=START,
         end_time=START + timedelta(hours=1),
@@ -22,21 +22,21 @@ async def test_an_event_is_scheduled_attended_and_ended(guild_env: PyGuildEnv) -
         privacy_level=discord.PrivacyLevel.guild_only,
         image=still("png"),
     )
-    told = await bot.next_event("scheduled_event_create")
-    assert (told.id, told.location, told.creator) == (made.id, "Park", bot.user)
-    assert made.cover_image is not None
-    assert (await made.cover_image.read()).startswith(b"\x89PNG")
-    await guild_env.ann.call("PUT", f"/guilds/{guild.id}/scheduled-events/{made.id}/users/@me")
+    event = await bot.next_event("scheduled_event_create")
+    assert (event.id, event.location, event.creator) == (created.id, "Park", bot.user)
+    assert created.cover_image is not None
+    assert (await created.cover_image.read()).startswith(b"\x89PNG")
+    await guild_env.ann.call("PUT", f"/guilds/{guild.id}/scheduled-events/{created.id}/users/@me")
     _, user = await bot.next_event("scheduled_event_user_add")
-    assert [each.id async for each in made.users()] == [user.id]
-    assert [each.user_count for each in await guild.fetch_scheduled_events()] == [1]
+    assert [item.id async for item in created.users()] == [user.id]
+    assert [item.user_count for item in await guild.fetch_scheduled_events()] == [1]
     invite = await guild_env.text(bot).create_invite()
-    linked = await bot.fetch_invite(invite.code, scheduled_event_id=made.id)
+    linked = await bot.fetch_invite(invite.code, scheduled_event_id=created.id)
     assert linked.scheduled_event is not None
     assert linked.scheduled_event.start_time == START
-    await (await made.start()).end()
-    assert (await guild.fetch_scheduled_event(made.id)).status is discord.EventStatus.completed
-    await made.delete()
+    await (await created.start()).end()
+    assert (await guild.fetch_scheduled_event(created.id)).status is discord.EventStatus.completed
+    await created.delete()
     await bot.next_event("scheduled_event_delete")
 
 
@@ -66,19 +66,19 @@ async def test_events_come_and_go_with_the_visibility_of_their_channel(
     for name in ("moved", "unheard"):
         assert (await guest.next_event("scheduled_event_create")).name == name
     await rooms[1].delete()
-    await guest.next_event("scheduled_event_delete", lambda each: each.name == "unheard")
+    await guest.next_event("scheduled_event_delete", lambda item: item.name == "unheard")
     assert "scheduled_event_update" not in guest.names()
 
 
 async def test_templates_and_the_widget(guild_env: PyGuildEnv) -> None:
     bot = await guild_env.bot()
     guild = guild_env.guild(bot)
-    made = await guild.create_template(name="Club")
-    await (await made.edit(description="For clubs")).sync()
-    found = await bot.fetch_template(made.code)
+    created = await guild.create_template(name="Club")
+    await (await created.edit(description="For clubs")).sync()
+    found = await bot.fetch_template(created.code)
     assert (found.description, len(found.source_guild.channels)) == ("For clubs", 4)
-    assert [each.code for each in await guild.templates()] == [made.code]
-    await made.delete()
+    assert [item.code for item in await guild.templates()] == [created.code]
+    await created.delete()
     await guild.edit_widget(enabled=True, channel=guild_env.text(bot))
     widget = await guild.widget()
     assert bot.user is not None

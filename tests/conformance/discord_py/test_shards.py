@@ -34,8 +34,8 @@ async def test_an_auto_sharded_client_has_guilds_on_both_shards(guild_env: PyGui
         message = await bot.next_event("message")
         assert (message.content, message.guild.id) == (str(guild_id), guild_id)
     dm = await guild_env.ann.post("/users/@me/channels", {"recipients": [str(account.id)]})
-    answer = await guild_env.ann.post(f"/channels/{dm.body['id']}/messages", {"content": "alone"})
-    assert answer.status == 200, answer.body
+    response = await guild_env.ann.post(f"/channels/{dm.body['id']}/messages", {"content": "alone"})
+    assert response.status == 200, response.body
     assert (await bot.next_event("message")).content == "alone"
     # The event came once, although the bot has two shards.
     assert sum(name == "message" for name in bot.names()) == len(guilds) + 1

@@ -13,10 +13,10 @@ async def test_threads_from_their_start_to_their_deletion(guild_env: PyGuildEnv)
     public = await source.create_thread(name="Tea", auto_archive_duration=60)
     assert (await bot.next_event("thread_create")).id == public.id == source.id
     assert (await channel.fetch_message(source.id)).thread == public
-    said = await public.send("Green")
-    heard = await bot.next_event("message", lambda message: message.id == said.id)
+    reported = await public.send("Green")
+    heard = await bot.next_event("message", lambda message: message.id == reported.id)
     assert isinstance(heard.channel, discord.Thread)
-    kinds = [each.type async for each in public.history()]
+    kinds = [item.type async for item in public.history()]
     assert kinds == [discord.MessageType.default, discord.MessageType.thread_starter_message]
     await public.leave()
     await public.join()
@@ -36,9 +36,9 @@ async def test_threads_from_their_start_to_their_deletion(guild_env: PyGuildEnv)
 
     assert (await public.edit(archived=True, locked=True)).message_count == 2
     await private.edit(archived=True, reason="done")
-    assert [each async for each in channel.archived_threads()] == [public]
-    assert [each async for each in channel.archived_threads(private=True)] == [private]
-    assert [each async for each in channel.archived_threads(private=True, joined=True)] == [private]
+    assert [item async for item in channel.archived_threads()] == [public]
+    assert [item async for item in channel.archived_threads(private=True)] == [private]
+    assert [item async for item in channel.archived_threads(private=True, joined=True)] == [private]
     entry = await anext(guild.audit_logs(action=discord.AuditLogAction.thread_update))
     assert (entry.target, entry.after.archived, entry.reason) == (private, True, "done")
     await public.delete()

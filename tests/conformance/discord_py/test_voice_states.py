@@ -81,7 +81,7 @@ async def test_the_status_of_a_voice_channel_can_be_set(guild_env: PyGuildEnv) -
     guild = guild_env.guild(bot)
     channel = await guild.create_voice_channel("talk")
     await channel.edit(status="chess")
-    told = await bot.next_event(
+    event = await bot.next_event(
         "socket_event_type", lambda name: name == "VOICE_CHANNEL_STATUS_UPDATE"
     )
-    assert told == "VOICE_CHANNEL_STATUS_UPDATE"
+    assert event == "VOICE_CHANNEL_STATUS_UPDATE"

@@ -205,11 +205,11 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 async def stage(server: Server, tmp_path: Path) -> AsyncIterator[BotSandbox]:
     """A new guild with two connected members. No program may report a fault."""
-    made = BotSandbox(server, tmp_path)
+    created = BotSandbox(server, tmp_path)
     try:
-        await made.ann.connect()
-        await made.bob.connect()
-        yield made
+        await created.ann.connect()
+        await created.bob.connect()
+        yield created
     finally:
-        faults = await made.close()
+        faults = await created.close()
     assert faults == []

@@ -94,9 +94,9 @@ class MemberClient:
 
     async def call(self, method: str, path: str, body: Any = None) -> Any:
         """Send a request that must succeed; return its reply."""
-        answer = await self.client.call(method, path, json=body)
-        assert answer.status < 300, (method, path, answer.body)
-        return answer.body
+        response = await self.client.call(method, path, json=body)
+        assert response.status < 300, (method, path, response.body)
+        return response.body
 
     # ---- Reading ----
 

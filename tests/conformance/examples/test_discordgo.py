@@ -165,10 +165,10 @@ async def test_threads(stage: BotSandbox) -> None:
     stage.start(require_installed(EXAMPLES) / "threads", "-token", stage.bot.token)
     await stage.online()
     # The example lacks the intent for content, so it reads only messages that mention it.
-    asked = await stage.bob.say(f"ping <@{stage.bot_id}>")
+    requested = await stage.bob.say(f"ping <@{stage.bot_id}>")
     await stage.bob.notices(
-        lambda thread: thread["id"] == asked["id"] and thread["thread_metadata"]["locked"],
+        lambda thread: thread["id"] == requested["id"] and thread["thread_metadata"]["locked"],
         "THREAD_UPDATE",
     )
-    said = await stage.bob.call("GET", f"/channels/{asked['id']}/messages")
-    assert said[0]["content"] == "pong"
+    reported = await stage.bob.call("GET", f"/channels/{requested['id']}/messages")
+    assert reported[0]["content"] == "pong"

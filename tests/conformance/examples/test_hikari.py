@@ -40,8 +40,10 @@ async def test_image_resources(stage: BotSandbox) -> None:
     await stage.python("hikari", require_installed(EXAMPLES) / "image_resources.py").prints(
         "started succ"
     )
-    for asked, answer in ((f"<@{stage.ann.id}>", "User avatar"), ("guild", "Guild icon")):
-        [image] = (await stage.bob.ask(f"!image {asked} <@{stage.bot_id}>", answer))["attachments"]
+    for requested, answer in ((f"<@{stage.ann.id}>", "User avatar"), ("guild", "Guild icon")):
+        [image] = (await stage.bob.ask(f"!image {requested} <@{stage.bot_id}>", answer))[
+            "attachments"
+        ]
         assert image["width"] == image["height"] > 0
 
 

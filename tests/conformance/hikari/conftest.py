@@ -86,9 +86,9 @@ class HikariGuildEnv:
 
     async def say(self, who: Client, content: str) -> int:
         """Send a message as a user; return its ID."""
-        answer = await who.post(f"/channels/{self.channel}/messages", {"content": content})
-        assert answer.status == 200, answer.body
-        return int(answer.body["id"])
+        response = await who.post(f"/channels/{self.channel}/messages", {"content": content})
+        assert response.status == 200, response.body
+        return int(response.body["id"])
 
     async def close(self) -> None:
         """Log everyone out."""
@@ -109,9 +109,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 async def guild_env(server: Server) -> AsyncIterator[HikariGuildEnv]:
     """A new guild."""
-    made = HikariGuildEnv(server, server.url)
-    yield made
-    await made.close()
+    env = HikariGuildEnv(server, server.url)
+    yield env
+    await env.close()
 
 
 @pytest.fixture
@@ -124,6 +124,6 @@ async def tcp_proxy(server: Server) -> AsyncIterator[TcpProxy]:
 @pytest.fixture
 async def proxied_guild(server: Server, tcp_proxy: TcpProxy) -> AsyncIterator[HikariGuildEnv]:
     """A new guild whose bots connect through the proxy. Its users connect directly."""
-    made = HikariGuildEnv(server, tcp_proxy.url)
-    yield made
-    await made.close()
+    env = HikariGuildEnv(server, tcp_proxy.url)
+    yield env
+    await env.close()

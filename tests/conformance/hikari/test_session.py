@@ -17,20 +17,24 @@ async def test_login_fills_the_cache(guild_env: HikariGuildEnv) -> None:
     assert guild is not None
     assert (guild.name, guild.owner_id) == ("Den", guild_env.ann.id)
     assert {*guild.get_members()} == {guild_env.ann.id, guild_env.bob.id, me.id}
-    assert {each.name for each in guild.get_channels().values()} >= {"general", "General"}
-    assert {each.name for each in guild.get_roles().values()} == {"@everyone", bot.account.name}
+    assert {item.name for item in guild.get_channels().values()} >= {"general", "General"}
+    assert {item.name for item in guild.get_roles().values()} == {"@everyone", bot.account.name}
     application = await bot.bot.rest.fetch_application()
     assert application.owner.id == guild_env.ann.id
 
 
 async def test_messages_are_sent_edited_and_deleted(guild_env: HikariGuildEnv) -> None:
     bot = await guild_env.bot()
-    asked = await guild_env.say(guild_env.bob, "echo this")
-    told = await bot.next_event(hikari.GuildMessageCreateEvent)
-    assert (told.message_id, told.content, told.author_id) == (asked, "echo this", guild_env.bob.id)
-    reply = await told.message.respond("an echo", reply=True, mentions_reply=True)
+    requested = await guild_env.say(guild_env.bob, "echo this")
+    received = await bot.next_event(hikari.GuildMessageCreateEvent)
+    assert (received.message_id, received.content, received.author_id) == (
+        requested,
+        "echo this",
+        guild_env.bob.id,
+    )
+    reply = await received.message.respond("an echo", reply=True, mentions_reply=True)
     assert reply.referenced_message is not None
-    assert (reply.content, reply.referenced_message.id) == ("an echo", asked)
+    assert (reply.content, reply.referenced_message.id) == ("an echo", requested)
     assert reply.user_mentions_ids == [guild_env.bob.id]
     await bot.next_event(hikari.GuildMessageCreateEvent, lambda event: event.message_id == reply.id)
     edited = await reply.edit("edited", embed=hikari.Embed(title="An embed", color=255))
@@ -53,20 +57,20 @@ async def test_messages_are_sent_edited_and_deleted(guild_env: HikariGuildEnv) -
 async def test_reactions(guild_env: HikariGuildEnv) -> None:
     bot = await guild_env.bot()
     rest = bot.bot.rest
-    asked = await guild_env.say(guild_env.bob, "react")
-    await rest.add_reaction(guild_env.channel, asked, "👍")
+    requested = await guild_env.say(guild_env.bob, "react")
+    await rest.add_reaction(guild_env.channel, requested, "👍")
     added = await bot.next_event(hikari.GuildReactionAddEvent)
-    assert (added.message_id, added.user_id) == (asked, bot.account.id)
+    assert (added.message_id, added.user_id) == (requested, bot.account.id)
     assert added.is_for_emoji("👍")
-    message = await rest.fetch_message(guild_env.channel, asked)
+    message = await rest.fetch_message(guild_env.channel, requested)
     assert [
         (str(reaction.emoji), reaction.count, reaction.is_me) for reaction in message.reactions
     ] == [("👍", 1, True)]
     users = [
-        each.id async for each in rest.fetch_reactions_for_emoji(guild_env.channel, asked, "👍")
+        item.id async for item in rest.fetch_reactions_for_emoji(guild_env.channel, requested, "👍")
     ]
     assert users == [bot.account.id]
-    await rest.delete_my_reaction(guild_env.channel, asked, "👍")
+    await rest.delete_my_reaction(guild_env.channel, requested, "👍")
     assert (await bot.next_event(hikari.GuildReactionDeleteEvent)).user_id == bot.account.id
 
 
@@ -86,7 +90,7 @@ async def test_images_come_from_the_configured_address(
 async def heard(bot: Bot, most: int) -> list[int]:
     """Return all messages that a bot got, once it has the message `most`."""
     await bot.next_event(hikari.GuildMessageCreateEvent, lambda event: event.content == str(most))
-    events = [each for each in bot.seen if isinstance(each, hikari.GuildMessageCreateEvent)]
+    events = [item for item in bot.seen if isinstance(item, hikari.GuildMessageCreateEvent)]
     return [int(event.content or -1) for event in events]
 
 
@@ -107,5 +111,5 @@ async def test_a_lost_connection_is_resumed(
     assert bot.count(hikari.ShardReadyEvent) == 1
     assert bot.count(hikari.GuildAvailableEvent) == 1
     await bot.bot.rest.create_message(proxied_guild.channel, "goes on")
-    told = await bot.next_event(hikari.GuildMessageCreateEvent, lambda e: e.content == "goes on")
-    assert told.author_id == bot.account.id
+    event = await bot.next_event(hikari.GuildMessageCreateEvent, lambda e: e.content == "goes on")
+    assert event.author_id == bot.account.id

@@ -81,7 +81,7 @@ class AudioRecorder:
     def numbers(self, mark: str) -> list[int]:
         """Return the numbers of received frames with this mark."""
         head = f"{mark} ".encode()
-        return [int(each[len(head) :]) for each in self.heard if each.startswith(head)]
+        return [int(event[len(head) :]) for event in self.heard if event.startswith(head)]
 
 
 JOIN_JS = """
@@ -134,9 +134,9 @@ class Room:
         self.ca = ca
         name = f"ann{next(_names)}"
         server.create_user(name)
-        made = server.admin_call("create_guild", {"name": "Den", "owner": name})
-        self.guild = int(made["id"])
-        channels = {channel["type"]: int(channel["id"]) for channel in made["channels"]}
+        created = server.admin_call("create_guild", {"name": "Den", "owner": name})
+        self.guild = int(created["id"])
+        channels = {channel["type"]: int(channel["id"]) for channel in created["channels"]}
         self.text, self.channel = channels[0], channels[2]
         self.accounts = [
             server.bot(f"bot{next(_names)}", name, self.guild, ADMINISTRATOR) for _ in range(2)
@@ -203,8 +203,8 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Server, P
     done = hearth("admin", "--data", data, "cert", "--json")
     assert done.returncode == 0, done.stderr
     tls = data / "tls"
-    made = json.loads(done.stdout)
-    env = {"HEARTH_TLS_CERTIFICATE": made["certificate"], "HEARTH_TLS_KEY": made["key"]}
+    created = json.loads(done.stdout)
+    env = {"HEARTH_TLS_CERTIFICATE": created["certificate"], "HEARTH_TLS_KEY": created["key"]}
     # discord.js ends its session if a connection is rejected, so the socket stays open during
     # restarts.
     running = SocketActivatedServer(data, **env)
@@ -222,6 +222,6 @@ async def room(secure: tuple[Server, Path], monkeypatch: pytest.MonkeyPatch) -> 
     if server.process is None:
         server.start()
     point_library_at(monkeypatch, server.url)
-    made = Room(server, ca)
-    yield made
-    await made.close()
+    created = Room(server, ca)
+    yield created
+    await created.close()

@@ -38,8 +38,8 @@ def nodes(tmp_path: Path, s3: S3Server, port: int) -> Iterator[list[Node]]:
         regions=("near", "near", "far"),
         HEARTH_HTTP_PUBLIC_URL=f"https://localhost:{port}",
         HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1",
-    ) as made:
-        yield made
+    ) as created:
+        yield created
 
 
 @pytest.fixture
@@ -48,12 +48,12 @@ async def room(
 ) -> AsyncIterator[Room]:
     proxy = Proxy(haproxy, tmp_path, *nodes[:2], port=port)
     point_library_at(monkeypatch, proxy.url)
-    made = Room(nodes[0], Path(proxy.authority))
-    made.server = Server(nodes[0].data, port=port)
-    made.server.scheme, made.server.host = "https", "localhost"
+    created = Room(nodes[0], Path(proxy.authority))
+    created.server = Server(nodes[0].data, port=port)
+    created.server.scheme, created.server.host = "https", "localhost"
     try:
-        yield made
-        await made.close()
+        yield created
+        await created.close()
     finally:
         proxy.stop()
 
@@ -66,7 +66,7 @@ async def test_libraries_follow_their_room(
 
     async def talk(*at: Node) -> None:
         async with asyncio.timeout(60):
-            while client._connection.endpoint_ip not in [each.host for each in at]:  # noqa: ASYNC110
+            while client._connection.endpoint_ip not in [item.host for item in at]:  # noqa: ASYNC110
                 await asyncio.sleep(0.02)
             await wait_for_audio(room, script, bot, client, ear, f"mark{next(marks)}")
 
@@ -77,7 +77,7 @@ async def test_libraries_follow_their_room(
         await talk(far)
         began = time.monotonic()
         async with take_down(node, outage):
-            await talk(*(each for each in nodes if each is not node))
+            await talk(*(item for item in nodes if item is not node))
             log_progress(
                 capsys, f"{outage} {node.data.name}: done after {time.monotonic() - began:.1f} s"
             )

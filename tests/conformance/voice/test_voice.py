@@ -117,10 +117,10 @@ async def test_a_tone_is_transmitted_correctly(room: Room) -> None:
     async with asyncio.timeout(PATIENCE_S):
         # The last packets can still be on their way.
         while sum(len(packet) > 10 for packet in packets) < 45:
-            told = await room.run(node, code, user=str(bot.user.id))
-            packets = [each.encode("latin1") for each in told]
+            result = await room.run(node, code, user=str(bot.user.id))
+            packets = [item.encode("latin1") for item in result]
     decoder = discord.opus.Decoder()
-    pcm = b"".join(decoder.decode(each, fec=False) for each in packets[-55:-5] if len(each) > 10)
+    pcm = b"".join(decoder.decode(item, fec=False) for item in packets[-55:-5] if len(item) > 10)
     assert crossings_per_s(pcm) == pytest.approx(440, abs=10)
 
 

@@ -72,9 +72,9 @@ async def stores(tmp_path: Path) -> AsyncIterator[Stores]:
     data.mkdir()
     (data / "key").write_bytes(bytes(32))
     (data / "metadata.db").write_bytes(new_database())
-    made = await opened(data)
-    yield made
-    await made.close()
+    created = await opened(data)
+    yield created
+    await created.close()
 
 
 async def test_a_backup_shows_both_stores_at_the_same_time(stores: Stores, tmp_path: Path) -> None:
@@ -104,12 +104,12 @@ async def test_a_backup_shows_both_stores_at_the_same_time(stores: Stores, tmp_p
     back.mkdir()
     assert counts is not None
     assert restore(tmp_path / "b7", back).counts == counts
-    again = await opened(back)
+    reopened = await opened(back)
     try:
-        assert len(await again.log.page(CHANNEL, 10_000)) == counts.messages
-        assert await again.directory.check() == []
+        assert len(await reopened.log.page(CHANNEL, 10_000)) == counts.messages
+        assert await reopened.directory.check() == []
     finally:
-        await again.close()
+        await reopened.close()
 
 
 async def test_simultaneous_backups_run_one_after_the_other(stores: Stores, tmp_path: Path) -> None:
@@ -120,7 +120,7 @@ async def test_simultaneous_backups_run_one_after_the_other(stores: Stores, tmp_
     assert (tmp_path / "two").exists()
     three, four = (stores.backups.create(str(tmp_path / "three"), None) for _ in range(2))
     outcome = await asyncio.gather(three, four, return_exceptions=True)
-    assert [type(each) for each in outcome if isinstance(each, Exception)] == [BackupError]
+    assert [type(item) for item in outcome if isinstance(item, Exception)] == [BackupError]
 
 
 async def test_write_errors_are_reported(stores: Stores, tmp_path: Path) -> None:
@@ -173,11 +173,11 @@ async def test_files_are_copied_if_hard_links_fail(
     first, _ = await stores.backups.create(str(tmp_path / "first"), None)
     assert first.lost == (bad.hash.hex(),)
     name = good.hash.hex()
-    place = Path("blobs", name[:2], name[2:4], name)
-    assert (tmp_path / "first" / place).read_text() == "good"
-    assert not (tmp_path / "first" / place).samefile(stores.data / place)
+    path = Path("blobs", name[:2], name[2:4], name)
+    assert (tmp_path / "first" / path).read_text() == "good"
+    assert not (tmp_path / "first" / path).samefile(stores.data / path)
     await stores.backups.create(str(tmp_path / "second"), str(tmp_path / "first"))
-    assert (tmp_path / "first" / place).samefile(tmp_path / "second" / place)
+    assert (tmp_path / "first" / path).samefile(tmp_path / "second" / path)
 
 
 @pytest.fixture
@@ -200,9 +200,9 @@ async def whole(stores: Stores, tmp_path: Path) -> Path:
 @pytest.fixture
 def empty(tmp_path: Path) -> Path:
     """Return an empty directory for restoring."""
-    made = tmp_path / "empty"
-    made.mkdir()
-    return made
+    created = tmp_path / "empty"
+    created.mkdir()
+    return created
 
 
 NAMES = [
@@ -227,12 +227,12 @@ def test_damaged_backups_are_rejected(whole: Path, empty: Path, name: str, how: 
     file.write_bytes(data[:-1] if how == "cut" else data + b"x" if how == "longer" else data)
     if how == "gone":
         file.unlink()
-    said = "damaged|missing|not a complete backup"
-    with pytest.raises(StorageOpenError, match=said):
+    text = "damaged|missing|not a complete backup"
+    with pytest.raises(StorageOpenError, match=text):
         restore(whole, empty)
     assert list(empty.iterdir()) == []
     if not name.startswith("blobs/"):
-        with pytest.raises(StorageOpenError, match=said):
+        with pytest.raises(StorageOpenError, match=text):
             restore(whole, empty, without_damaged=True)
         return
     assert restore(whole, empty, without_damaged=True).left_out == [file.name]
@@ -302,14 +302,14 @@ async def test_the_next_start_migrates_a_backup_of_an_older_version(
     await database.close()
 
     def alter(manifest: dict[str, Any]) -> None:
-        manifest["schema"] = [each.name for each in old]
+        manifest["schema"] = [item.name for item in old]
         digest = hashlib.sha256(older.read_bytes()).hexdigest()
         manifest["files"]["metadata.db"] = {"size": older.stat().st_size, "sha256": digest}
 
     change(tmp_path / "whole", alter)
     restore(tmp_path / "whole", empty)
-    again = await opened(empty)
+    reopened = await opened(empty)
     try:
-        assert await again.directory.check() == []
+        assert await reopened.directory.check() == []
     finally:
-        await again.close()
+        await reopened.close()

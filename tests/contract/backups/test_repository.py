@@ -82,7 +82,7 @@ class BackupEnv:
         return self.folder / "files" / name[:2] / f"{name}.age"
 
     def objects(self, pattern: str = "*") -> set[Path]:
-        return {each for each in self.folder.rglob(pattern) if each.is_file()}
+        return {path for path in self.folder.rglob(pattern) if path.is_file()}
 
     async def night(self, day: int, meanwhile: Any = lambda: None, **more: Any) -> BackupReport:
         """Do a run on this day. `meanwhile` is called after the snapshot."""
@@ -113,16 +113,16 @@ class BackupEnv:
         before = self.objects("2026-*")
         report = await self.night(day, *words, **more)
         assert report.backup_trouble is not None
-        assert self.objects("2026-*") >= {each for each in before if each.suffix == ".json"}
+        assert self.objects("2026-*") >= {item for item in before if item.suffix == ".json"}
         assert not self.objects(f"{(START + timedelta(days=day)).date()}.*.json")
         return f"{report.backup_trouble.text} {report.backup_trouble.remedy}"
 
     async def faults(self, name: str) -> list[str]:
         """Restore a backup with the private key, and return its faults."""
-        async with open_repository(self.settings, self.root) as vault:
+        async with open_repository(self.settings, self.root) as repository:
             scratch, keys = self.root / "scratch", [self.key]
             return (
-                await verify_backup(vault, name, scratch, self.storage, keys, lambda _: keys)
+                await verify_backup(repository, name, scratch, self.storage, keys, lambda _: keys)
             ).faults
 
 
@@ -142,11 +142,14 @@ async def sftp(site: BackupEnv, tmp_path: Path) -> AsyncIterator[SftpServer]:
 
 @pytest.fixture
 def bucket(site: BackupEnv, s3: S3Server) -> None:
-    place = s3.place()
+    location = s3.place()
     site.change(
-        place=place.name, s3_endpoint=place.endpoint, s3_key_id=place.key_id, s3_secret=place.secret
+        place=location.name,
+        s3_endpoint=location.endpoint,
+        s3_key_id=location.key_id,
+        s3_secret=location.secret,
     )
-    site.folder = s3.path(place)
+    site.folder = s3.path(location)
 
 
 def flip(path: Path) -> None:
@@ -182,9 +185,9 @@ async def three_nights(site: BackupEnv) -> None:
     assert (site.object(old).exists(), foreign.exists()) == (False, True)
     assert site.object(staying).stat().st_mtime_ns == written
     assert len(site.objects("2026-*")) == 2 * 3
-    for each in site.objects():
-        assert staying not in str(each)
-        assert staying.encode() not in each.read_bytes()
+    for item in site.objects():
+        assert staying not in str(item)
+        assert staying.encode() not in item.read_bytes()
 
 
 async def test_a_folder_gets_new_files_only_and_is_thinned(site: BackupEnv) -> None:
@@ -247,9 +250,9 @@ async def test_a_file_that_the_server_has_lost_stays_in_backups(site: BackupEnv)
     never_saved = await site.add()
     (site.data / "blobs" / blob_key(saved)).unlink()
     flip(site.data / "blobs" / blob_key(never_saved))
-    made = (await site.good_night(2, test=True)).backup
-    assert made is not None
-    assert (made.files, made.damaged, made.is_verified) == (1, 1, True)
+    created = (await site.good_night(2, test=True)).backup
+    assert created is not None
+    assert (created.files, created.damaged, created.is_verified) == (1, 1, True)
 
 
 async def test_a_file_that_the_disk_cannot_read_counts_as_damaged(site: BackupEnv) -> None:
@@ -310,22 +313,22 @@ async def test_wrong_settings_write_nothing(site: BackupEnv) -> None:
 @pytest.mark.usefixtures("bucket")
 async def test_a_wrong_secret_names_the_section_of_backups(site: BackupEnv) -> None:
     site.change(s3_secret="not-this")
-    said = await site.failed_night(0)
-    assert "section [backups]" in said
-    assert "not-this" not in said
+    reported = await site.failed_night(0)
+    assert "section [backups]" in reported
+    assert "not-this" not in reported
 
 
 async def test_a_full_disk_leaves_nothing(site: BackupEnv) -> None:
     await site.add(2_000_000)
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     try:
-        said = await site.failed_night(
+        reported = await site.failed_night(
             0, lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (2_000_100, limits[1]))
         )
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
-    assert "too little space" in said
-    assert {each.name for each in site.objects()} == {"owner.json"}
+    assert "too little space" in reported
+    assert {item.name for item in site.objects()} == {"owner.json"}
 
 
 async def test_an_sftp_server_must_show_a_known_key(site: BackupEnv, sftp: SftpServer) -> None:
@@ -351,7 +354,7 @@ async def test_a_lost_connection_and_a_full_sftp_server_leave_whole_backups(
     assert site.objects() == before
     sftp.file_blocks, sftp.cut_after_bytes = "unlimited", 1_000_000
     assert "cannot be used" in await site.failed_night(2)
-    assert {each.suffix for each in site.objects() - before} == {".part"}
+    assert {item.suffix for item in site.objects() - before} == {".part"}
     sftp.cut_after_bytes = 1 << 60
     await site.good_night(2, test=True)
     assert not site.objects("*.part")

@@ -53,14 +53,14 @@ def wall() -> FakeWallClock:
 async def blobs(
     request: pytest.FixtureRequest, tmp_path: Path, wall: FakeWallClock
 ) -> AsyncIterator[BlobStore]:
-    made: BlobStore = MemoryBlobStore(wall=wall)
+    created: BlobStore = MemoryBlobStore(wall=wall)
     if request.param == "disk":
-        made = DiskBlobStore(tmp_path / "blobs", wall=wall)
+        created = DiskBlobStore(tmp_path / "blobs", wall=wall)
     if request.param == "s3":
         server: S3Server = request.getfixturevalue("s3")
-        made = in_bucket(S3Bucket(server.place()), tmp_path, wall)
-    yield made
-    await made.close()
+        created = in_bucket(S3Bucket(server.place()), tmp_path, wall)
+    yield created
+    await created.close()
 
 
 def in_bucket(
@@ -75,8 +75,8 @@ def in_bucket(
         return True
 
     recent = DiskBlobStore(path / "recent", wall=wall)
-    more: dict[str, Any] = {"wall": wall, "may_delete": may_delete, "recent_bytes": recent_bytes}
-    return S3BlobStore(bucket, recent, path, held, **more)
+    extra: dict[str, Any] = {"wall": wall, "may_delete": may_delete, "recent_bytes": recent_bytes}
+    return S3BlobStore(bucket, recent, path, held, **extra)
 
 
 async def pieces(*parts: bytes) -> AsyncIterator[bytes]:
@@ -200,9 +200,9 @@ async def test_a_blob_is_a_file_two_folders_deep(tmp_path: Path, wall: FakeWallC
     assert files(tmp_path)[0].stat().st_mode & 0o777 == 0o600
     assert tmp_path.stat().st_mode & 0o777 == 0o700  # noqa: ASYNC240
     await blobs.close()
-    again = DiskBlobStore(tmp_path, wall=wall)
-    assert await read(again, bytes.fromhex(name)) == b"hello"
-    await again.close()
+    reopened = DiskBlobStore(tmp_path, wall=wall)
+    assert await read(reopened, bytes.fromhex(name)) == b"hello"
+    await reopened.close()
 
 
 async def test_a_cancelled_upload_leaves_nothing(tmp_path: Path, wall: FakeWallClock) -> None:
@@ -292,12 +292,12 @@ async def test_a_crash_leaves_no_partial_blobs(tmp_path: Path, wall: FakeWallClo
             lines += writer.stdout.readlines()
         return [line.decode().strip() for line in lines if line.endswith(b"\n")]
 
-    said = await asyncio.to_thread(write)
+    output = await asyncio.to_thread(write)
     blobs = DiskBlobStore(tmp_path, wall=wall)
     assert files(tmp_path / "tmp") == []
     for file in files(tmp_path):
         assert sha256(file.read_bytes()).hexdigest() == file.name
-    assert {file.name for file in files(tmp_path)} >= set(said)
+    assert {file.name for file in files(tmp_path)} >= set(output)
     await blobs.close()
 
 

@@ -29,9 +29,9 @@ def place(s3: S3Server) -> BucketLocation:
 
 @pytest.fixture
 async def blobs(place: BucketLocation, tmp_path: Path) -> AsyncIterator[S3BlobStore]:
-    made = in_bucket(S3Bucket(place), tmp_path, FakeWallClock())
-    yield made
-    await made.close()
+    created = in_bucket(S3Bucket(place), tmp_path, FakeWallClock())
+    yield created
+    await created.close()
 
 
 def object_of(s3: S3Server, place: BucketLocation, hash: bytes) -> Path:
@@ -84,7 +84,7 @@ async def test_missing_files_are_found_without_reading(
     hashes = sorted([await put(blobs, str(number).encode()) for number in range(30)])
 
     async def held(after: bytes, limit: int) -> list[bytes]:
-        return [each for each in hashes if each > after][:3]
+        return [item for item in hashes if item > after][:3]
 
     blobs._list_referenced = held  # pyright: ignore[reportPrivateUsage]
     object_of(s3, place, hashes[1]).unlink()
@@ -219,9 +219,9 @@ asyncio.run(main())
 
 
 def test_memory_stays_flat_for_100_mb(s3: S3Server, place: BucketLocation, tmp_path: Path) -> None:
-    words = [place.bucket, place.prefix, place.endpoint, place.region, place.key_id, place.secret]
+    args = [place.bucket, place.prefix, place.endpoint, place.region, place.key_id, place.secret]
     done = subprocess.run(
-        [sys.executable, "-c", MEMORY, str(tmp_path), *words],
+        [sys.executable, "-c", MEMORY, str(tmp_path), *args],
         capture_output=True,
         text=True,
         check=False,

@@ -39,9 +39,9 @@ def wall() -> FakeWallClock:
 
 @pytest.fixture
 async def blobs(tmp_path: Path, wall: FakeWallClock) -> AsyncIterator[DiskBlobStore]:
-    made = DiskBlobStore(tmp_path / "blobs", wall=wall)
-    yield made
-    await made.close()
+    created = DiskBlobStore(tmp_path / "blobs", wall=wall)
+    yield created
+    await created.close()
 
 
 @pytest.fixture
@@ -49,9 +49,9 @@ async def stores(tmp_path: Path, wall: FakeWallClock) -> AsyncIterator[Stores]:
     data = tmp_path / "data"
     data.mkdir()
     (data / "key").write_bytes(bytes(32))
-    made = await opened(data, wall)
-    yield made
-    await made.close()
+    created = await opened(data, wall)
+    yield created
+    await created.close()
 
 
 def damage(path: Path) -> None:
@@ -91,13 +91,13 @@ async def test_a_damaged_file_is_found_and_replaced_by_the_next_upload(
         assert blobs.damaged() == [bad.hash]
     assert caplog.messages.count(f"damaged file hash={bad.hash.hex()}") == 1
     await blobs.close()
-    again = DiskBlobStore(tmp_path / "blobs", wall=wall)
-    assert again.damaged() == [bad.hash], "it is remembered"
-    await again.put(bytes_of("bad"), 100)
+    reopened = DiskBlobStore(tmp_path / "blobs", wall=wall)
+    assert reopened.damaged() == [bad.hash], "it is remembered"
+    await reopened.put(bytes_of("bad"), 100)
     assert text(file) == "bad"
-    assert again.damaged() == []
-    assert text(Path(await again.local_path(good.hash))) == "good"
-    await again.close()
+    assert reopened.damaged() == []
+    assert text(Path(await reopened.local_path(good.hash))) == "good"
+    await reopened.close()
 
 
 async def test_every_file_is_checked_once_a_week(blobs: DiskBlobStore, wall: FakeWallClock) -> None:
@@ -117,28 +117,28 @@ async def test_all_files_are_checked_if_the_record_of_checks_is_damaged(
 ) -> None:
     await blobs.verify_all()
     (tmp_path / "blobs" / STATE_FILE).write_text("{")
-    again = DiskBlobStore(tmp_path / "blobs", wall=FakeWallClock())
-    assert all(map(again.scrubber.is_due, HASH_PREFIXES))
-    await again.close()
+    reopened = DiskBlobStore(tmp_path / "blobs", wall=FakeWallClock())
+    assert all(map(reopened.scrubber.is_due, HASH_PREFIXES))
+    await reopened.close()
 
 
 async def test_a_damaged_database_page_is_reported_with_its_table(tmp_path: Path) -> None:
     path = tmp_path / "metadata.db"
-    directory = await SqlMetadataStore.open(path)
-    await directory.commit([User(id=i, username=f"u{i}") for i in range(1, 9)], [])
-    await directory.close()
+    store = await SqlMetadataStore.open(path)
+    await store.commit([User(id=i, username=f"u{i}") for i in range(1, 9)], [])
+    await store.close()
     sql = sqlite3.connect(path)
     (page,) = sql.execute("SELECT rootpage FROM sqlite_master WHERE name = 'users'").fetchone()
     sql.close()
     with path.open("r+b") as file:
         file.seek((page - 1) * 4096 + 3)
         file.write(b"\x00\x90")  # the page has fewer rows than this number
-    directory = await SqlMetadataStore.open(path)
+    store = await SqlMetadataStore.open(path)
     try:
-        (fault,) = await directory.check()
+        (fault,) = await store.check()
         assert fault.startswith("Table users is damaged: ")
     finally:
-        await directory.close()
+        await store.close()
 
 
 async def test_a_backup_links_only_recently_checked_files(
@@ -171,8 +171,8 @@ async def test_a_backup_replaces_a_damaged_file_from_an_earlier_one(
     if how == "gone":
         (stores.data / place(name)).unlink()
     wall.seconds += 8 * DAY_S
-    made, _ = await stores.backups.create(str(tmp_path / "second"), str(tmp_path / "elsewhere"))
-    assert (made.lost, made.replaced, made.counts.blobs) == ((), (name,), 1)
+    created, _ = await stores.backups.create(str(tmp_path / "second"), str(tmp_path / "elsewhere"))
+    assert (created.lost, created.replaced, created.counts.blobs) == ((), (name,), 1)
     assert (tmp_path / "second" / place(name)).read_text() == "picture 1"
 
 
@@ -191,15 +191,17 @@ async def test_a_backup_reports_damaged_messages_and_contains_the_others(
         for key, stored in list(txn.cursor()):
             if key[-1] in (2, 4):
                 txn.put(key, stored[:-1] + b"y")
-    again = await opened(stores.data, wall)
+    reopened = await opened(stores.data, wall)
     try:
-        alone, _ = await again.backups.create(str(tmp_path / "alone"), None)
-        made, _ = await again.backups.create(str(tmp_path / "second"), str(tmp_path / "first"))
+        alone, _ = await reopened.backups.create(str(tmp_path / "alone"), None)
+        created, _ = await reopened.backups.create(
+            str(tmp_path / "second"), str(tmp_path / "first")
+        )
     finally:
-        await again.close()
+        await reopened.close()
     assert alone.damaged_messages == (f"{CHANNEL}/2", f"{CHANNEL}/4")
-    assert made.damaged_messages == (f"{CHANNEL}/4",)
-    assert made.replaced_messages == (f"{CHANNEL}/2",)
+    assert created.damaged_messages == (f"{CHANNEL}/4",)
+    assert created.replaced_messages == (f"{CHANNEL}/2",)
     assert sorted(file.name for file in (tmp_path / "second" / "messages").iterdir()) == [
         "data.mdb"
     ]
@@ -230,12 +232,14 @@ async def test_messages_of_a_damaged_backup_are_not_used(
         env.begin(db=env.open_db(b"messages"), write=True) as txn,
     ):
         txn.put(CHANNEL.to_bytes(8) + (1).to_bytes(8), b"\x02damaged")
-    again = await opened(stores.data, wall)
+    reopened = await opened(stores.data, wall)
     try:
-        made, _ = await again.backups.create(str(tmp_path / "second"), str(tmp_path / "first"))
+        created, _ = await reopened.backups.create(
+            str(tmp_path / "second"), str(tmp_path / "first")
+        )
     finally:
-        await again.close()
-    assert made.damaged_messages == (f"{CHANNEL}/1",)
+        await reopened.close()
+    assert created.damaged_messages == (f"{CHANNEL}/1",)
 
 
 def read(backup: Path) -> BackupManifest:

@@ -44,12 +44,12 @@ class Rig:
 
 @pytest.fixture
 async def rig(tmp_path: Path) -> AsyncIterator[Rig]:
-    made = Rig(tmp_path)
-    yield made
-    assert list(made.drafts.iterdir()) == []
-    await made.pool.close()
-    await made.blobs.close()
-    await made.cache.close()
+    created = Rig(tmp_path)
+    yield created
+    assert list(created.drafts.iterdir()) == []
+    await created.pool.close()
+    await created.blobs.close()
+    await created.cache.close()
 
 
 @pytest.mark.parametrize("kind", ["png", "jpeg", "gif", "webp"])
@@ -264,17 +264,17 @@ async def test_the_cache_is_limited(tmp_path: Path) -> None:
     blobs = DiskBlobStore(tmp_path / "blobs", wall=wall)
     cache = DiskBlobStore(tmp_path / "cache", wall=wall)
     pool = ImagePool(blobs, cache, tmp_path / "drafts", cache_bytes=300_000)
-    made: list[bytes] = []
+    created: list[bytes] = []
     try:
         hash = await put(blobs, noise(400, 200))
         for size in (64, 128, 256, 64, 512):
             wall.seconds += 1
-            made.append(await pool.make_variant(hash, "png", size, animated=False))
-        sizes = [await cache.size(key) for key in made]
+            created.append(await pool.make_variant(hash, "png", size, animated=False))
+        sizes = [await cache.size(key) for key in created]
         assert sizes[0] is not None, "it was asked for again"
         assert (sizes[1], sizes[2]) == (None, None)
         assert sizes[4] is not None
-        left = {key: size or 0 for key, size in zip(made, sizes, strict=True)}
+        left = {key: size or 0 for key, size in zip(created, sizes, strict=True)}
         assert 0 < sum(left.values()) <= 300_000
         # A variant that was removed from the cache is created again.
         assert await cache.size(await pool.make_variant(hash, "png", 128, animated=False))

@@ -141,7 +141,7 @@ async def test_alerts_are_raised_and_cleared(provider, tmp_path, monkeypatch):
         async def alerts_after_upload():
             await asyncio.gather(put(runtime.blobs, b"x"), return_exceptions=True)
             await runtime.tasks.wait("service-alert")
-            return [each.key for each in runtime.alerts.active()]
+            return [thread.key for thread in runtime.alerts.active()]
 
         provider.refuse("PUT", 507, "XMinioStorageFull")
         assert await alerts_after_upload() == ["bucket-write"]
@@ -190,7 +190,7 @@ async def test_a_file_beyond_the_providers_limit_is_too_large(provider, tmp_path
 async def test_the_doctor_warns_of_old_versions(provider, tmp_path, version, warns):
     provider.headers["x-amz-version-id"] = version
     found = await asyncio.to_thread(check_files, config_of(provider, tmp_path))
-    assert any(each.subject == "versions" for each in found) == warns
+    assert any(item.subject == "versions" for item in found) == warns
 
 
 @pytest.fixture
@@ -233,7 +233,7 @@ async def test_an_incomplete_backup_raises_an_alert(site):
     schedule, lost = BackupScheduler(config, site.runtime), await site.add()
     (site.data / "blobs" / blob_key(lost)).unlink()
     await schedule.run(test=False, take_over=False)
-    assert [each.key for each in site.runtime.alerts.active()] == ["backup-gap"]
+    assert [thread.key for thread in site.runtime.alerts.active()] == ["backup-gap"]
     await site.forget(lost)
     await schedule.run(test=False, take_over=False)
     assert site.runtime.alerts.active() == []
@@ -263,8 +263,8 @@ async def test_a_repeated_restore_keeps_verified_files(provider, site, tmp_path)
     env = {f"HEARTH_BACKUPS_{name.upper()}": value for name, value in access(provider).items()}
 
     def restore(*name):
-        words = ["restore", *name, "--key", "-", "--place", "s3://files", "--data", str(data)]
-        return asyncio.to_thread(CliRunner().invoke, backups, words, input=site.key, env=env)
+        args = ["restore", *name, "--key", "-", "--place", "s3://files", "--data", str(data)]
+        return asyncio.to_thread(CliRunner().invoke, backups, args, input=site.key, env=env)
 
     allow_downloads(provider, 3)
     assert "Repeat the command" in (await restore()).output
@@ -276,7 +276,7 @@ async def test_a_repeated_restore_keeps_verified_files(provider, site, tmp_path)
     done = await restore()
     assert (done.exit_code, len(served)) == (0, 3), done.output
     assert f"File {lost} was lost before" in done.output
-    assert {each.name for each in data.glob("blobs/*/*/*")} == set(hashes)
+    assert {path.name for path in data.glob("blobs/*/*/*")} == set(hashes)
 
 
 async def test_a_repeated_fetch_in_the_console_keeps_verified_files(provider, site, tmp_path):
@@ -298,4 +298,4 @@ async def test_a_repeated_fetch_in_the_console_keeps_verified_files(provider, si
                 work=work,
             )
         )
-    assert {each.name for each in (work / FETCHED_DIR).glob("blobs/*/*/*")} == hashes
+    assert {path.name for path in (work / FETCHED_DIR).glob("blobs/*/*/*")} == hashes

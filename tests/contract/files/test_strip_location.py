@@ -31,9 +31,9 @@ VIDEOS = {"mp4": "mpeg4", "mov": "mpeg4", "matroska": "mpeg4", "webm": "libvpx",
 
 
 def exif():
-    made = Image.Exif()
-    made[GPS_IFD] = {1: "N", 2: (12.0, 20.0, 44.0), 18: HERE.decode()}
-    return made.tobytes()
+    created = Image.Exif()
+    created[GPS_IFD] = {1: "N", 2: (12.0, 20.0, 44.0), 18: HERE.decode()}
+    return created.tobytes()
 
 
 def video(form, **options):
@@ -164,7 +164,7 @@ async def test_no_original_reaches_the_bucket(samples, tmp_path, monkeypatch):
         monkeypatch.setattr(pool, "REQUEST_TIMEOUT_S", -1)  # The worker fails.
         with pytest.raises(ApiError):
             await receive_upload(runtime, None, "file", "a.jpg", None, pieces(photo))
-        assert [HERE in each for each in s3.written] == [False] * (len(samples) + 2)
+        assert [HERE in item for item in s3.written] == [False] * (len(samples) + 2)
         assert not list((tmp_path / "drafts").iterdir())
 
 

@@ -31,8 +31,8 @@ class Nodes:
     def __init__(self, folder: Path) -> None:
         self.address = cassandra.reset_keyspace()
         self.first, self.second = folder / "first", folder / "second"
-        for each in (self.first, self.second):
-            each.mkdir()
+        for item in (self.first, self.second):
+            item.mkdir()
         self.logs: list[LmdbLog] = []
         self.followers: list[Follower] = []
 
@@ -60,11 +60,11 @@ class Nodes:
 
 @pytest.fixture
 async def nodes(tmp_path: Path) -> AsyncIterator[Nodes]:
-    made = Nodes(tmp_path)
-    yield made
-    for follower in made.followers:
+    created = Nodes(tmp_path)
+    yield created
+    for follower in created.followers:
         await asyncio.to_thread(follower.close)
-    for log in made.logs:
+    for log in created.logs:
         await log.close()
 
 
@@ -105,7 +105,7 @@ async def test_messages_of_many_channels_share_requests_without_a_warning(nodes:
     assert all(stored[place].endswith(value) for place, value in wanted.items())
     assert "batch" not in (cassandra.FOLDER / "node/system.log").read_text().lower()
     small = [[(INSERT_ITEM, (id, 0, id, b"", b"hello", 1))] for id in range(25)]
-    assert [len(each) for each in requests(small)] == [10, 10, 5]
+    assert [len(item) for item in requests(small)] == [10, 10, 5]
 
 
 async def test_a_follower_takes_over_under_load(nodes: Nodes) -> None:
@@ -119,9 +119,9 @@ async def test_a_follower_takes_over_under_load(nodes: Nodes) -> None:
         while not is_over:
             done = [(id + more, put(first, id + more)) for more in range(1, 21)]
             id += 20
-            for each, future in done:
+            for item, future in done:
                 if await future is None:
-                    acknowledged.append(each)
+                    acknowledged.append(item)
 
     writing = asyncio.create_task(write())
     await wait_until(lambda: len(acknowledged) > 500)

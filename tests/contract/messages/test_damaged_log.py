@@ -119,17 +119,17 @@ async def test_a_damaged_message_hides_no_other_message(
     left = [id for id in range(1, 10) if id not in gone]
     with caplog.at_level(logging.ERROR):
         for _ in range(2):
-            assert [decode_record(each).id for each in await log.page(CHANNEL, 50)] == left[::-1]
+            assert [decode_record(item).id for item in await log.page(CHANNEL, 50)] == left[::-1]
             assert [log.get(CHANNEL, id) for id in gone] == [None] * len(gone)
     # A full page means that there are more messages, even if some of the page are damaged.
-    assert [decode_record(each).id for each in await log.page(CHANNEL, 5, after=1)] == left[1:6][
+    assert [decode_record(item).id for item in await log.page(CHANNEL, 5, after=1)] == left[1:6][
         ::-1
     ]
-    assert [decode_record(each).id for each in await log.page(CHANNEL, 5, before=9)] == left[
+    assert [decode_record(item).id for item in await log.page(CHANNEL, 5, before=9)] == left[
         -2:-7:-1
     ]
-    told = [line for line in caplog.messages if line.startswith("damaged message")]
-    assert sorted(line.split(" reason")[0] for line in told) == [
+    received = [line for line in caplog.messages if line.startswith("damaged message")]
+    assert sorted(line.split(" reason")[0] for line in received) == [
         f"damaged message channel={CHANNEL} id={id}" for id in gone
     ]
     faults = await log.check(decode_record)
@@ -164,7 +164,7 @@ async def test_logs_of_earlier_versions_can_be_read(tmp_path: Path) -> None:
     try:
         log = disk.log
         assert await log.check(decode_record) == []
-        messages = [decode_record(each) for each in await log.page(CHANNEL, 50)]
+        messages = [decode_record(item) for item in await log.page(CHANNEL, 50)]
         assert [
             (message.id - FIRST, message.author_id, message.content) for message in messages
         ] == [

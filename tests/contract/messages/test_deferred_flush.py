@@ -33,7 +33,7 @@ async def test_patient_entries_are_stored_with_the_next_post(rig: Rig):
     waiting = [await patient(rig, id) for id in (1, 2, 2, 3)]
     assert (rig.log.last_row(), rig.batches) == (0, [])
     assert await rig.create(2, 9) is None
-    assert [type(each.result()) for each in waiting] == [
+    assert [type(item.result()) for item in waiting] == [
         type(None),
         type(None),
         EntryExistsError,
@@ -64,7 +64,7 @@ async def test_other_work_of_the_writer_comes_after_patient_entries(rig: Rig):
 
 
 async def test_a_broken_patient_entry_loses_no_other(rig: Rig):
-    first, broken, last = [await patient(rig, *each) for each in ((1,), (2, "no bytes"), (3,))]
+    first, broken, last = [await patient(rig, *item) for item in ((1,), (2, "no bytes"), (3,))]
     assert await rig.create(2, 9) is None
     assert (first.result(), last.result()) == (None, None)
     assert isinstance(broken.result(), TypeError)

@@ -361,7 +361,13 @@ async def test_messages_after_another_are_counted(rig: Rig, monkeypatch: pytest.
         await rig.delete(5, gone)
     counts = {after: await rig.log.count_after(5, after, 100) for after in (0, 1, 10, 19, 2**64)}
     assert counts == {0: 17, 1: 16, 10: 8, 19: 0, 2**64: 0}
-    assert [await rig.log.count_after(5, 0, most) for most in (0, 3, 4, 8, 17)] == [0, 3, 4, 8, 17]
+    assert [await rig.log.count_after(5, 0, limit) for limit in (0, 3, 4, 8, 17)] == [
+        0,
+        3,
+        4,
+        8,
+        17,
+    ]
     assert await rig.log.count_after(4, 0, 100) == 0
 
 
@@ -406,7 +412,7 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
     assert rig.log.last_row() == 5
     await rig.create(1, 6)
     assert [row.n for row in await rig.log.journal(0, 50)] == [5, 6]
-    assert not [said for said in await rig.log.check(decode_record) if "ournal" in said]
+    assert not [output for output in await rig.log.check(decode_record) if "ournal" in output]
 
 
 @pytest.mark.slow
@@ -490,10 +496,10 @@ async def test_check_finds_a_record_under_a_wrong_key(rig: Rig):
     rig.create(1, 2, message(1, 2))
     rig.create(1, 3, message(1, 4))
     await rig.create(1, 5, b"\x07rubbish")
-    said = await rig.log.check(decode_record)
-    assert len(said) == 2
-    assert said[0] == "Message 3 of channel 1 says it is 4 of channel 1."
-    assert "Message 5 of channel 1 cannot be read: " in said[1]
+    output = await rig.log.check(decode_record)
+    assert len(output) == 2
+    assert output[0] == "Message 3 of channel 1 says it is 4 of channel 1."
+    assert "Message 5 of channel 1 cannot be read: " in output[1]
 
 
 async def test_the_log_in_memory_can_simulate_a_full_disk():
@@ -575,13 +581,13 @@ async def play(rig: Rig, ops: list[Op]) -> None:
             for other in range(1, 7):
                 assert rig.log.get(one, other) == model.get((one, other))
         assert await rig.log.channels() == sorted({in_channel for in_channel, _ in model})
-        made = [other for kind, _, other in journal if kind == EntryKind.CREATE]
-        assert rig.log.max_id() == max(made, default=0)
+        created = [other for kind, _, other in journal if kind == EntryKind.CREATE]
+        assert rig.log.max_id() == max(created, default=0)
     rows = await rig.log.journal(0, 1000)
     assert [row.n for row in rows] == list(range(1, len(rows) + 1))
     assert [entry for row in rows for entry in row.entries] == journal
     assert [
-        said for said in await rig.log.check(decode_record) if "cannot be read" not in said
+        output for output in await rig.log.check(decode_record) if "cannot be read" not in output
     ] == []
 
 

@@ -146,9 +146,9 @@ async def test_a_full_database_rejects_only_entries_that_do_not_fit(
         stored.add(id)
     assert 5 < len(stored) < 900
     assert disk.log.rejection_reason() == "map_size_bytes reached"
-    said = "The message log has reached map_size_bytes = 262144 of [storage]."
-    assert [said in line for line in caplog.messages if "message refused" in line] == [True]
-    assert said in str(error)
+    text = "The message log has reached map_size_bytes = 262144 of [storage]."
+    assert [text in line for line in caplog.messages if "message refused" in line] == [True]
+    assert text in str(error)
     assert isinstance(await disk.create(1, 1000, big), StorageFullError)
     assert disk.log.get(1, 1000) is None
     log = await disk.reopen()
@@ -346,14 +346,14 @@ async def test_an_idle_writer_cleans_up(disk: Rig, monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(writer, "_READER_CHECK_INTERVAL_S", 0.001)
     monkeypatch.setattr(writer, "_DISK_CHECK_INTERVAL_S", 0.0)
     await disk.reopen(reserve_bytes=1 << 20)
-    asked = 0
+    requested = 0
     seen = asyncio.Event()
     loop = asyncio.get_running_loop()
 
     def statvfs(path: object) -> object:
-        nonlocal asked
-        asked += 1
-        if asked == 3:
+        nonlocal requested
+        requested += 1
+        if requested == 3:
             loop.call_soon_threadsafe(seen.set)
         return SimpleNamespace(f_bavail=1 << 20, f_frsize=4096)
 

@@ -65,17 +65,17 @@ class ReactionLog(Rig):
 
 @pytest.fixture(params=["memory", "lmdb", "cassandra"])
 async def board(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[ReactionLog]:
-    made = ReactionLog(*place(request.param, tmp_path))
-    yield made
-    assert await made.log.check(decode_record) == []
-    await made.finish()
+    created = ReactionLog(*place(request.param, tmp_path))
+    yield created
+    assert await created.log.check(decode_record) == []
+    await created.finish()
 
 
 @pytest.fixture
 async def disk(tmp_path: Path) -> AsyncIterator[ReactionLog]:
-    made = ReactionLog(tmp_path / "log")
-    yield made
-    await made.log.close()
+    created = ReactionLog(tmp_path / "log")
+    yield created
+    await created.log.close()
 
 
 async def test_a_new_message_has_no_pins_and_reactions(board: ReactionLog):
@@ -237,8 +237,8 @@ async def test_the_journal_records_pins_and_reactions(board: ReactionLog):
     await board.mark(1, 2, UP, 7)
     await board.clear(1, 2, b"r")
     rows = await board.log.journal(0, 50)
-    told = [entry for row in rows for entry in row.entries]
-    assert told == [(kind, 1, 2) for kind in (0, 3, 6, 4, 7, 3, 5)]
+    received = [entry for row in rows for entry in row.entries]
+    assert received == [(kind, 1, 2) for kind in (0, 3, 6, 4, 7, 3, 5)]
 
 
 async def test_a_full_disk_allows_removing_pins_and_reactions(
@@ -319,8 +319,8 @@ async def test_random_changes_give_the_same_result_as_a_dict(board: ReactionLog,
             gone = [n for n, users in (names or {}).items() if users and n.startswith(family)]
             gone = gone if what == "all" else [n for n in gone if n == name]
             error = None if gone else EntryNotFoundError
-            for each in gone:
-                del model[id][each]
+            for item in gone:
+                del model[id][item]
         elif what == "pin":
             future = board.pin(1, id, 5)
             error = (
@@ -413,8 +413,8 @@ async def test_check_finds_pins_and_reactions_without_a_message(disk: ReactionLo
     assert disk.path is not None
     key = pair(1, 5) + {b"pins": b"", b"tallies": UP, b"marks": b"\x03rup" + bytes(8)}[table]
     tamper(disk.path, table, lambda txn: txn.put(key, bytes(16)))
-    said = await disk.open().check(decode_record)
-    assert said[0] == "Message 5 of channel 1 does not exist, but has pins or reactions."
+    output = await disk.open().check(decode_record)
+    assert output[0] == "Message 5 of channel 1 does not exist, but has pins or reactions."
 
 
 # Add and remove reactions until the process is killed, and print each change that was saved.
@@ -465,6 +465,6 @@ async def test_reaction_counts_are_correct_after_a_crash(tmp_path: Path, acks: i
         process.kill()
         await process.communicate()
         log = LmdbLog(path, lambda outcome: None, reserve_bytes=0, map_size_bytes=1 << 30)
-        said = await log.check(decode_record)
+        output = await log.check(decode_record)
         await log.close()
-        assert [text for text in said if "cannot be read" not in text] == []
+        assert [text for text in output if "cannot be read" not in text] == []

@@ -39,9 +39,9 @@ async def _people(store: SqlMetadataStore) -> None:
                 id=chat, guild_id=None, type=ChannelType.DM, name="", pair=dm_pair_key(i, other)
             ),
         ]
-        for each in i, other:
-            rows.append(Member(guild_id=guild, user_id=each, joined_at_ms=1))
-            rows.append(Recipient(channel_id=chat, user_id=each, joined_at_ms=1, open=True))
+        for item in i, other:
+            rows.append(Member(guild_id=guild, user_id=item, joined_at_ms=1))
+            rows.append(Recipient(channel_id=chat, user_id=item, joined_at_ms=1, open=True))
     await store.commit(rows, [])
 
 

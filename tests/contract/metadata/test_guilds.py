@@ -11,9 +11,9 @@ from tests.contract.samples.entities import ANN, GUILD
 
 
 async def test_pages_of_bans(populated: SqlMetadataStore) -> None:
-    people = [User(id=9000 + i, username=f"b{i}") for i in range(4)]
-    bans = [Ban(guild_id=GUILD, user_id=user.id) for user in people]
-    await populated.commit([*people, *bans], [entities.ban])
+    users = [User(id=9000 + i, username=f"b{i}") for i in range(4)]
+    bans = [Ban(guild_id=GUILD, user_id=user.id) for user in users]
+    await populated.commit([*users, *bans], [entities.ban])
     assert await populated.bans(GUILD, 9) == bans
     assert await populated.bans(GUILD, 2) == bans[:2]
     assert await populated.bans(GUILD, 2, after=9000) == bans[1:3]
@@ -23,7 +23,7 @@ async def test_pages_of_bans(populated: SqlMetadataStore) -> None:
     assert await populated.bans_for_users(GUILD, [9003, 9001, 5]) == [bans[1], bans[3]]
     assert await populated.bans_for_users(GUILD, []) == []
     # Deleting a user deletes their bans.
-    await populated.commit([], [people[0]])
+    await populated.commit([], [users[0]])
     assert await populated.bans(GUILD, 9) == bans[1:]
 
 
@@ -62,7 +62,7 @@ async def test_the_audit_log_can_be_filtered(populated: SqlMetadataStore) -> Non
 async def test_referenced_blobs_are_listed_once(populated: SqlMetadataStore) -> None:
     # Expect the blobs of images, an attachment, an upload and a restorable image, once each.
     held = sorted(
-        {*(each.blob for each in (*entities.ASSETS, undo.image)), b"\x07\xf8", b"\x07\xf9"}
+        {*(item.blob for item in (*entities.ASSETS, undo.image)), b"\x07\xf8", b"\x07\xf9"}
     )
     assert await populated.referenced_blobs(b"", 100) == held
     assert await populated.referenced_blobs(held[0], 2) == held[1:3]

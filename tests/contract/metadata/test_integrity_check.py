@@ -84,7 +84,7 @@ async def test_check_reports_invalid_text(
     changes = [f"UPDATE {table} SET {column} = CAST(x'ff' AS TEXT) || {column}" for table in tables]
     await populated._database.write(lambda c: [c.execute(change) for change in changes])
     found = await populated.check()
-    assert any(f"{column} is not valid UTF-8" in each and table in each for each in found), found
+    assert any(f"{column} is not valid UTF-8" in item and table in item for item in found), found
 
 
 @pytest.mark.parametrize(("sql", "sentences"), FAULTS, ids=[sql[:30] for sql, _ in FAULTS])

@@ -88,8 +88,8 @@ def kept(old: Any, now: Any) -> bool:
 
 async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_path: Path) -> None:
     file, held = golden
-    directory = await SqlMetadataStore.open(file)
-    entities = await stored_entities(directory)
+    store = await SqlMetadataStore.open(file)
+    entities = await stored_entities(store)
     if all(kind != "Departure" for kind, _ in held):  # A migration derives these from bans.
         entities = [entity for entity in entities if not isinstance(entity, Departure)]
     found = [
@@ -99,9 +99,9 @@ async def test_a_golden_dump_can_be_opened(golden: tuple[Path, list[Any]], tmp_p
     for kind, fields in held:
         # Record types have gained fields since then, but lost none.
         assert any(kind == name and kept(fields, now) for name, now in found), fields
-    assert await directory.cursor("unread") == 9
-    assert await directory.check() == []
-    await directory.close()
+    assert await store.cursor("unread") == 9
+    assert await store.check() == []
+    await store.close()
     # A migrated database has the same schema as a new one, so that no released migration was
     # changed.
     (tmp_path / "new.db").write_bytes(new_database())
@@ -209,9 +209,9 @@ async def test_a_full_disk_at_the_start_is_reported(
     connect = SqliteEngine.connect
 
     def small(engine: SqliteEngine, write: bool) -> SqliteConnection:
-        made = connect(engine, write)
-        made.execute("PRAGMA max_page_count = 3")
-        return made
+        created = connect(engine, write)
+        created.execute("PRAGMA max_page_count = 3")
+        return created
 
     monkeypatch.setattr(SqliteEngine, "connect", small)
     with pytest.raises(StorageFullError):
@@ -228,9 +228,9 @@ async def test_earlier_accounts_begin_with_their_latest_trace_as_visit(tmp_path:
     )
     old.commit()
     old.close()
-    directory = await SqlMetadataStore.open(tmp_path / "old.db")
-    assert await directory.get_last_seen_days([ANN, BOB]) == {ANN: 21_000, BOB: 20_500}
-    await directory.close()
+    store = await SqlMetadataStore.open(tmp_path / "old.db")
+    assert await store.get_last_seen_days([ANN, BOB]) == {ANN: 21_000, BOB: 20_500}
+    await store.close()
 
 
 async def test_earlier_kicks_and_bans_pause_what_users_set_up(tmp_path: Path) -> None:
@@ -244,10 +244,10 @@ async def test_earlier_kicks_and_bans_pause_what_users_set_up(tmp_path: Path) ->
     old.execute("INSERT INTO members SELECT * FROM copy")
     old.commit()
     old.close()
-    directory = await SqlMetadataStore.open(tmp_path / "old.db")
-    departures = await directory.list_departures(GUILD, [7, ANN, BOB])
+    store = await SqlMetadataStore.open(tmp_path / "old.db")
+    departures = await store.list_departures(GUILD, [7, ANN, BOB])
     assert [(row.user_id, row.expelled) for row in departures] == [(7, True), (BOB, True)]
-    snapshot = await directory.guild(GUILD)
+    snapshot = await store.guild(GUILD)
     assert snapshot is not None
     assert snapshot.members[BOT].holds == Hold.OWNER_EXPELLED
-    await directory.close()
+    await store.close()

@@ -27,22 +27,22 @@ OLD = {
 
 async def migrated(file: Path, *guilds: tuple[list[Role], list[Channel]]) -> list[Snapshot]:
     """Store guilds as they were before the migration, and return them as they are after it."""
-    directory = await SqlMetadataStore.open(file)
+    store = await SqlMetadataStore.open(file)
     users = [User(id=i, username=f"u{i}") for i in (OWNER, ANN, BOB)]
-    await directory.commit(users, [])
+    await store.commit(users, [])
     for roles, channels in guilds:
         guild_id = roles[0].guild_id
         guild = Guild(id=guild_id, name="den", owner_id=OWNER)
-        await directory.commit([guild, *roles, *channels], [])
-    await directory.close()
+        await store.commit([guild, *roles, *channels], [])
+    await store.close()
     database = sqlite3.connect(file)
     database.execute("DELETE FROM _sqlite_migrations WHERE name = ?", (NAME,))
     database.commit()
     database.close()
-    directory = await SqlMetadataStore.open(file)
-    found = [await directory.guild(roles[0].guild_id) for roles, _ in guilds]
-    await directory.close()
-    return [each for each in found if each is not None]
+    store = await SqlMetadataStore.open(file)
+    found = [await store.guild(roles[0].guild_id) for roles, _ in guilds]
+    await store.close()
+    return [item for item in found if item is not None]
 
 
 def role(guild_id: int, id: int, permissions: int) -> Role:
@@ -141,11 +141,11 @@ async def test_roles_get_the_new_permissions(
 async def test_permissions_removed_later_do_not_return(tmp_path: Path) -> None:
     file = tmp_path / "hearth.db"
     await migrated(file, ([role(GUILD, GUILD, P.MANAGE_MESSAGES)], []))
-    directory = await SqlMetadataStore.open(file)
-    await directory.commit([role(GUILD, GUILD, P.MANAGE_MESSAGES)], [])
-    await directory.close()
-    directory = await SqlMetadataStore.open(file)
-    snapshot = await directory.guild(GUILD)
+    store = await SqlMetadataStore.open(file)
+    await store.commit([role(GUILD, GUILD, P.MANAGE_MESSAGES)], [])
+    await store.close()
+    store = await SqlMetadataStore.open(file)
+    snapshot = await store.guild(GUILD)
     assert snapshot is not None
     assert snapshot.roles[GUILD].permissions == P.MANAGE_MESSAGES
-    await directory.close()
+    await store.close()

@@ -46,12 +46,14 @@ async def pool(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[
 async def test_only_session_mode_is_accepted(pool: str) -> None:
     refusals = {"transaction": "pool_mode", "statement": "pool_mode", "typo": "typo"}
     for name, text in refusals.items():
-        [found] = [each for each in check_database(f"{pool}/{name}") if each.state == "trouble"]
+        [found] = [
+            finding for finding in check_database(f"{pool}/{name}") if finding.state == "trouble"
+        ]
         assert text in found.text + found.todo
         with pytest.raises(StorageOpenError, match=text) as refused:
             await postgres.open_store(f"{pool}/{name}")
         assert not isinstance(refused.value, StorageUnreachableError)
-    directory = await postgres.open_store(f"{pool}/session")
-    await directory.commit([User(id=1, username="ann")], [])
-    assert {each.state for each in check_database(f"{pool}/session")} == {"ok"}
-    await directory.close()
+    store = await postgres.open_store(f"{pool}/session")
+    await store.commit([User(id=1, username="ann")], [])
+    assert {finding.state for finding in check_database(f"{pool}/session")} == {"ok"}
+    await store.close()

@@ -72,39 +72,39 @@ class Relay:
 
     def _end(self, *sockets: socket.socket) -> None:
         self.cut = ""
-        for each in sockets:
+        for item in sockets:
             with suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
+                item.shutdown(socket.SHUT_RDWR)
 
 
 @pytest.fixture
 def relay() -> Iterator[Relay]:
-    made = Relay(server().port)
-    yield made
-    made.close()
+    created = Relay(server().port)
+    yield created
+    created.close()
 
 
 @pytest.mark.parametrize("cut", ["before", "after"])
 async def test_a_lost_commit_is_settled(relay: Relay, cut: str) -> None:
     """The caller learns what the database knows, and a rejected change was not made."""
     address = server().create().replace(str(server().port), str(relay.port))
-    directory = await open_store(address)
+    store = await open_store(address)
     relay.cut = cut
     if cut == "before":
         with pytest.raises(DatabaseUnavailableError):
-            await directory.commit([ANN], [])
+            await store.commit([ANN], [])
     else:
-        await directory.commit([ANN], [])
-    assert await directory.users([1]) == ([ANN] if cut == "after" else [])
-    await directory.commit([ANN], [])
-    assert await directory.users([1]) == [ANN]
-    await directory.close()
+        await store.commit([ANN], [])
+    assert await store.users([1]) == ([ANN] if cut == "after" else [])
+    await store.commit([ANN], [])
+    assert await store.users([1]) == [ANN]
+    await store.close()
 
 
 async def test_a_silent_server_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
     """A statement ends although the server keeps the connection open and says nothing."""
-    directory = await open_store(server().create())
-    await directory.commit([ANN], [])
+    store = await open_store(server().create())
+    await store.commit([ANN], [])
     monkeypatch.setattr(postgres_connection.RawConnection, "timeout_s", 2.0)
     backends = [
         pid
@@ -117,7 +117,7 @@ async def test_a_silent_server_is_given_up(monkeypatch: pytest.MonkeyPatch) -> N
     try:
         began = time.monotonic()
         with pytest.raises(DatabaseUnavailableError, match="does not answer"):
-            await directory.users([1])
+            await store.users([1])
         assert time.monotonic() - began < 15
     finally:
         for pid in backends:
@@ -125,9 +125,9 @@ async def test_a_silent_server_is_given_up(monkeypatch: pytest.MonkeyPatch) -> N
     async with asyncio.timeout(10):
         while True:
             with suppress(DatabaseUnavailableError):
-                assert await directory.users([1]) == [ANN]
+                assert await store.users([1]) == [ANN]
                 break
-    await directory.close()
+    await store.close()
 
 
 @pytest.fixture
@@ -145,8 +145,8 @@ async def test_a_commit_at_a_primary_that_hangs_is_settled(
 ) -> None:
     """The promoted standby knows the outcome. Idle connections follow without a failed call."""
     primary, standby = pair
-    directory = await open_store(standby.added_to(address := primary.create()))
-    await directory.commit([ANN], [])
+    store = await open_store(standby.added_to(address := primary.create()))
+    await store.commit([ANN], [])
     await wait_until(lambda: standby.has_all_of(primary))
     reached, hangs = threading.Event(), threading.Event()
 
@@ -166,7 +166,7 @@ async def test_a_commit_at_a_primary_that_hangs_is_settled(
         primary.run("SELECT pg_reload_conf()")
         await wait_until(lambda: value(address, b"SHOW synchronous_standby_names"))
         primary.run("CHECKPOINT")  # The process for checkpoints applies this setting.
-    writing = asyncio.create_task(directory._database.write(rename))
+    writing = asyncio.create_task(store._database.write(rename))
     await wait_until(reached.is_set)
     if arrives:
         copy = standby.url(address.rpartition("/")[2]) + "?target_session_attrs=any"
@@ -183,10 +183,10 @@ async def test_a_commit_at_a_primary_that_hangs_is_settled(
             ):
                 await writing
             for _ in range(2):
-                [user] = await directory.users([1])
+                [user] = await store.users([1])
                 assert user.username == ("bob" if arrives else "ann")
-            await directory.commit([ANN], [])
-        await directory.close()
+            await store.commit([ANN], [])
+        await store.close()
 
 
 @pytest.mark.parametrize("other", ["standby", "promoted", "same"])

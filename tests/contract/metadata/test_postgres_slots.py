@@ -174,8 +174,8 @@ async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
         StoredMetadata(tmp_path, address), ClusterKey("the-secret-of-this-cluster")
     )
     (tmp_path / SNAPSHOT_DIR).mkdir(parents=True)
-    made = UpgradeRecord("", 7.0, frozenset(), frozenset(), "", "")
-    (tmp_path / SNAPSHOT_DIR / UPGRADE_FILE).write_bytes(msgspec.json.encode(made))
+    created = UpgradeRecord("", 7.0, frozenset(), frozenset(), "", "")
+    (tmp_path / SNAPSHOT_DIR / UPGRADE_FILE).write_bytes(msgspec.json.encode(created))
     assert await places.take(Place(0, 0, 0), 5, ONE, 1)
     with pytest.raises(StorageOpenError, match="has no snapshot"):
         nodes.require_snapshot()

@@ -22,21 +22,21 @@ from tests.contract.samples.entities import ENTITIES, GUILD, has_same_items, row
 async def test_all_records_survive_a_restart(tmp_path: Path) -> None:
     file = tmp_path / "hearth.db"
     for _ in range(2):
-        directory = await SqlMetadataStore.open(file)
-        await directory.commit(ENTITIES, [])
-        await directory.consume("unread", 9, [], [])
-        await directory.close()
+        store = await SqlMetadataStore.open(file)
+        await store.commit(ENTITIES, [])
+        await store.consume("unread", 9, [], [])
+        await store.close()
         assert os.listdir(tmp_path) == ["hearth.db"], "the WAL is folded in"
-    directory = await SqlMetadataStore.open(file)
-    assert has_same_items(await stored_entities(directory), ENTITIES)
-    assert await directory.cursor("unread") == 9
-    await directory.close()
+    store = await SqlMetadataStore.open(file)
+    assert has_same_items(await stored_entities(store), ENTITIES)
+    assert await store.cursor("unread") == 9
+    await store.close()
     assert file.stat().st_mode & 0o777 == 0o600
 
 
 async def test_reads_do_not_wait_for_a_write(tmp_path: Path) -> None:
-    directory = await SqlMetadataStore.open(tmp_path / "hearth.db")
-    await directory.commit(ENTITIES, [])
+    store = await SqlMetadataStore.open(tmp_path / "hearth.db")
+    await store.commit(ENTITIES, [])
     started, go = threading.Event(), threading.Event()
 
     def slow(connection: SqlConnection) -> None:
@@ -44,43 +44,43 @@ async def test_reads_do_not_wait_for_a_write(tmp_path: Path) -> None:
         started.set()
         go.wait(10)
 
-    write = asyncio.create_task(directory._database.write(slow))
+    write = asyncio.create_task(store._database.write(slow))
     await asyncio.to_thread(started.wait, 10)
-    assert await directory.guild_ids() == [GUILD]
+    assert await store.guild_ids() == [GUILD]
     assert not write.done()
     go.set()
     await write
-    assert await directory.guild_ids() == []
-    await directory.close()
+    assert await store.guild_ids() == []
+    await store.close()
 
 
 async def test_a_file_size_limit_counts_as_a_full_disk(tmp_path: Path) -> None:
-    directory = await SqlMetadataStore.open(tmp_path / "hearth.db")
-    await directory.commit(ENTITIES, [])
-    people = [User(id=10_000 + i, username="u" * 100 + str(i)) for i in range(5_000)]
+    store = await SqlMetadataStore.open(tmp_path / "hearth.db")
+    await store.commit(ENTITIES, [])
+    users = [User(id=10_000 + i, username="u" * 100 + str(i)) for i in range(5_000)]
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (300_000, hard))
     try:
         with pytest.raises(StorageFullError):
-            await directory.commit(people, [entities.token])
+            await store.commit(users, [entities.token])
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
-    assert has_same_items(await stored_entities(directory), ENTITIES)
-    await directory.commit(people, [])
-    assert await directory.check() == []
-    await directory.close()
+    assert has_same_items(await stored_entities(store), ENTITIES)
+    await store.commit(users, [])
+    assert await store.check() == []
+    await store.close()
 
 
 async def test_a_read_only_file_counts_as_a_full_disk(tmp_path: Path) -> None:
-    directory = await SqlMetadataStore.open(tmp_path / "hearth.db")
+    store = await SqlMetadataStore.open(tmp_path / "hearth.db")
 
     def lock(connection: SqlConnection) -> None:
         connection.execute("PRAGMA query_only = ON")
 
-    await directory._database.write(lock)
+    await store._database.write(lock)
     with pytest.raises(StorageFullError):
-        await directory.commit(ENTITIES, [])
-    await directory.close()
+        await store.commit(ENTITIES, [])
+    await store.close()
 
 
 WRITER = """
@@ -117,22 +117,22 @@ async def test_a_crash_loses_no_commit_and_leaves_no_partial_one(tmp_path: Path)
     file = tmp_path / "hearth.db"
     for acknowledged in (1, 37, 150):
         last = await asyncio.to_thread(kill_while_writing, file, acknowledged)
-        directory = await SqlMetadataStore.open(file)
-        found = await directory.greatest_id()
+        store = await SqlMetadataStore.open(file)
+        found = await store.greatest_id()
         assert last <= found <= last + 1
-        assert len(await directory.users(range(1, found + 1))) == found
-        assert len((await rows(directory))["tokens"]) == found
-        assert await directory.check() == []
-        await directory.close()
+        assert len(await store.users(range(1, found + 1))) == found
+        assert len((await rows(store))["tokens"]) == found
+        assert await store.check() == []
+        await store.close()
 
 
 async def test_commits_are_flushed_to_disk(tmp_path: Path) -> None:
     """Check the settings with which SQLite guarantees durability."""
-    directory = await SqlMetadataStore.open(tmp_path / "hearth.db")
+    store = await SqlMetadataStore.open(tmp_path / "hearth.db")
 
     def settings(connection: SqlConnection) -> list[object]:
         names = ("journal_mode", "synchronous", "foreign_keys")
         return [(connection.one(f"PRAGMA {name}") or [None])[0] for name in names]
 
-    assert await directory._database.write(settings) == ["wal", 2, 1]
-    await directory.close()
+    assert await store._database.write(settings) == ["wal", 2, 1]
+    await store.close()

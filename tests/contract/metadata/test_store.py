@@ -184,15 +184,15 @@ async def test_deleting_a_missing_record_changes_nothing(populated: SqlMetadataS
 
 
 async def test_a_commit_can_have_thousands_of_records(populated: SqlMetadataStore) -> None:
-    people = [User(id=10_000 + i, username=f"p{i}") for i in range(5_000)]
-    members = [Member(guild_id=GUILD, user_id=p.id, joined_at_ms=1, roles=(ROLE,)) for p in people]
-    await populated.commit([*members, *people], [])
+    users = [User(id=10_000 + i, username=f"p{i}") for i in range(5_000)]
+    members = [Member(guild_id=GUILD, user_id=p.id, joined_at_ms=1, roles=(ROLE,)) for p in users]
+    await populated.commit([*members, *users], [])
     snapshot = await populated.guild(GUILD)
     assert snapshot is not None
     assert list(snapshot.members.values()) == [entities.ann_member, entities.bob_member, *members]
-    assert list(snapshot.users.values()) == [entities.ann, entities.bob, *people]
+    assert list(snapshot.users.values()) == [entities.ann, entities.bob, *users]
     assert len({id(member.roles) for member in snapshot.members.values()}) == 1
-    assert await populated.users([p.id for p in people]) == people
+    assert await populated.users([p.id for p in users]) == users
     await populated.commit([], members[1:])
     assert len((await populated.guild(GUILD) or snapshot).members) == 3
 
@@ -491,7 +491,7 @@ async def test_logins_at_one_moment_each_get_their_own(
 ) -> None:
     await populated.commit([replace(entities.token, hash=b"bot", user_id=BOT)], [])
     users = [ANN, *range(7000, 7000 + strangers), BOB, BOT, ANN]
-    hashes = [entities.token.hash, *(b"%d" % each for each in range(strangers)), b"bot", b"bot"]
+    hashes = [entities.token.hash, *(b"%d" % number for number in range(strangers)), b"bot", b"bot"]
     await populated.commit(mentions(CHANNEL, (502, ROLE), (503, GUILD), (504, BOB)), [])
     readers = [(i, [i, *more]) for i in users for more in ([], [GUILD], [ROLE, GUILD])]
     assert await populated.presence_audiences(users) == {
@@ -615,15 +615,15 @@ async def test_a_full_disk_rejects_writes_and_changes_nothing(populated: SqlMeta
         lambda c: pages.append(int((c.one("PRAGMA page_count") or (0,))[0]))
     )
     await run_sql(populated, f"PRAGMA max_page_count = {pages[0] + 4}")
-    people = [User(id=10_000 + i, username="u" * 100 + str(i)) for i in range(1_000)]
+    users = [User(id=10_000 + i, username="u" * 100 + str(i)) for i in range(1_000)]
     with pytest.raises(StorageFullError):
-        await populated.commit([replace(entities.role, name="renamed"), *people], [entities.token])
+        await populated.commit([replace(entities.role, name="renamed"), *users], [entities.token])
     with pytest.raises(StorageFullError):
-        await populated.consume("unread", 1, people, [])
+        await populated.consume("unread", 1, users, [])
     assert await rows(populated) == before
     assert await populated.cursor("unread") == 0
     await run_sql(populated, "PRAGMA max_page_count = 1000000")
-    await populated.commit(people, [])
+    await populated.commit(users, [])
     assert await populated.check() == []
 
 
@@ -714,22 +714,22 @@ async def test_settings_are_found_by_channel(populated: SqlMetadataStore) -> Non
 
 
 async def test_totals_and_lists(populated: SqlMetadataStore, store: SqlMetadataStore) -> None:
-    entities = [get_wire_name(type(each)) for each in ENTITIES if each not in (*THREADS, deleted)]
+    entities = [get_wire_name(type(item)) for item in ENTITIES if item not in (*THREADS, deleted)]
     totals = await populated.totals()
     assert totals.users + totals.bots == entities.count("User") - 1  # One is imported.
-    assert totals.bots == len([each for each in ENTITIES if isinstance(each, User) and each.bot])
+    assert totals.bots == len([item for item in ENTITIES if isinstance(item, User) and item.bot])
     found = (totals.guilds, totals.channels, totals.members, totals.invites, totals.bans)
     kinds = ("Guild", "Channel", "Member", "Invite", "Ban")
     assert found == tuple(entities.count(kind) for kind in kinds)
-    files = [each for each in ENTITIES if isinstance(each, StoredFile)]
+    files = [item for item in ENTITIES if isinstance(item, StoredFile)]
     assert (totals.files, totals.file_bytes) == (len(files), sum(file.size for file in files))
     (guild,) = await populated.guilds_after(GUILD - 1, 1)
     assert guild.id == GUILD
     assert guild.members == len(
-        [each for each in ENTITIES if isinstance(each, Member) and each.guild_id == GUILD]
+        [item for item in ENTITIES if isinstance(item, Member) and item.guild_id == GUILD]
     )
-    people = await populated.accounts_after(0, 1000, bots=False)
-    assert len(people) == totals.users
-    assert [each.id for each in people] == sorted(each.id for each in people)
+    users = await populated.accounts_after(0, 1000, bots=False)
+    assert len(users) == totals.users
+    assert [item.id for item in users] == sorted(item.id for item in users)
     assert len(await populated.accounts_after(0, 1000, bots=True)) == totals.bots
-    assert await populated.accounts_after(people[-1].id, 1000, bots=False) == []
+    assert await populated.accounts_after(users[-1].id, 1000, bots=False) == []

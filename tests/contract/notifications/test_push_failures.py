@@ -120,12 +120,12 @@ class Rig:
 
 @pytest.fixture
 async def rig():
-    made = Rig(await AppHarness.build(1))
-    async with RawTestServer(made.answer) as server:
-        made.connect(server.port)
-        yield made
-        await made.services.close()
-    await made.app.close()
+    created = Rig(await AppHarness.build(1))
+    async with RawTestServer(created.answer) as server:
+        created.connect(server.port)
+        yield created
+        await created.services.close()
+    await created.app.close()
 
 
 async def test_each_reply_has_its_meaning(rig):
@@ -150,14 +150,14 @@ async def test_later_notifications_obey_retry_after(rig):
         rig.reply = 406, {"Retry-After": "900", "X-WNS-Status": status}
         await rig.send("microsoft")
         rig.reply = 200, ""
-        assert [await rig.send("microsoft", each) for each in (1, 2)] == ["later", for_others]
+        assert [await rig.send("microsoft", item) for item in (1, 2)] == ["later", for_others]
         rig.app.clock.seconds += 900
         assert await rig.send("microsoft") == "sent"
 
 
 async def test_long_and_widespread_failures_raise_alerts(rig):
     rig.reply = 403, ""
-    results = [await rig.send("local", person) for person in range(MAX_REJECTED_USERS)]
+    results = [await rig.send("local", user) for user in range(MAX_REJECTED_USERS)]
     assert results[-2:] == ["refused", "refused!"]
     rig.reply = 503, ""
     assert await rig.send("google") == "later"

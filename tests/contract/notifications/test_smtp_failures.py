@@ -113,10 +113,10 @@ class Provider:
 
 @pytest.fixture
 async def provider():
-    made = Provider()
-    async with await asyncio.start_server(made.serve, "127.0.0.1", 0) as server:
-        made.connect(server.sockets[0].getsockname()[1])
-        yield made
+    created = Provider()
+    async with await asyncio.start_server(created.serve, "127.0.0.1", 0) as server:
+        created.connect(server.sockets[0].getsockname()[1])
+        yield created
 
 
 @pytest.mark.parametrize(("step", "reply", "expected"), REPLIES)
@@ -147,9 +147,9 @@ async def test_an_alert_follows_its_cause_but_not_request_ids(provider):
     await alert_after("greeting", "421 Busy")
     outage = await alert_after("greeting", "421 Busy")
     assert await alert_after("greeting", "421 Restarting") == outage
-    refusal = await alert_after("AUTH", "535 5.7.8 Wrong a1-bc")
-    assert "password" in refusal.text
-    assert await alert_after("AUTH", "535 5.7.8 Wrong d2-ef") == refusal
+    rejection = await alert_after("AUTH", "535 5.7.8 Wrong a1-bc")
+    assert "password" in rejection.text
+    assert await alert_after("AUTH", "535 5.7.8 Wrong d2-ef") == rejection
     assert "Set sender" in (await alert_after("MAIL", "553 Not yours")).text
 
 

@@ -36,8 +36,8 @@ async def stored_member_records(directory: MetadataStore) -> list[Struct | None]
         await directory.get_join_source(GUILD, BOB),
         *await directory.list_former_names(BOB, GUILD),
         *[
-            MemberFlag(guild_id=GUILD, user_id=each)
-            for each in await directory.get_flagged_user_ids(GUILD)
+            MemberFlag(guild_id=GUILD, user_id=item)
+            for item in await directory.get_flagged_user_ids(GUILD)
         ],
         *await directory.list_moderator_notes(GUILD, BOB),
         *[

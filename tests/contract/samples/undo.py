@@ -90,7 +90,7 @@ async def stored_undos(directory: SqlMetadataStore) -> list[Struct]:
     """Return the records of `UNDOS` that still exist."""
     return [
         *await directory.get_moderator_actions(GUILD, [ACTION]),
-        *(each for pair in await directory.list_deleted_channels(GUILD) for each in pair),
+        *(item for pair in await directory.list_deleted_channels(GUILD) for item in pair),
         *await directory.list_retained_members(ACTION),
         *await directory.list_retained_copies(MESSAGE),
         *await directory.list_retained_blobs(ACTION),

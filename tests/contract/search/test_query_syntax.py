@@ -31,13 +31,13 @@ def find() -> Iterator[Find]:
     """Search in an index in memory that contains one message."""
     with asyncio.Runner() as runner:
         index = runner.run(FtsIndex.open(None))
-        said = Message(id=7, channel_id=1, author_id=3, type=0, content="hello world")
-        kept = build_document(said, 1, "user", pinned=False, replied_to=None)
+        reported = Message(id=7, channel_id=1, author_id=3, type=0, content="hello world")
+        kept = build_document(reported, 1, "user", pinned=False, replied_to=None)
         runner.run(index.put([kept], [], IndexProgress(1, True)))
 
         def ask(query: ChannelSearchQuery) -> SearchHits | None:
-            asked = build_criteria(query, 1, [1])
-            return None if asked is None else runner.run(index.find(asked))
+            requested = build_criteria(query, 1, [1])
+            return None if requested is None else runner.run(index.find(requested))
 
         yield ask
         runner.run(index.close())

@@ -35,8 +35,8 @@ seen = st.lists(st.sampled_from(SCRIPTS), min_size=1, max_size=8, unique=True)
 
 
 def message(text: str) -> SearchDocument:
-    said = Message(id=7, channel_id=1, author_id=3, type=0, content=text)
-    return build_document(said, 1, "user", pinned=False, replied_to=None)
+    reported = Message(id=7, channel_id=1, author_id=3, type=0, content=text)
+    return build_document(reported, 1, "user", pinned=False, replied_to=None)
 
 
 @pytest.fixture(scope="module")
@@ -47,8 +47,8 @@ def finds() -> Iterator[Callable[[str, str], bool]]:
 
         def ask(text: str, query: str) -> bool:
             runner.run(index.put([message(text)], [], IndexProgress(1, True)))
-            asked = build_criteria(ChannelSearchQuery(content=query), 1, [1])
-            return asked is not None and runner.run(index.find(asked)).total == 1
+            requested = build_criteria(ChannelSearchQuery(content=query), 1, [1])
+            return requested is not None and runner.run(index.find(requested)).total == 1
 
         yield ask
         runner.run(index.close())
@@ -86,9 +86,9 @@ def test_search_works_while_an_upgrade_rebuilds_the_index(
         monkeypatch.undo()
         index = await FtsIndex.open(tmp_path / "search.db")
         assert await index.progress() == IndexProgress(5, renewing=True)
-        asked = build_criteria(ChannelSearchQuery(content="hello"), 1, [1])
-        assert asked is not None
-        assert (await index.find(asked)).total == 1
+        requested = build_criteria(ChannelSearchQuery(content="hello"), 1, [1])
+        assert requested is not None
+        assert (await index.find(requested)).total == 1
         await index.put([], [], IndexProgress(6, built=True))
         await index.close()
         # The next start rebuilds nothing.

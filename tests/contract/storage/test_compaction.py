@@ -51,21 +51,21 @@ async def test_deleted_bytes_leave_free_pages_and_the_tails_of_live_ones(disk: R
 
 @pytest.mark.parametrize("kind", ["lmdb", pytest.param("cassandra", marks=pytest.mark.slow)])
 async def test_changes_during_a_compaction_arrive(kind: str, tmp_path: Path):
-    rig, dice = Rig(*place(kind, tmp_path)), random.Random(1)
+    rig, rng = Rig(*place(kind, tmp_path)), random.Random(1)
     ids = range(1, 4 * compaction.MAX_FINAL_KEYS)
-    expected = {id: dice.randbytes(600) for id in ids}
+    expected = {id: rng.randbytes(600) for id in ids}
     await asyncio.gather(*(rig.create(1, id, value) for id, value in expected.items()))
     for _ in range(2):
         running = asyncio.create_task(compact(rig))
         while not running.done():
             changes = []
-            for id in dice.sample(ids, 20):
-                if id in expected and dice.random() < 0.3:
+            for id in rng.sample(ids, 20):
+                if id in expected and rng.random() < 0.3:
                     del expected[id]
                     changes.append(rig.delete(1, id))
                 else:
                     change = rig.update if id in expected else rig.create
-                    expected[id] = dice.randbytes(600)
+                    expected[id] = rng.randbytes(600)
                     changes.append(change(1, id, expected[id]))
             assert not any(await asyncio.gather(*changes))
             assert await rig.log.page(1, 1, after=0) == [expected[min(expected)]]

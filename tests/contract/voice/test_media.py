@@ -88,23 +88,23 @@ class MediaEnv:
 
 
 def heard(browser: TestPeer, what: bytes) -> bool:
-    return any(what in each.payloads for each in browser.received.values())
+    return any(what in item.payloads for item in browser.received.values())
 
 
 @pytest.fixture(params=["here", "apart"])
 async def media_env(request: pytest.FixtureRequest) -> AsyncIterator[MediaEnv]:
     """Start a media server of each kind."""
-    made = MediaEnv(request.param)
-    yield made
-    await made.close()
+    env = MediaEnv(request.param)
+    yield env
+    await env.close()
 
 
 @pytest.fixture(params=["apart"])
 async def apart(request: pytest.FixtureRequest) -> AsyncIterator[MediaEnv]:
     """Start a media server in processes of its own."""
-    made = MediaEnv(request.param)
-    yield made
-    await made.close()
+    env = MediaEnv(request.param)
+    yield env
+    await env.close()
 
 
 async def test_clients_can_test_each_route_to_the_server(media_env: MediaEnv) -> None:
@@ -262,7 +262,7 @@ async def test_health_reports_rooms_memory_and_delay(media_env: MediaEnv) -> Non
     await media_env.join(11)
     await media_env.join(12, room_id=2)
     await wait_until(
-        lambda: [(each.rooms, each.peers) for each in media_env.media.health()] == [(2, 2)]
+        lambda: [(item.rooms, item.peers) for item in media_env.media.health()] == [(2, 2)]
     )
     (health,) = media_env.media.health()
     assert health.resident_bytes > 10 << 20
@@ -280,10 +280,10 @@ async def test_a_crashed_process_is_restarted(apart: MediaEnv) -> None:
         three = apart.media.join(1, 13, ALL_PERMISSIONS)
         (health,) = apart.media.health()
         os.kill(health.pid, signal.SIGSTOP)
-        asked = asyncio.ensure_future(apart.connect(three))
+        requested = asyncio.ensure_future(apart.connect(three))
         os.kill(health.pid, signal.SIGKILL)
         with pytest.raises(ValueError, match="closed"):
-            await asked
+            await requested
         assert apart.told.crashes == [one, two, three]
         assert http.limiter.by_key == {}
     of_one.close()
@@ -335,7 +335,7 @@ async def test_a_crashed_process_does_not_affect_others(apart: MediaEnv) -> None
     _, of_one = await apart.join(11, room_id=first)
     _, of_two = await apart.join(12, room_id=first)
     lost, _ = await apart.join(13, room_id=second)
-    dying = next(each for each in apart.media.health() if each.port == lost.port)
+    dying = next(item for item in apart.media.health() if item.port == lost.port)
     os.kill(dying.pid, signal.SIGKILL)
     await wait_until(lambda: apart.told.crashes == [lost])
     await apart.hears(of_one, of_two, b"nothing happened")

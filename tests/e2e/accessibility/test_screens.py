@@ -26,9 +26,9 @@ async def violations(page: Page, axe: str) -> list[str]:
     run = "axe.run(document, {resultTypes: ['violations'], selectors: false})"
     found: Any = await page.evaluate(f"{run}.then(all => all.violations)")
     return [
-        f"{each['id']}: {node['html'][:200]} {node.get('failureSummary', '')[:300]}"
-        for each in found
-        for node in each["nodes"]
+        f"{item['id']}: {node['html'][:200]} {node.get('failureSummary', '')[:300]}"
+        for item in found
+        for node in item["nodes"]
     ]
 
 
@@ -58,7 +58,7 @@ class Inspector:
         # Elements that still fade in have less contrast. Later ones appear without animation.
         await page.emulate_media(reduced_motion="reduce")
         await page.evaluate(STILL)
-        self.faults += [f"{where}: {each}" for each in await violations(page, self.axe)]
+        self.faults += [f"{where}: {item}" for item in await violations(page, self.axe)]
 
 
 async def _fill(ann: Client, bob: Client) -> tuple[str, str]:
@@ -144,11 +144,11 @@ async def visit(
     )
     path, invite = await _fill(ann, bob)
     server.join(int(path.split("/")[2]), "cat")
-    others = [(await each.get("/users/@me")).body["id"] for each in (bob, cat)]
+    others = [(await item.get("/users/@me")).body["id"] for item in (bob, cat)]
     group = (await ann.post("/users/@me/channels", {"recipients": others})).body["id"]
     await ann.patch(f"/channels/{group}", {"icon": data_uri(animation())})
-    for each in (ann, bob, cat):
-        await each.close()
+    for item in (ann, bob, cat):
+        await item.close()
     width, scheme = WIDTHS[request.param]
     context: dict[str, Any] = {
         "viewport": {"width": width, "height": 800},

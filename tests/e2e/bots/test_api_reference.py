@@ -30,12 +30,12 @@ async def page(
     """Open the page, and check that it reports no errors."""
     width, scheme = request.param
     opened = await browser.new_page(viewport={"width": width, "height": 844}, color_scheme=scheme)
-    said: list[str] = []
-    opened.on("console", lambda message: said.append(message.text))
-    opened.on("pageerror", lambda error: said.append(str(error)))
+    reported: list[str] = []
+    opened.on("console", lambda message: reported.append(message.text))
+    opened.on("pageerror", lambda error: reported.append(str(error)))
     await opened.goto(f"{server.url}/api/docs")
     yield opened
-    assert said == []
+    assert reported == []
 
 
 async def test_search_and_links(page: Page) -> None:

@@ -66,15 +66,15 @@ async def test_a_user_sets_up_a_bot(browser: Browser, server: Server) -> None:
         await button(page, "Add 1 emoji").click()
         await expect(page.get_by_text(":tick:")).to_be_visible()
 
-        shown = (await bot.get("/applications/@me")).body
-        assert shown["flags"] == 1 << 15 | 1 << 19
-        assert link.endswith(f"&permissions={shown['install_params']['permissions']}")
-        assert int(shown["install_params"]["permissions"]) & 2
-        commands = f"/applications/{shown['id']}/commands"
+        result = (await bot.get("/applications/@me")).body
+        assert result["flags"] == 1 << 15 | 1 << 19
+        assert link.endswith(f"&permissions={result['install_params']['permissions']}")
+        assert int(result["install_params"]["permissions"]) & 2
+        commands = f"/applications/{result['id']}/commands"
         await bot.post(commands, {"name": "ping", "description": "Answers <b>pong</b>"})
         await go(page, "Commands")
         await expect(page.get_by_text("Answers <b>pong</b>")).to_be_visible()
-        assert await value_of(page, "Public key") == shown["verify_key"]
+        assert await value_of(page, "Public key") == result["verify_key"]
 
         await go(page, "Request log")
         await expect(page.get_by_text("No failed requests.")).to_be_visible()

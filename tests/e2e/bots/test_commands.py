@@ -40,10 +40,10 @@ COMMANDS = [
 
 async def answer(bot: Client, kind: int = 4, **data: Any) -> Any:
     """Answer the next interaction, and return its data."""
-    asked = await bot.event("INTERACTION_CREATE")
-    path = f"/interactions/{asked['id']}/{asked['token']}/callback"
+    requested = await bot.event("INTERACTION_CREATE")
+    path = f"/interactions/{requested['id']}/{requested['token']}/callback"
     assert (await bot.post(path, {"type": kind, "data": data})).status == 204
-    return asked["data"]
+    return requested["data"]
 
 
 async def press(page: Page, *keys: str) -> None:
@@ -67,8 +67,8 @@ async def fill_in(page: Page, bot: Client, inspector: Inspector) -> None:
     await expect(page.get_by_role("option", name="ann")).to_be_visible()
     await inspector.look(page, "fields")
     await keys.press("Tab")
-    asked = await answer(bot, 8, choices=[{"name": "Celadon", "value": "c1"}])
-    assert asked["options"][0]["options"][-1] == {
+    requested = await answer(bot, 8, choices=[{"name": "Celadon", "value": "c1"}])
+    assert requested["options"][0]["options"][-1] == {
         "type": 3, "name": "glaze", "value": "", "focused": True
     }  # fmt: skip
     await expect(page.get_by_role("option", name="Celadon")).to_be_visible()

@@ -68,13 +68,13 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
 async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser: Browser) -> None:
     """After a kill and a restart, both users reconnect, and no message is lost or doubled."""
     ann, bob = await _both(browser, server)
-    said: dict[WebUser, list[str]] = {ann: [], bob: []}
+    reported: dict[WebUser, list[str]] = {ann: [], bob: []}
     down: asyncio.Future[int] | None = None
     rounds = size(14, 30)
     for number in range(rounds):
         for reader, name in ((ann, "ann"), (bob, "bob")):
-            said[reader].append(f"{name} {number}")
-            await reader.say(said[reader][-1])
+            reported[reader].append(f"{name} {number}")
+            await reader.say(reported[reader][-1])
         if number == rounds // 3:
             down = asyncio.ensure_future(asyncio.to_thread(server.kill))
     assert down is not None
@@ -89,10 +89,10 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
         await expect(reader.page.locator("[data-pending]")).to_have_count(0, timeout=TIMEOUT_MS)
         await expect(reader.page.locator("article")).to_have_count(2 * rounds, timeout=TIMEOUT_MS)
     shown = await ann.shown()
-    assert sorted(shown) == sorted(said[ann] + said[bob])
+    assert sorted(shown) == sorted(reported[ann] + reported[bob])
     assert acknowledged <= set(shown)
     for reader, name in ((ann, "ann"), (bob, "bob")):
-        assert [text for text in shown if text.startswith(name)] == said[reader]
+        assert [text for text in shown if text.startswith(name)] == reported[reader]
     await bob.expect_messages(shown)
     # A user who connects later sees the same messages.
     late = await WebUser.open(browser, server, "ann")
@@ -275,13 +275,13 @@ async def test_members_change_the_name_and_image_of_a_group(
     ann, bob, cat = clients("ann"), clients("bob"), clients("cat")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     server.join(int(guild), "cat")
-    others = [(await each.get("/users/@me")).body["id"] for each in (bob, cat)]
+    others = [(await item.get("/users/@me")).body["id"] for item in (bob, cat)]
     group = (await ann.post("/users/@me/channels", {"recipients": others})).body["id"]
     readers = [await WebUser.open(browser, server, name) for name in ("ann", "bob")]
     page, other = (reader.page for reader in readers)
-    for each in (page, other):
-        await each.goto(f"{server.url}/channels/@me/{group}")
-        await expect(each.locator("[data-composer]")).to_be_visible()
+    for item in (page, other):
+        await item.goto(f"{server.url}/channels/@me/{group}")
+        await expect(item.locator("[data-composer]")).to_be_visible()
     await page.get_by_role("button", name="Group settings").click()
     dialog = page.get_by_role("dialog", name="Group settings")
     await expect(dialog.get_by_label("Name")).to_be_focused()

@@ -23,12 +23,12 @@ async def test_one_failed_request_costs_one_part_of_the_page(
     here, there = clients("ann"), clients("bob")
     guild = (await here.get("/users/@me/guilds")).body[0]["id"]
     for number in range(12):
-        made = (await here.post(f"/guilds/{guild}/channels", {"name": f"room-{number}"})).body
-        await there.post(f"/channels/{made['id']}/messages", {"content": f"hello {number}"})
+        created = (await here.post(f"/guilds/{guild}/channels", {"name": f"room-{number}"})).body
+        await there.post(f"/channels/{created['id']}/messages", {"content": f"hello {number}"})
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page
     # The newest channel comes first.
-    await page.route(f"**/channels/{made['id']}/messages/count*", _lose)
+    await page.route(f"**/channels/{created['id']}/messages/count*", _lose)
     await page.get_by_role("button", name="Inbox").click()
     inbox = page.get_by_role("complementary", name="Inbox")
     await inbox.get_by_role("radio", name="Unread").click()
@@ -113,11 +113,11 @@ async def test_an_old_failure_is_no_news(
     channel = next(channel["id"] for channel in channels if channel["name"] == "general")
     later = (datetime.now(UTC) + timedelta(hours=1)).isoformat()
     message = {"channel_id": channel, "content": "hello", "scheduled_at": later}
-    made = (await bob.post("/users/@me/scheduled-messages", message)).body
+    created = (await bob.post("/users/@me/scheduled-messages", message)).body
     silent = {"type": 0, "deny": str(1 << 11)}
     await ann.put(f"/channels/{channel}/permissions/{guild}", silent)
     now = {"scheduled_at": datetime.now(UTC).isoformat()}
-    await bob.patch(f"/users/@me/scheduled-messages/{made['id']}", now)
+    await bob.patch(f"/users/@me/scheduled-messages/{created['id']}", now)
     async with asyncio.timeout(TIMEOUT_MS / 1000):
         error = None
         while not error:

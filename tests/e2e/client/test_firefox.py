@@ -67,7 +67,7 @@ async def log_in(firefox: Firefox, server: Server, name: str, script: str = "") 
 async def reads(tab: Tab, texts: list[str]) -> None:
     """Wait until the page shows exactly these messages."""
     shown = f"() => [...document.querySelectorAll(`{SENT_MESSAGES}`)].map((one) => one.textContent)"
-    await tab.until_so(lambda said: said == texts, shown)
+    await tab.until_so(lambda reported: reported == texts, shown)
 
 
 async def test_users_chat_and_send_files(
@@ -258,26 +258,26 @@ class Person:
         await tab.run(f"() => {{ {SCRIPT}; window.{name} = {{ begin, answer, stats }}; }}")
         relay = LossyRelay(("127.0.0.1", call.sfu.port), user_id)
         call.closing.append(relay)
-        made = cls(tab, name, call.sfu.join(1, user_id, ALL_PERMISSIONS), relay)
+        instance = cls(tab, name, call.sfu.join(1, user_id, ALL_PERMISSIONS), relay)
         wanted = {"tone": 0, "simulcast": True, "audioSlots": 0, "videoSlots": 0, **asked}
-        answer = await made.peer.offer(await tab.run(f"(all) => {name}.begin(all)", wanted))
+        answer = await instance.peer.offer(await tab.run(f"(all) => {name}.begin(all)", wanted))
         await tab.run(f"(sdp) => {name}.answer(sdp)", relay.lead(answer))
-        return made
+        return instance
 
     async def counts(self, kind: str) -> Counter[str]:
         """Return the sums of the WebRTC statistics of one kind."""
         found: Counter[str] = Counter()
-        for each in await self._tab.run(f"() => {self._name}.stats()"):
-            if each["type"] == kind:
-                found.update({key: n for key, n in each.items() if isinstance(n, int)})
+        for item in await self._tab.run(f"() => {self._name}.stats()"):
+            if item["type"] == kind:
+                found.update({key: n for key, n in item.items() if isinstance(n, int)})
         return found
 
 
 async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -> None:
     """Send video both ways over networks that lose one packet in ten."""
-    told = RecordingListener()
-    sfu = Sfu(told)
-    call = Call(sfu, told)
+    listener = RecordingListener()
+    sfu = Sfu(listener)
+    call = Call(sfu, listener)
     tab = await firefox.tab()
     try:
         await sfu.open("127.0.0.1", 0)
@@ -320,7 +320,7 @@ async def test_lost_video_packets_are_sent_again(firefox: Firefox, blank: str) -
         media = [source for source in one.peer.webrtc.sources.values() if not source.is_rtx]
         one.up.loss = two.down.loss = 0.0
         now = call.sfu.now()
-        assert sum(each.reception.report(now).lost for each in media) < one.up.lost / 3
+        assert sum(item.reception.report(now).lost for item in media) < one.up.lost / 3
     finally:
         call.close()
     await tab.close()

@@ -33,17 +33,17 @@ class Ponger(discord.Client):
 async def bots(server: Server, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Bots]:
     """Return a function that starts a bot. All bots log out when the test ends."""
     point_library_at(monkeypatch, server.url)
-    made: list[tuple[Ponger, asyncio.Task[None]]] = []
+    created: list[tuple[Ponger, asyncio.Task[None]]] = []
 
     async def start(token: str) -> Ponger:
         bot = Ponger(intents=discord.Intents.all(), guild_ready_timeout=0.1)
         await bot.login(token)
-        made.append((bot, asyncio.create_task(bot.connect())))
+        created.append((bot, asyncio.create_task(bot.connect())))
         await bot.wait_until_ready()
         return bot
 
     yield start
-    for bot, running in made:
+    for bot, running in created:
         await bot.close()
         await asyncio.gather(running, return_exceptions=True)
 
@@ -52,15 +52,15 @@ def _profile_of(page: Page, name: str) -> Locator:
     return page.get_by_role("dialog", name=f"{name}'s profile")
 
 
-async def _moderate(page: Page, name: str, deed: str, reason: str) -> None:
+async def _moderate(page: Page, name: str, action: str, reason: str) -> None:
     """Time out, kick or ban the author of a message, with a reason."""
     last = page.locator("article", has=page.get_by_role("button", name=name, exact=True)).last
     await last.get_by_role("button", name=name, exact=True).last.click()
     await _profile_of(page, name).get_by_role("button", name="More").click()
-    await page.get_by_role("menuitem", name=deed, exact=True).click()
+    await page.get_by_role("menuitem", name=action, exact=True).click()
     dialog = page.get_by_role("dialog").filter(has=page.get_by_label("Reason"))
     await dialog.get_by_label("Reason").fill(reason)
-    await dialog.get_by_role("button", name=deed, exact=True).click()
+    await dialog.get_by_role("button", name=action, exact=True).click()
     await expect(dialog).to_have_count(0)
     # The profile closes if its user left.
     await page.keyboard.press("Escape")
@@ -107,9 +107,9 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     await expect(guest.page.get_by_role("heading", name="Join Clay & Fire")).to_be_visible()
     await guest.log_in("gwen")
     await guest.connected()
-    made = server.admin_call("create_bot", {"username": "ponger", "owner": "olga"})
+    created = server.admin_call("create_bot", {"username": "ponger", "owner": "olga"})
     server.admin_call("join_bot", {"user": "ponger", "permissions": 0}, guild_id=int(guild))
-    bot = await bots(made["token"])
+    bot = await bots(created["token"])
     # They chat. The bot answers, and reacts to a file.
     await owner.say("welcome, gwen")
     await guest.expect_messages(["welcome, gwen"])
@@ -130,9 +130,9 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     await guest.say("from the train")
     await expect(guest.page.locator("[data-pending]")).to_have_count(1)
     await context.set_offline(False)
-    said = ["welcome, gwen", "!ping", "pong", "my kiln", "from the train"]
+    reported = ["welcome, gwen", "!ping", "pong", "my kiln", "from the train"]
     for reader in (owner, guest):
-        await reader.expect_messages(said)
+        await reader.expect_messages(reported)
     # After a kill and a restart, nothing is lost or doubled.
     back = asyncio.create_task(bot.wait_for("ready", timeout=45))
     await asyncio.to_thread(server.kill)
@@ -141,12 +141,12 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
     await asyncio.to_thread(server.start)
     for reader in (owner, guest):
         await reader.connected()
-        await reader.expect_messages([*said, "are you there?"])
+        await reader.expect_messages([*reported, "are you there?"])
     await back
     await guest.say("!ping")
-    said += ["are you there?", "!ping", "pong"]
+    reported += ["are you there?", "!ping", "pong"]
     for reader in (owner, guest):
-        await reader.expect_messages(said)
+        await reader.expect_messages(reported)
     # The search finds a message.
     client = clients("olga")
     await wait_indexed(client, f"/guilds/{guild}", 1, content="kiln")

@@ -85,8 +85,8 @@ async def test_the_last_channels_are_readable_without_a_server(
     bob = clients("bob")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
     general = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
-    made = await clients("ann").post(f"/guilds/{guild}/channels", {"name": "kiln"})
-    kiln = made.body["id"]
+    created = await clients("ann").post(f"/guilds/{guild}/channels", {"name": "kiln"})
+    kiln = created.body["id"]
     sent = [
         (await bob.post(f"/channels/{channel}/messages", {"content": text})).body["id"]
         for channel, text in ((general, "welcome"), (general, "a secret"), (kiln, "cone 6"))
@@ -285,8 +285,8 @@ async def test_users_learn_what_they_lost_while_away(
     guild, channel = server.guild("Kiln", "bob")
     for name in ("ann", "cat"):
         server.join(guild, name)
-    people = {"recipients": [me, (await clients("cat").get("/users/@me")).body["id"]]}
-    group = (await bob.post("/users/@me/channels", people)).body["id"]
+    users = {"recipients": [me, (await clients("cat").get("/users/@me")).body["id"]]}
+    group = (await bob.post("/users/@me/channels", users)).body["id"]
     assert (await bob.patch(f"/channels/{group}", {"name": "Glaze"})).status == 200
     reader = await _open(browser, server, "ann")
     page = reader.page
@@ -371,5 +371,5 @@ async def test_unsent_messages_survive_a_restart_of_the_browser(
     await reader.expect_messages(["with a file", "after it"])
     await expect(reader.page.get_by_role("link", name="Download notes.txt")).to_be_visible()
     posted = (await ann.get(f"/channels/{general}/messages")).body
-    assert [each["content"] for each in posted] == ["after it", "with a file"]
+    assert [message["content"] for message in posted] == ["after it", "with a file"]
     await second.close()

@@ -97,8 +97,8 @@ async def test_pop_ups_open_beside_their_button(
     me = (await ann.get("/users/@me")).body["id"]
     for number in range(12):
         await ann.post(path, {"content": f"line {number}"})
-    said = (await bob.post(path, {"content": f"hello <@{me}>"})).body["id"]
-    await bob.put(f"{path}/{said}/reactions/👍/@me")
+    reported = (await bob.post(path, {"content": f"hello <@{me}>"})).body["id"]
+    await bob.put(f"{path}/{reported}/reactions/👍/@me")
     await bob.connect()
     size = {"width": width, "height": 800}
     reader = await WebUser.open(

@@ -31,16 +31,16 @@ def _release(folder: Path) -> Path:
     copytree(package, folder / "hearth", ignore=ignore_patterns("web"))
     dist = folder / "hearth/web/dist"
     copytree(DIST, dist, ignore=ignore_patterns("*.br", "*.gz"))
-    assets = [each for each in (dist / "assets").iterdir() if each.suffix in (".js", ".css")]
+    assets = [item for item in (dist / "assets").iterdir() if item.suffix in (".js", ".css")]
     names = re.compile("|".join(re.escape(asset.stem) for asset in assets))
-    for each in (*assets, dist / "index.html", dist / "sw.js"):
-        text = names.sub(lambda name: f"{name[0]}.next", each.read_text())
-        if each.name == "sw.js":
+    for item in (*assets, dist / "index.html", dist / "sw.js"):
+        text = names.sub(lambda name: f"{name[0]}.next", item.read_text())
+        if item.name == "sw.js":
             text, count = re.subn(r"(version:.)[0-9a-f]{4}", r"\g<1>beef", text)
             assert count == 1
-        each.write_text(text)
-    for each in assets:
-        each.rename(each.with_stem(f"{each.stem}.next"))
+        item.write_text(text)
+    for item in assets:
+        item.rename(item.with_stem(f"{item.stem}.next"))
     return folder
 
 
@@ -86,15 +86,15 @@ async def test_an_update_keeps_everything_typed(
     bob = clients("bob")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
     general = (await bob.get(f"/guilds/{guild}")).body["system_channel_id"]
-    asked = "Which cone?" + "\nIt matters." * 60
-    await bob.post(f"/channels/{general}/messages", {"content": asked})
+    requested = "Which cone?" + "\nIt matters." * 60
+    await bob.post(f"/channels/{general}/messages", {"content": requested})
     reader = await WebUser.open(browser, server, "ann", service_workers=workers)
     page = reader.page
     if workers == "allow":
         await page.evaluate("navigator.serviceWorker.ready.then(() => true)")
     await reader.go("Den")
     await reader.say("cone 5")
-    await reader.expect_messages([asked, "cone 5"])
+    await reader.expect_messages([requested, "cone 5"])
     composer = page.locator("[data-composer]")
     await composer.press("ArrowUp")
     await page.get_by_label("Edit message").fill("cone 6")
@@ -126,7 +126,7 @@ async def test_an_update_keeps_everything_typed(
         await expect(page.get_by_label("Description of notes.txt")).to_be_visible()
         await expect(page.get_by_text("Replying to bob")).to_be_visible()
         await expect(page.get_by_label("Edit message")).to_have_value("cone 6")
-        await reader.expect_messages([asked, "sent while the server was away"])
+        await reader.expect_messages([requested, "sent while the server was away"])
 
     await everything()
     place = await page.evaluate(SCROLL)
@@ -139,7 +139,7 @@ async def test_an_update_keeps_everything_typed(
     await everything()
     await poll_until(lambda: page.evaluate(IS_BACK, place))
     await page.get_by_label("Edit message").press("Enter")
-    await reader.expect_messages([asked, "cone 6", "sent while the server was away"])
+    await reader.expect_messages([requested, "cone 6", "sent while the server was away"])
     # A server that stops answers with 503. Only the browser without a worker misses scripts.
     known = re.compile("503|404|dynamically imported" if workers == "block" else "503")
     assert [fault for fault in reader.faults if not known.search(fault)] == []

@@ -60,9 +60,9 @@ def nodes(tmp_path: Path, s3: S3Server, roles: tuple[str, ...]) -> Iterator[list
     regions = "east", "north", "west"
     with three_nodes(
         tmp_path, s3, roles=roles, regions=regions, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1"
-    ) as made:
-        yield made
-        assert not any("Traceback" in each.log.read_text() for each in made)
+    ) as created:
+        yield created
+        assert not any("Traceback" in item.log.read_text() for item in created)
 
 
 @asynccontextmanager
@@ -80,8 +80,8 @@ async def in_call(
     guild, _ = other.guild("Den", "ann")
     for name in ("bob", "cat"):
         other.join(guild, name)
-    made = await ann.post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
-    channel, room = int(made.body["id"]), own if with_room else other
+    created = await ann.post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
+    channel, room = int(created.body["id"]), own if with_room else other
 
     async def chosen() -> bool:
         body = {"rtc_region": room.env["HEARTH_CLUSTER_REGION"]}

@@ -85,9 +85,9 @@ async def entered(proxy: Proxy, browser: Browser) -> AsyncGenerator[list[Scripte
     )
     async with AsyncExitStack() as stack:
         stack.push_async_callback(guild_env.ann.close)
-        made = await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "web"})
+        created = await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "web"})
         await guild_env.ann.close()
-        await web.enter(stack, browser, made.body["id"])
+        await web.enter(stack, browser, created.body["id"])
         await javascript.enter(stack, tokens[0])
         await python.enter(stack, tokens[1])
         yield [python, javascript, web]

@@ -87,7 +87,7 @@ async def test_a_community_is_listed_copied_and_shown_elsewhere(
     live = {"channel_id": stage.body["id"], "topic": "New rules", "privacy_level": 1}
     await clients("ann").post("/stage-instances", live)
     await page.goto(f"{server.url}/settings/guild/{guild}/discovery")
-    async with page.expect_response(lambda each: each.request.method == "PATCH"):
+    async with page.expect_response(lambda item: item.request.method == "PATCH"):
         await page.get_by_role("switch", name="List this community").check()
     await inspect(page)
     await page.get_by_role("link", name="Widget").click()

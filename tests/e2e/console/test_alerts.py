@@ -40,8 +40,8 @@ async def test_operators_see_alerts_and_can_put_them_away(server: Server, browse
     await expect(banner.locator("code")).to_have_text("hearth admin stats")
     assert await page.evaluate(LOADED)
     inspector = Inspector()
-    more = [(1440, "dark"), (1440, "light"), (1024, "light"), (390, "light")] if IMAGES else []
-    for width, scheme in (*more, (390, "dark")):
+    extra = [(1440, "dark"), (1440, "light"), (1024, "light"), (390, "light")] if IMAGES else []
+    for width, scheme in (*extra, (390, "dark")):
         await page.set_viewport_size({"width": width, "height": 700})
         await page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
         await inspector.look(page, f"alert {width}")

@@ -187,17 +187,17 @@ async def test_the_keyboard_reaches_every_control_and_dialog(
     await seed_console(server, clients)
     await back_up(server, tmp_path / "place")
     await import_as_bob(browser, server, tmp_path / "old")
-    den = server.admin_call("find_guild", {"guild": "Den"})["id"]
-    server.admin_call("add_ban", {"guild": den, "user": "bob"})
-    await clients("bob").post(f"/guilds/{den}/appeals", {"text": "Sorry"})
+    guild = server.admin_call("find_guild", {"guild": "Den"})["id"]
+    server.admin_call("add_ban", {"guild": guild, "user": "bob"})
+    await clients("bob").post(f"/guilds/{guild}/appeals", {"text": "Sorry"})
     ann = await WebUser.open(browser, server, "ann", reduced_motion="reduce")
     walker, known, visited = Walker(ann.page), {"/console/overview"}, set[str]()
     while waiting := sorted(known - visited):
         visited.add(waiting[0])
         found = await walker.use(URL(server.url).with_path(waiting[0]))
-        known |= {each for each in found if each.startswith("/console/")}
+        known |= {item for item in found if item.startswith("/console/")}
     assert not walker.faults, "\n".join(walker.faults)
-    kinds = {re.sub(r"\d+", "ID", each.removeprefix("/console/")) for each in visited}
+    kinds = {re.sub(r"\d+", "ID", item.removeprefix("/console/")) for item in visited}
     assert kinds >= {"people/ID", "bots/ID", "imports/ID", "imports/new/dce", "backups", "log"}
     assert kinds >= {"communities/ID/authors", "communities/ID/why"}
     assert walker.dialogs >= {"Confirm it's you", "Create an account", "Add a member"}

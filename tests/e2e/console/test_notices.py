@@ -54,12 +54,12 @@ async def test_a_spent_operator_link_says_so_when_it_opens(
 async def test_the_counts_of_an_import_say_whom_they_count(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
-    said = [
+    reported = [
         message(id_at(0), user(1, "ida"), "Hello", mentions=[user(3, "gone")]),
         message(id_at(1), user(2, "helper", isBot=True, discriminator="0042"), "Beep"),
         message(id_at(2), user(4, "webhook", isBot=True), "News"),
     ]
-    write_channel(tmp_path / "old/general.json", channel(CATEGORY_ID + 1, "general"), said)
+    write_channel(tmp_path / "old/general.json", channel(CATEGORY_ID + 1, "general"), reported)
     page = await console(browser, server, "imports/new/dce")
     owner = Owner(page)
     await page.get_by_label("Choose a folder").set_input_files(tmp_path / "old")
@@ -100,7 +100,7 @@ async def test_each_take_over_has_a_button_and_no_command(
     else:
         shutil.rmtree(place)
         place.mkdir()
-    assert [each["take_over"] for each in await run_task(server, "backup")] == [doubt]
+    assert [finding["take_over"] for finding in await run_task(server, "backup")] == [doubt]
     assert [alert["take_over"] for alert in server.admin_call("list_alerts")["alerts"]] == [doubt]
     page = await console(browser, server, "backups")
     owner = Owner(page)

@@ -103,7 +103,7 @@ async def test_a_moderator_creates_edits_and_duplicates_a_dm(
     bob_id = (await api.get("/users/@me")).body["id"]
     rights = {"name": "Mods", "permissions": str(int(P.MANAGE_CHANNELS | P.MANAGE_ROLES))}
     mods = (await ann.post(f"/guilds/{guild}/roles", rights)).body["id"]
-    crew = (await ann.post(f"/guilds/{guild}/roles", {"name": "Crew"})).body["id"]
+    team = (await ann.post(f"/guilds/{guild}/roles", {"name": "Crew"})).body["id"]
     await ann.put(f"/guilds/{guild}/members/{bob_id}/roles/{mods}")
     bob = await WebUser.open(browser, server, "bob")
     page, inspector = bob.page, Inspector()
@@ -120,7 +120,7 @@ async def test_a_moderator_creates_edits_and_duplicates_a_dm(
     created = await (await response.value).json()
     overwrites, view = created["permission_overwrites"], str(int(P.VIEW_CHANNEL))
     access = {rule["id"]: (rule["allow"], rule["deny"]) for rule in overwrites}
-    assert access == {guild: ("0", view), crew: (view, "0"), bob_id: (view, "0")}
+    assert access == {guild: ("0", view), team: (view, "0"), bob_id: (view, "0")}
 
     tree = page.get_by_role("navigation", name="Channels")
     attic, cellar = (tree.get_by_role("link", name=name) for name in ("Attic", "Cellar"))

@@ -16,10 +16,10 @@ async def test_channels_are_put_in_order(
     """Channels move by keyboard, menu and drag. The other user sees it, and can't do it."""
     client = clients("ann")
     guild = (await client.get("/users/@me/guilds")).body[0]["id"]
-    for each in (await client.get(f"/guilds/{guild}/channels")).body:
-        if each["name"] != "general":
-            await client.delete(f"/channels/{each['id']}")
-    made: dict[str, str] = {}
+    for item in (await client.get(f"/guilds/{guild}/channels")).body:
+        if item["name"] != "general":
+            await client.delete(f"/channels/{item['id']}")
+    created: dict[str, str] = {}
     for name, type, parent in (
         ("Workshop", 4, None),
         ("Elsewhere", 4, None),
@@ -27,8 +27,8 @@ async def test_channels_are_put_in_order(
         ("glazes", 0, "Workshop"),
         ("notes", 0, "Elsewhere"),
     ):
-        form = {"name": name, "type": type, "parent_id": made.get(parent or "")}
-        made[name] = (await client.post(f"/guilds/{guild}/channels", form)).body["id"]
+        form = {"name": name, "type": type, "parent_id": created.get(parent or "")}
+        created[name] = (await client.post(f"/guilds/{guild}/channels", form)).body["id"]
     ann = await WebUser.open(browser, server, "ann", viewport={"width": 1440, "height": 900})
     bob = await WebUser.open(browser, server, "bob")
     page, keys = ann.page, ann.page.keyboard
@@ -60,13 +60,15 @@ async def test_channels_are_put_in_order(
     await expect(link).to_be_focused()
     await keys.press("Control+Shift+ArrowDown")
     await expect(link).to_be_focused()
-    assert (await client.get(f"/channels/{made['glazes']}")).body["parent_id"] == made["Elsewhere"]
+    assert (await client.get(f"/channels/{created['glazes']}")).body["parent_id"] == created[
+        "Elsewhere"
+    ]
     # A category moves with its channels.
     await page.get_by_role("button", name="More options for Elsewhere").click()
     await page.get_by_role("menuitem", name="Move up").click()
     await stand("general", "Elsewhere", "notes", "glazes", "Workshop", "kiln")
     # Drag a channel below another one, then onto a category.
-    place = {name: trees[0].locator(f'[data-place="{id}"]') for name, id in made.items()}
+    place = {name: trees[0].locator(f'[data-place="{id}"]') for name, id in created.items()}
     await place["kiln"].drag_to(place["notes"], target_position={"x": 60, "y": 30})
     await stand("general", "Elsewhere", "notes", "kiln", "glazes", "Workshop")
     await place["glazes"].drag_to(place["Workshop"], target_position={"x": 60, "y": 10})
@@ -92,7 +94,7 @@ async def test_channels_are_put_in_order(
     made_role = (await clients("olga").post(f"/guilds/{guild}/roles", role)).body["id"]
     me = (await client.get("/users/@me")).body["id"]
     await clients("olga").put(f"/guilds/{guild}/members/{me}/roles/{made_role}")
-    await clients("olga").put(f"/channels/{made['notes']}/permissions/{made_role}", everyone)
+    await clients("olga").put(f"/channels/{created['notes']}/permissions/{made_role}", everyone)
     await expect(place["notes"]).to_have_attribute("draggable", "false")
     await trees[0].get_by_role("link", name="kiln").focus()
     await keys.press("Control+Shift+ArrowUp")

@@ -55,8 +55,8 @@ async def test_a_starter_set_becomes_a_community_with_a_checklist(
     await expect(steps).to_have_count(0)
 
     # Members read the news, and moderators also post there and see their own channel.
-    channels = {each["name"]: each for each in (await api.get(f"/guilds/{guild}/channels")).body}
-    roles = {each["name"]: each for each in (await api.get(f"/guilds/{guild}/roles")).body}
+    channels = {item["name"]: item for item in (await api.get(f"/guilds/{guild}/channels")).body}
+    roles = {item["name"]: item for item in (await api.get(f"/guilds/{guild}/roles")).body}
     assert "best-moments" in channels
     assert "find-a-group" not in channels
     assert not int(roles["Moderator"]["permissions"]) & (P.ADMINISTRATOR | P.MANAGE_ROLES)

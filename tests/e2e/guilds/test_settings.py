@@ -202,10 +202,10 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await bob.patch(f"/channels/{channel}", {"name": "kiln", "rate_limit_per_user": 10})
     for number, reason in enumerate(("spam", "more spam", None)):
         name = f"robot{number}"
-        made = server.admin_call("create_bot", {"username": name, "owner": "ann"})
+        created = server.admin_call("create_bot", {"username": name, "owner": "ann"})
         server.admin_call("join_bot", {"user": name, "permissions": 0}, guild_id=int(guild))
         headers = {"X-Audit-Log-Reason": reason} if reason else {}
-        path = f"/guilds/{guild}/bans/{made['user_id']}"
+        path = f"/guilds/{guild}/bans/{created['user_id']}"
         assert (await ann.put(path, {}, headers=headers)).status == 204
     reader = await WebUser.open(browser, server, "ann")
     page = reader.page
@@ -247,12 +247,12 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await expect(page.get_by_text("No bans found.")).to_be_visible()
     # A long list renders more rows while it is scrolled, and finds invites by code.
     for _ in range(130):
-        made = await ann.post(f"/channels/{channel}/invites", {"unique": True})
-        assert made.status == 200, made.body
+        created = await ann.post(f"/channels/{channel}/invites", {"unique": True})
+        assert created.status == 200, created.body
     await page.get_by_role("link", name="Invites").click()
     invites = page.get_by_role("main").get_by_role("listitem")
     await expect(invites).to_have_count(100)
-    await page.get_by_label("Search by code, channel or creator").fill(made.body["code"])
+    await page.get_by_label("Search by code, channel or creator").fill(created.body["code"])
     await expect(invites).to_have_count(1)
     await page.get_by_label("Search by code, channel or creator").fill("#kiln")
     await expect(invites).to_have_count(100)

@@ -55,9 +55,9 @@ async def move(server: Server, discord: FakeDiscord) -> None:
 
 
 async def visitor(browser: Browser, url: str) -> WebUser:
-    made = WebUser(await (await browser.new_context(service_workers="block")).new_page())
-    await made.page.goto(url)
-    return made
+    created = WebUser(await (await browser.new_context(service_workers="block")).new_page())
+    await created.page.goto(url)
+    return created
 
 
 async def click(page: Page, name: str, role: str = "button") -> None:

@@ -29,12 +29,12 @@ async def test_a_channel_that_disappears_keeps_its_draft(
     ann, bob = clients("ann"), clients("bob")
     guild, general = await _place(ann)
     me = (await bob.get("/users/@me")).body["id"]
-    made: dict[str, str] = {}
+    created: dict[str, str] = {}
     for name in ("deleted", "hidden", "kicked"):
-        made[name] = (await ann.post(f"/guilds/{guild}/channels", {"name": name})).body["id"]
+        created[name] = (await ann.post(f"/guilds/{guild}/channels", {"name": name})).body["id"]
     reader = await WebUser.open(browser, server, "bob")
     page, keys = reader.page, reader.page.keyboard
-    for name, channel in made.items():
+    for name, channel in created.items():
         await page.goto(f"{server.url}/channels/{guild}/{channel}")
         await expect(page.get_by_placeholder(f"Message #{name}")).to_be_visible()
         await keys.type(f"half a {name} ")
@@ -84,7 +84,7 @@ async def test_uploads_wait_with_their_message(
     await expect(page.get_by_role("link", name="Download large.bin")).to_be_visible()
     await line.send("Network.emulateNetworkConditions", {**slow, "uploadThroughput": -1})
     posted = (await ann.get(f"/channels/{channel}/messages")).body
-    assert [each["content"] for each in posted] == ["with a file", "meanwhile"]
+    assert [message["content"] for message in posted] == ["with a file", "meanwhile"]
     assert [attachment["filename"] for attachment in posted[0]["attachments"]] == ["large.bin"]
     # One file is uploaded before the reload, the other is not.
     small = {"name": "notes.txt", "mimeType": "text/plain", "buffer": b"cone 6"}
@@ -126,8 +126,8 @@ async def test_uploads_wait_with_their_message(
     await waiting.get_by_role("button", name="Discard").click()
     assert reader.faults == []
     # "Edit" puts a rejected message back into the composer, with its files.
-    refusal = {"code": 50013, "message": "Missing Permissions"}
-    await page.route("**/messages", lambda route: route.fulfill(status=403, json=refusal))
+    rejection = {"code": 50013, "message": "Missing Permissions"}
+    await page.route("**/messages", lambda route: route.fulfill(status=403, json=rejection))
     await picker.set_input_files(files=[small])  # type: ignore[list-item]
     await reader.say("with notes")
     await waiting.get_by_role("button", name="Edit").click()
@@ -142,14 +142,16 @@ async def test_typed_and_pasted_text_is_sent_unchanged(
     """Names of emoji, cells of a spreadsheet, and letters right after Ctrl F."""
     ann = clients("ann")
     guild, channel = await _place(ann)
-    made = await ann.post(f"/guilds/{guild}/emojis", {"name": "blobby", "image": data_uri(still())})
+    created = await ann.post(
+        f"/guilds/{guild}/emojis", {"name": "blobby", "image": data_uri(still())}
+    )
     reader = await WebUser.open(browser, server, "ann")
     page, keys = reader.page, reader.page.keyboard
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
     box = page.locator("[data-composer]")
     for typed, sent in (
         ("well done :tada: all", "well done 🎉 all"),
-        ("look :blobby: there", f"look <:blobby:{made.body['id']}> there"),
+        ("look :blobby: there", f"look <:blobby:{created.body['id']}> there"),
         ("`:tada:` at 10:30:45", "`:tada:` at 10:30:45"),
     ):
         await box.press_sequentially(typed)

@@ -100,8 +100,8 @@ async def test_texts_in_every_direction_are_readable(
     path = f"/channels/{channel}/messages"
     first = (await bob.post(path, {"content": f"<@{me}> **look** at <#{channel}>"})).body["id"]
     # Screen readers hear names, not IDs.
-    said = page.locator("[data-announcer]")
-    await expect(said).to_contain_text("@ann look at #general")
+    reported = page.locator("[data-announcer]")
+    await expect(reported).to_contain_text("@ann look at #general")
     await bob.post(path, {"content": "why?", "message_reference": {"message_id": first}})
     reply = page.get_by_role("button", name="In reply to bob @ann look at #general")
     await expect(reply).to_be_visible()
@@ -155,7 +155,7 @@ async def test_files_and_images(server: Server, browser: Browser, clients: Clien
     # Three images stand beside each other.
     grid = page.get_by_role("link", name="Open kiln")
     await expect(grid).to_have_count(3)
-    tops = [(await each.bounding_box() or {})["y"] for each in await grid.all()]
+    tops = [(await item.bounding_box() or {})["y"] for item in await grid.all()]
     assert max(tops) - min(tops) < 1
     address = page.url
     await grid.nth(1).click()
@@ -195,7 +195,7 @@ async def test_copying_without_the_clipboard_api(
     bob = clients("bob")
     guild, channel = await _place(bob)
     path = f"/channels/{channel}/messages"
-    said = (await bob.post(path, {"content": "copy me"})).body["id"]
+    reported = (await bob.post(path, {"content": "copy me"})).body["id"]
     gone = "Object.defineProperty(navigator, 'clipboard', { value: undefined })"
     ann = await WebUser.open(browser, server, "ann", gone)
     page = ann.page
@@ -203,7 +203,7 @@ async def test_copying_without_the_clipboard_api(
     await page.get_by_text("copy me").click(button="right")
     # The menu stays as it is when its message changes.
     await expect(page.get_by_role("menuitem").first).to_be_focused()
-    await bob.patch(f"{path}/{said}", {"content": "copy me now"})
+    await bob.patch(f"{path}/{reported}", {"content": "copy me now"})
     await expect(page.get_by_text("copy me now")).to_be_visible()
     await expect(page.get_by_role("menuitem").first).to_be_focused()
     await page.get_by_role("menuitem", name="Copy text").click()

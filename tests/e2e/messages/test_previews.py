@@ -34,15 +34,15 @@ class Site:
 
 @pytest_asyncio.fixture(loop_scope="session")
 async def site() -> AsyncIterator[Site]:
-    made = Site()
+    created = Site()
     app = web.Application()
-    app.router.add_get("/{path:.*}", made.answer)
+    app.router.add_get("/{path:.*}", created.answer)
     runner = web.AppRunner(app)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
-    made.host = f"127.0.0.1:{runner.addresses[0][1]}"
-    yield made
-    made.go.set()
+    created.host = f"127.0.0.1:{runner.addresses[0][1]}"
+    yield created
+    created.go.set()
     await runner.cleanup()
 
 

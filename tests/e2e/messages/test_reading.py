@@ -20,29 +20,29 @@ async def test_reactions_name_users(server: Server, browser: Browser, clients: C
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
     path = f"/channels/{channel}/messages"
-    said = (await ann.post(path, {"content": "who comes?"})).body["id"]
+    reported = (await ann.post(path, {"content": "who comes?"})).body["id"]
     for name in ("cleo", "dan", "eve"):
         server.admin_call("create_user", {"username": name, "password": PASSWORD})
         server.join(int(guild), name)
     for name in ("ann", "bob", "cleo", "dan", "eve"):
-        await clients(name).put(f"{path}/{said}/reactions/👍/@me")
+        await clients(name).put(f"{path}/{reported}/reactions/👍/@me")
     reader, eye = await WebUser.open(browser, server, "ann", bypass_csp=True), Inspector()
     page, keys = reader.page, reader.page.keyboard
-    asked: list[str] = []
-    page.on("request", lambda one: "/reactions/" in one.url and asked.append(one.url))
+    requested: list[str] = []
+    page.on("request", lambda one: "/reactions/" in one.url and requested.append(one.url))
     await reader.go("Den")
     reaction = page.get_by_role("button", name="👍, 5 reactions")
     await expect(reaction).to_be_visible()
-    assert asked == []
+    assert requested == []
     await reaction.hover()
     tip = page.get_by_role("button", name="You, bob, cleo, and 2 others reacted with 👍")
     await expect(tip).to_be_visible()
-    assert len(asked) == 1
+    assert len(requested) == 1
     await eye.look(page, "names of a reaction")
     await tip.click()
-    people = page.get_by_role("dialog", name="Reactions").get_by_role("listitem")
-    await expect(people).to_have_count(5)
-    await expect(people.locator("bdi")).to_have_text(["ann", "bob", "cleo", "dan", "eve"])
+    users = page.get_by_role("dialog", name="Reactions").get_by_role("listitem")
+    await expect(users).to_have_count(5)
+    await expect(users.locator("bdi")).to_have_text(["ann", "bob", "cleo", "dan", "eve"])
     await eye.look(page, "list of reactions")
     await keys.press("Escape")
     # Tab stops once per message; the arrows lead to the reaction.

@@ -52,9 +52,9 @@ async def test_files_go_straight_to_the_bucket_and_back(
     assert all("CORS" in fault for fault in reader.faults)
     reader.faults.clear()
 
-    words = ("doctor", "files", "--data", server.data, "--json")
-    told = await asyncio.to_thread(hearth, *words, **settings(place), **DIRECT)
-    weed.set_cors(place, json.loads(told.stdout)["findings"][-1]["todo"])
+    args = ("doctor", "files", "--data", server.data, "--json")
+    received = await asyncio.to_thread(hearth, *args, **settings(place), **DIRECT)
+    weed.set_cors(place, json.loads(received.stdout)["findings"][-1]["todo"])
     image = still(width=400, height=300)
     bucket = f"{weed.url}/{place.bucket}/{place.prefix}"
     assert await send("b.wav", audio_video.wav()) == {f"PUT {bucket}", f"POST {server.url}"}

@@ -20,19 +20,19 @@ async def _talk(clients: Clients) -> tuple[Client, Client, str, str, list[str]]:
     ann, bob = clients("ann"), clients("bob")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     general = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
-    made: dict[str, str] = {}
+    created: dict[str, str] = {}
     for name, denied in (("glazes", "0"), ("staff", "1024")):
         closed = [{"id": guild, "type": 0, "allow": "0", "deny": denied}]
         form = {"name": name, "permission_overwrites": closed}
-        made[name] = (await ann.post(f"/guilds/{guild}/channels", form)).body["id"]
+        created[name] = (await ann.post(f"/guilds/{guild}/channels", form)).body["id"]
     ids: list[str] = []
     for number in range(MANY):
         content = f"the kiln is at {number}" + "\nand hot" * (number % 4)
         ids.append(
             (await ann.post(f"/channels/{general}/messages", {"content": content})).body["id"]
         )
-    await bob.post(f"/channels/{made['glazes']}/messages", {"content": "**Kilns** want a glaze"})
-    await ann.post(f"/channels/{made['staff']}/messages", {"content": "the secret kiln"})
+    await bob.post(f"/channels/{created['glazes']}/messages", {"content": "**Kilns** want a glaze"})
+    await ann.post(f"/channels/{created['staff']}/messages", {"content": "the secret kiln"})
     await wait_indexed(ann, f"/guilds/{guild}", MANY + 2)
     return ann, bob, guild, general, ids
 
@@ -143,7 +143,7 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
     panel = page.get_by_role("complementary", name="Search")
     box = panel.get_by_role("combobox")
     status = panel.get_by_role("status")
-    for written, offered, told in (
+    for written, offered, received in (
         ("in:gl", "#glazes", "1 message"),
         ("mentions:bo", "bob", "1 message"),
         ("has:li", "link", "1 message"),
@@ -155,7 +155,7 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
         option = panel.get_by_role("option").filter(has_text=offered.split(" ")[-1])
         await expect(option).to_have_count(1)
         await box.press("Enter")
-        await expect(status).to_have_text(told)
+        await expect(status).to_have_text(received)
         await panel.get_by_role("button", name="Clear search").click()
         await expect(panel.locator("article")).to_have_count(0)
     await box.fill("kilns")
@@ -183,12 +183,12 @@ async def test_a_search_waits_for_the_index(
     await wait_indexed(ann, f"/channels/{direct}", 1)
     reader = await WebUser.open(browser, server, "bob")
     page = reader.page
-    asked: list[str] = []
+    requested: list[str] = []
 
     async def answer(route: Route) -> None:
         """The first answer is that of a server that has just started to build its index."""
-        asked.append(route.request.url)
-        if len(asked) > 1:
+        requested.append(route.request.url)
+        if len(requested) > 1:
             await route.continue_()
             return
         body = {"code": 110000, "message": "Index not yet available. Try again later"}
@@ -203,5 +203,5 @@ async def test_a_search_waits_for_the_index(
     await panel.get_by_role("combobox").press("Enter")
     await expect(panel.get_by_text("1,234 so far")).to_be_visible()
     await expect(panel.locator("article")).to_contain_text("just us two")
-    assert len(asked) == 2, asked
+    assert len(requested) == 2, requested
     assert reader.faults == []

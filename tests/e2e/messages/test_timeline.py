@@ -31,8 +31,8 @@ async def _read(server: Server, path: str, message: str) -> None:
     token = server.admin_call("create_token", {"user": "ann"})["token"]
     me = Client(server, 0, token, name="ann")
     guild, channel = path.split("/")[2:]
-    answer = await me.post(f"/channels/{channel}/messages/{message}/ack", {"manual": True})
-    assert answer.status == 200
+    response = await me.post(f"/channels/{channel}/messages/{message}/ack", {"manual": True})
+    assert response.status == 200
     await me.post(f"/guilds/{guild}/channels", {"name": "other"})
     await me.close()
 

@@ -10,15 +10,17 @@ from tests.support.harness import Client, Server
 
 
 async def _channels(
-    ann: Client, bob: Client, names: list[str], said: list[str]
+    ann: Client, bob: Client, names: list[str], reported: list[str]
 ) -> tuple[str, dict[str, list[str]]]:
     """Create channels in which Bob writes; return the guild, and the messages by channel."""
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     found: dict[str, list[str]] = {}
     for name in names:
         channel = (await ann.post(f"/guilds/{guild}/channels", {"name": name})).body["id"]
-        sent = [await bob.post(f"/channels/{channel}/messages", {"content": text}) for text in said]
-        found[channel] = [each.body["id"] for each in sent]
+        sent = [
+            await bob.post(f"/channels/{channel}/messages", {"content": text}) for text in reported
+        ]
+        found[channel] = [item.body["id"] for item in sent]
     return guild, found
 
 
@@ -91,8 +93,8 @@ async def test_one_key_goes_through_the_unread_channels(
 async def test_saved_messages_and_reminders(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    said = ["fire the kiln", "buy clay"]
-    guild, found = await _channels(clients("ann"), clients("bob"), ["kiln"], said)
+    reported = ["fire the kiln", "buy clay"]
+    guild, found = await _channels(clients("ann"), clients("bob"), ["kiln"], reported)
     ((channel, (fire, clay)),) = found.items()
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page

@@ -184,8 +184,8 @@ async def test_files_and_stickers_are_sent_later(
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     form = aiohttp.FormData({"name": "wave", "tags": "hello"})
     form.add_field("file", still(width=64, height=64), filename="wave.png")
-    made = await ann.call("POST", f"/guilds/{guild}/stickers", data=form)
-    assert made.status == 201, made.body
+    created = await ann.call("POST", f"/guilds/{guild}/stickers", data=form)
+    assert created.status == 201, created.body
     reader, eye = await WebUser.open(browser, server, "ann", bypass_csp=True), Inspector()
     page = reader.page
     await reader.go("Den")

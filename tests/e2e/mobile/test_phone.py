@@ -236,7 +236,7 @@ async def test_everything_has_room_on_a_phone(
 async def _group_of(server: Server, clients: Callable[[str], Client]) -> str:
     """Create a group with ann, bob and cat, and return its ID."""
     ann, bob, cat = clients("ann"), clients("bob"), server.create_user("cat")
-    ids = [(await each.get("/users/@me")).body["id"] for each in (ann, bob, cat)]
+    ids = [(await item.get("/users/@me")).body["id"] for item in (ann, bob, cat)]
     for friend, their in ((bob, ids[1]), (cat, ids[2])):
         await ann.put(f"/users/@me/relationships/{their}", {})
         await friend.put(f"/users/@me/relationships/{ids[0]}", {})

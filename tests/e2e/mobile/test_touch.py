@@ -79,11 +79,11 @@ async def test_a_long_press_opens_the_menu(
     client = clients("ann")
     guild = (await client.get("/users/@me/guilds")).body[0]["id"]
     channel = (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
-    said = [f"line {number}" for number in range(30)]
-    for text in said:
+    reported = [f"line {number}" for number in range(30)]
+    for text in reported:
         await client.post(f"/channels/{channel}/messages", {"content": text})
     await page.goto(f"{server.url}/channels/{guild}")
-    await ann.expect_messages(said)
+    await ann.expect_messages(reported)
     finger = Finger(await page.context.new_cdp_session(page))
     menu = page.get_by_role("menu", name="Message")
     line = page.get_by_text("line 25", exact=True)

@@ -81,5 +81,5 @@ async def test_a_rule_a_report_and_an_appeal(
     await button(page, "Accept and unban").click()
     await expect(bob.page.get_by_text("Your ban from Den was lifted")).to_be_visible()
     # The browser logs each rejection, such as those of the pattern and of the message.
-    logged = [each for each in (*ann.faults, *bob.faults) if "status of 400" not in each]
+    logged = [item for item in (*ann.faults, *bob.faults) if "status of 400" not in item]
     assert logged == inspector.faults == []

@@ -177,13 +177,13 @@ async def test_actions_of_the_members_page_can_be_undone(
 
     await page.goto(f"{server.url}/settings/guild/{guild}/audit")
     await button("Bo").first.click()
-    said = page.get_by_role("dialog").get_by_text("Cheap pots")
-    await expect(said).to_be_visible()
+    reported = page.get_by_role("dialog").get_by_text("Cheap pots")
+    await expect(reported).to_be_visible()
     await button("Delete messages from the last hour").click()
     await button("Delete messages").click()
-    await expect(said).to_have_count(0)
+    await expect(reported).to_have_count(0)
     await button("Undo").click()
-    await expect(said).to_be_visible()
+    await expect(reported).to_be_visible()
     for undo in (True, False):
         await button("Ban").click()
         await page.get_by_label("Reason").press("Enter")

@@ -54,7 +54,7 @@ async def test_a_double_click_deletes_nothing(
     server.join(int(guild), "cat")
     channel = (await ann.post(f"/guilds/{guild}/channels", {"name": "kiln"})).body["id"]
     await ann.post(f"/guilds/{guild}/roles", {"name": "Wardens"})
-    others = [(await each.get("/users/@me")).body["id"] for each in (bob, clients("cat"))]
+    others = [(await item.get("/users/@me")).body["id"] for item in (bob, clients("cat"))]
     group = (await ann.post("/users/@me/channels", {"recipients": others})).body["id"]
     await ann.patch(f"/channels/{group}", {"name": "The den"})
     reader = await WebUser.open(
@@ -111,18 +111,18 @@ async def test_a_category_dialog_lists_the_affected_channels(
     ann = clients("ann")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
     category = (await ann.post(f"/guilds/{guild}/channels", {"name": "Staff", "type": 4})).body
-    made = {
+    created = {
         name: (
             await ann.post(f"/guilds/{guild}/channels", {"name": name, "parent_id": category["id"]})
         ).body["id"]
         for name in ("plans", "money", "lobby")
     }
     rule = {"type": 0, "allow": str(VIEW), "deny": "0"}
-    await ann.put(f"/channels/{made['lobby']}/permissions/{guild}", rule)
+    await ann.put(f"/channels/{created['lobby']}/permissions/{guild}", rule)
     reader = await WebUser.open(browser, server, "ann")
     bob = await WebUser.open(browser, server, "bob")
-    for each in (reader, bob):
-        await each.go("Den")
+    for item in (reader, bob):
+        await item.go("Den")
     page = reader.page
     await page.get_by_role("button", name="More options for Staff").click()
     await page.get_by_role("menuitem", name="Edit category").click()
@@ -190,7 +190,7 @@ async def test_unsaved_role_changes_are_kept(
     await expect(page.get_by_text("Saved.")).to_be_visible()
     await expect(page.get_by_text("Unsaved changes")).to_have_count(0)
     found = (await ann.get(f"/guilds/{guild}/roles")).body
-    (saved,) = [each["permissions"] for each in found if each["id"] == role["id"]]
+    (saved,) = [item["permissions"] for item in found if item["id"] == role["id"]]
     assert int(saved) == 1 << 1 | 1 << 2
     assert reader.faults == []
 

@@ -19,9 +19,9 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     cat = server.create_user("cat")
     server.join(int(guild), "cat")
     boss = (await ann.post(f"{at}/roles", {"name": "Boss", "permissions": "8"})).body["id"]
-    crew = (await ann.post(f"{at}/roles", {"name": "Crew"})).body["id"]
+    team = (await ann.post(f"{at}/roles", {"name": "Crew"})).body["id"]
     bob_id = (await bob.get("/users/@me")).body["id"]
-    for user_id, role in ((bob_id, boss), (cat.id, crew)):
+    for user_id, role in ((bob_id, boss), (cat.id, team)):
         await ann.put(f"{at}/members/{user_id}/roles/{role}")
     await bob.post(f"/channels/{general}/messages", {"content": "Cheap pots"})
     reader, inspector = await WebUser.open(browser, server, "ann"), Inspector()
@@ -50,7 +50,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await bob.patch(f"{at}/roles/{guild}", {"permissions": "8"})
     await bob.patch(f"/channels/{general}", {"name": "bobs"})
     await ann.patch(f"/channels/{general}", {"name": "anns"})
-    await bob.delete(f"{at}/roles/{crew}")
+    await bob.delete(f"{at}/roles/{team}")
     await bob.put(f"{at}/bans/{cat.id}", {}, headers={"X-Audit-Log-Reason": "Because"})
     await bob.delete(f"/channels/{plans}")
     await page.get_by_role("banner").get_by_role("button", name="Den").click()
@@ -70,7 +70,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     await page.get_by_role("checkbox", name="Changed the role @everyone").uncheck()
     await button("Revert 3 actions").press("Enter")
     await expect(page.get_by_text("2 actions were reverted.")).to_be_visible()
-    assert (await ann.get(f"{at}/members/{cat.id}")).body["roles"] == [crew]
+    assert (await ann.get(f"{at}/members/{cat.id}")).body["roles"] == [team]
     await page.get_by_role("switch", name="Also overwrite later changes").check()
     await page.get_by_role("checkbox", name="All 2 actions").check()
     await button("Revert 2 actions").click()
@@ -82,7 +82,7 @@ async def test_an_owner_takes_back_what_a_moderator_did(
     assert reader.faults == inspector.faults == []
 
     # Users who only manage channels find the page too.
-    await ann.patch(f"{at}/roles/{crew}", {"permissions": "16"})
+    await ann.patch(f"{at}/roles/{team}", {"permissions": "16"})
     reader = await WebUser.open(browser, server, "cat")
     page = reader.page
     await reader.go("Den")

@@ -109,9 +109,9 @@ async def test_one_of_two_windows_notifies(
 ) -> None:
     """Check that messages of a channel share one notification, which reading closes."""
     ann = await _open(server, browser)
-    asked: list[None] = []
+    requested: list[None] = []
     context: Any = ann.page.context
-    await context.expose_function("asked", lambda: asked.append(None))
+    await context.expose_function("asked", lambda: requested.append(None))
     second = await ann.page.context.new_page()
     await second.goto(server.url)
     await _becomes(second, JOINED, True)
@@ -119,25 +119,25 @@ async def test_one_of_two_windows_notifies(
     await bob.go("Den")
     path = bob.page.url.removeprefix(server.url)
     api = clients("bob")
-    said: list[str] = []
+    reported: list[str] = []
     for text, body in SAID:
         await bob.say(text)
-        said.append(text.strip("*"))
-        await bob.expect_messages(said)
-        await wait_until(lambda: len(asked) >= len(said))
+        reported.append(text.strip("*"))
+        await bob.expect_messages(reported)
+        await wait_until(lambda: len(requested) >= len(reported))
         channel = path.rsplit("/", 1)[1]
         newest = (await api.get(f"/channels/{channel}/messages")).body[0]["id"]
         await _shows(ann.page, [["#general · Den", body, f"c{channel}", f"{path}/{newest}"]])
         # When a window closes, the other one notifies.
-        if said == ["hello", "again"]:
+        if reported == ["hello", "again"]:
             await second.close()
-    assert len(asked) == 3
+    assert len(requested) == 3
     await ann.go("Den")
     await _shows(ann.page, [])
     # The user reads the channel now.
     await bob.say("and more")
-    await ann.expect_messages([*said, "and more"])
-    assert len(asked) == 3
+    await ann.expect_messages([*reported, "and more"])
+    assert len(requested) == 3
     assert ann.faults == bob.faults == []
 
 
@@ -148,22 +148,22 @@ async def test_many_channels_share_a_notification(
     """Check that the fourth channel of a minute begins the notification of a burst."""
     ann, me, bob = await _open(server, browser), clients("ann"), clients("bob")
     guild = (await bob.get("/users/@me/guilds")).body[0]["id"]
-    said: list[tuple[str, str]] = []
+    reported: list[tuple[str, str]] = []
     own: list[list[str]] = []
     for number in range(5):
         form = {"name": f"kiln-{number}"}
         channel = (await me.post(f"/guilds/{guild}/channels", form)).body["id"]
         sent = await bob.post(f"/channels/{channel}/messages", {"content": "hot"})
-        said.append((channel, sent.body["id"]))
+        reported.append((channel, sent.body["id"]))
         path = f"/channels/{guild}/{channel}/{sent.body['id']}"
         own.append([f"#kiln-{number} · Den", "bob: hot", f"c{channel}", path])
     last = ["5 messages in 1 community", "bob in #kiln-4 · Den: hot", "burst", own[4][3]]
     await _shows(ann.page, [*own[:3], last])
     # The notification stays until all of its channels are read.
-    for channel, message in said[:4]:
+    for channel, message in reported[:4]:
         await me.post(f"/channels/{channel}/messages/{message}/ack", {"token": None})
     await _shows(ann.page, [last])
-    await me.post(f"/channels/{said[4][0]}/messages/{said[4][1]}/ack", {"token": None})
+    await me.post(f"/channels/{reported[4][0]}/messages/{reported[4][1]}/ack", {"token": None})
     await _shows(ann.page, [])
     assert ann.faults == []
 

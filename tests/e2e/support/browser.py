@@ -84,9 +84,9 @@ class WebUser:
         late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
         # It also asks whether an unknown channel is a thread.
-        asked = re.search(r"(/messages\?limit=50|/v10/channels/\d+)$", message.location["url"])
-        early = asked is not None and "status of 40" in message.text
-        harmless = late or early or any(each in message.text for each in known)
+        requested = re.search(r"(/messages\?limit=50|/v10/channels/\d+)$", message.location["url"])
+        early = requested is not None and "status of 40" in message.text
+        harmless = late or early or any(item in message.text for item in known)
         if message.type in ("error", "warning") and not harmless:
             self.faults.append(message.text)
 
@@ -109,16 +109,16 @@ class WebUser:
         context.setdefault("service_workers", "block")
         url = url or (f"http://{host}:{server.port}" if host else server.url)
         token = server.admin_call("create_token", {"user": name})["token"]
-        made = cls(await (await browser.new_context(**context)).new_page())
+        instance = cls(await (await browser.new_context(**context)).new_page())
         # Playwright's `storage_state` would start a second renderer just to store the token.
         # The script runs for the first load only, so that logging out lasts.
         store_token = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
-        async with await made.page.add_init_script(f"if (window === top) {store_token}"):
+        async with await instance.page.add_init_script(f"if (window === top) {store_token}"):
             if script:
-                await made.page.add_init_script(script)
-            await made.page.goto(url)
-        await made.connected()
-        return made
+                await instance.page.add_init_script(script)
+            await instance.page.goto(url)
+        await instance.connected()
+        return instance
 
     async def log_in(self, name: str, password: str = PASSWORD) -> None:
         """Fill in the login form by keyboard. The first field has the focus."""
@@ -182,8 +182,8 @@ async def wait_indexed(client: Client, path: str, count: int, **query: str) -> N
     found: Any = None
     async with asyncio.timeout(TIMEOUT_MS / 1000):
         while found != count:
-            answer = await client.get(f"{path}/messages/search", params=query)
-            found = answer.body.get("total_results")
+            response = await client.get(f"{path}/messages/search", params=query)
+            found = response.body.get("total_results")
             await asyncio.sleep(POLL_INTERVAL_S)
 
 

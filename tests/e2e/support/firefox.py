@@ -59,15 +59,15 @@ class Firefox:
         """
         slow_only("Firefox")
         assert FIREFOX is not None
-        more = {name.replace("__", "."): value for name, value in settings.items()}
-        log = _prepare(profile, _SETTINGS | more)
-        with log.open("w") as said:
+        extra = {name.replace("__", "."): value for name, value in settings.items()}
+        log = _prepare(profile, _SETTINGS | extra)
+        with log.open("w") as reported:
             process = await asyncio.create_subprocess_exec(
                 FIREFOX,
                 *("--headless", "--no-remote", "--remote-debugging-port", "0"),
                 *("--profile", str(profile)),
-                stdout=said,
-                stderr=said,
+                stdout=reported,
+                stderr=reported,
             )
         try:
             url = await _address(log)
@@ -75,36 +75,36 @@ class Firefox:
                 aiohttp.ClientSession() as http,
                 http.ws_connect(f"{url}/session", max_msg_size=0) as socket,
             ):
-                made = cls(socket)
+                instance = cls(socket)
                 try:
-                    await made.call("session.new", START_TIMEOUT_S, capabilities={})
-                    await made.call("session.subscribe", events=["log.entryAdded"])
-                    yield made
+                    await instance.call("session.new", START_TIMEOUT_S, capabilities={})
+                    await instance.call("session.subscribe", events=["log.entryAdded"])
+                    yield instance
                 finally:
-                    made._reader.cancel()
-                    await asyncio.gather(made._reader, return_exceptions=True)
+                    instance._reader.cancel()
+                    await asyncio.gather(instance._reader, return_exceptions=True)
         finally:
             process.kill()
             await process.wait()
 
     async def _read(self) -> None:
         async for message in self._socket:
-            told = json.loads(message.data)
-            if told["type"] == "event":
-                tab = self._tabs.get(told["params"]["source"].get("context", ""))
-                text = told["params"].get("text") or ""
+            result = json.loads(message.data)
+            if result["type"] == "event":
+                tab = self._tabs.get(result["params"]["source"].get("context", ""))
+                text = result["params"].get("text") or ""
                 # A stopped server is not an error of the page.
                 away = "establish a connection to the server" in text
-                if tab is not None and told["params"]["level"] in ("error", "warn") and not away:
+                if tab is not None and result["params"]["level"] in ("error", "warn") and not away:
                     tab.faults.append(text)
                 continue
-            future = self._waiting.pop(told["id"])
+            future = self._waiting.pop(result["id"])
             if future.done():
                 continue
-            if told["type"] == "error":
-                future.set_exception(RuntimeError(f"{told['error']}: {told['message']}"))
+            if result["type"] == "error":
+                future.set_exception(RuntimeError(f"{result['error']}: {result['message']}"))
             else:
-                future.set_result(told["result"])
+                future.set_result(result["result"])
 
     async def call(self, method: str, within: float = TIMEOUT_S, **params: Any) -> Any:
         """Run one command."""
@@ -122,12 +122,12 @@ class Firefox:
             user = beside.user
         else:
             user = (await self.call("browser.createUserContext"))["userContext"]
-        made = await self.call("browsingContext.create", type="tab", userContext=user)
+        created = await self.call("browsingContext.create", type="tab", userContext=user)
         if script:
             await self.call(
-                "script.addPreloadScript", functionDeclaration=script, contexts=[made["context"]]
+                "script.addPreloadScript", functionDeclaration=script, contexts=[created["context"]]
             )
-        return self._tabs.setdefault(made["context"], Tab(self, made["context"], user))
+        return self._tabs.setdefault(created["context"], Tab(self, created["context"], user))
 
 
 def _prepare(profile: Path, settings: dict[str, object]) -> Path:
@@ -183,7 +183,7 @@ class Tab:
 
     async def run(self, function: str, *words: Any) -> Any:
         """Call a JavaScript function with JSON arguments, and return its JSON value."""
-        told = await self.firefox.call(
+        result = await self.firefox.call(
             "script.callFunction",
             functionDeclaration=f"async (...words) => JSON.stringify(await ({function})"
             "(...words.map((one) => JSON.parse(one)))) ?? 'null'",
@@ -192,13 +192,13 @@ class Tab:
             awaitPromise=True,
             userActivation=True,
         )
-        if told["type"] == "exception":
-            raise RuntimeError(told["exceptionDetails"]["text"])
-        return json.loads(told["result"]["value"])
+        if result["type"] == "exception":
+            raise RuntimeError(result["exceptionDetails"]["text"])
+        return json.loads(result["result"]["value"])
 
     async def until(self, function: str, *words: Any, within: float = TIMEOUT_S) -> Any:
         """Wait until a function returns a true value, and return that value."""
-        return await self.until_so(lambda said: said, function, *words, within=within)
+        return await self.until_so(lambda reported: reported, function, *words, within=within)
 
     async def until_so(
         self,
@@ -208,16 +208,16 @@ class Tab:
         within: float = TIMEOUT_S,
     ) -> Any:
         """Wait until the value of a function passes a check, and return that value."""
-        said = None
+        reported = None
         try:
             async with asyncio.timeout(within):
                 while True:
-                    said = await self.run(function, *words)
-                    if check(said):
-                        return said
+                    reported = await self.run(function, *words)
+                    if check(reported):
+                        return reported
                     await asyncio.sleep(POLL_INTERVAL_S)
         except TimeoutError:
-            raise AssertionError(f"{function} {words} says {said!r}; {self.faults}") from None
+            raise AssertionError(f"{function} {words} says {reported!r}; {self.faults}") from None
 
     async def named(self, role: str, name: str) -> str:
         """Wait for an element with this accessible name, and return a reference to it."""
@@ -249,27 +249,27 @@ class Tab:
     async def _rests(self, element: str) -> bool:
         """Return whether a click would reach an element now."""
         with contextlib.suppress(RuntimeError):  # The page may have replaced it.
-            told = await self.firefox.call(
+            result = await self.firefox.call(
                 "script.callFunction",
                 functionDeclaration=IS_STABLE_JS,
                 arguments=[{"sharedId": element}],
                 target={"context": self.context},
                 awaitPromise=True,
             )
-            return told["type"] == "success" and told["result"]["value"]
+            return result["type"] == "success" and result["result"]["value"]
         return False
 
     async def type(self, text: str) -> None:
         """Type text into the focused element."""
         await self._act("key", *(
-            {"type": kind, "value": each} for each in text for kind in ("keyDown", "keyUp")
+            {"type": kind, "value": item} for item in text for kind in ("keyDown", "keyUp")
         ))  # fmt: skip
 
     async def press(self, keys: str) -> None:
         """Press a key with modifiers, such as `Enter` or `Control+Shift+m`."""
-        each = [_KEYS.get(key, key) for key in keys.split("+")]
-        down = [{"type": "keyDown", "value": key} for key in each]
-        await self._act("key", *down, *({"type": "keyUp", "value": key} for key in reversed(each)))
+        item = [_KEYS.get(key, key) for key in keys.split("+")]
+        down = [{"type": "keyDown", "value": key} for key in item]
+        await self._act("key", *down, *({"type": "keyUp", "value": key} for key in reversed(item)))
 
     async def _act(self, kind: str, *actions: Any) -> None:
         source = {"type": kind, "id": kind, "actions": list(actions)}

@@ -118,9 +118,9 @@ class DiscordPyClient(ScriptedClient):
         await role.edit(name=word)
         yield "GUILD_ROLE_UPDATE", word
         await role.delete()
-        made = await channel.guild.create_text_channel(word)
+        created = await channel.guild.create_text_channel(word)
         yield "CHANNEL_CREATE", word
-        await made.delete()
+        await created.delete()
         yield "CHANNEL_DELETE", word
 
 
@@ -157,11 +157,11 @@ class DiscordJsClient(ScriptedClient):
 
     async def _follow(self) -> None:
         while True:
-            said = await self._node.event("noticed", within=3600)
-            if "payload" in said:
-                self.hear(said["payload"])
+            reported = await self._node.event("noticed", within=3600)
+            if "payload" in reported:
+                self.hear(reported["payload"])
             else:
-                self.faults.append(said["fault"])
+                self.faults.append(reported["fault"])
 
     async def script(self, word: str) -> AsyncIterator[Event]:
         at = {"guild": str(self.guild_env.guild), "channel": str(self.guild_env.channel)}

@@ -24,19 +24,19 @@ async def browser_with_ca(browser: Browser, root: Path, home: Path) -> AsyncIter
     if shutil.which("certutil") is None:
         pytest.skip("certutil is missing")
     _install(root, home / ".pki" / "nssdb")
-    made = await browser.browser_type.launch(
+    created = await browser.browser_type.launch(
         executable_path=CHROMIUM, args=CHROMIUM_ARGS, env={**os.environ, "HOME": str(home)}
     )
     try:
-        yield made
+        yield created
     finally:
-        await made.close()
+        await created.close()
 
 
 def _install(root: Path, store: Path) -> None:
     store.mkdir(parents=True)
-    for words in (["-N", "--empty-password"], ["-A", "-t", "C,,", "-n", "test", "-i", str(root)]):
-        subprocess.run(["certutil", "-d", f"sql:{store}", *words], check=True)
+    for args in (["-N", "--empty-password"], ["-A", "-t", "C,,", "-n", "test", "-i", str(root)]):
+        subprocess.run(["certutil", "-d", f"sql:{store}", *args], check=True)
 
 
 async def visit(browser: Browser, link: str, **context: Any) -> WebUser:

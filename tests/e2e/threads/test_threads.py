@@ -181,9 +181,9 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
 
     async def start(name: str, content: str, kind: int = 12) -> str:
-        made = await ann.post(f"/channels/{channel}/threads", {"name": name, "type": kind})
-        await ann.post(f"/channels/{made.body['id']}/messages", {"content": content})
-        return made.body["id"]
+        created = await ann.post(f"/channels/{channel}/threads", {"name": name, "type": kind})
+        await ann.post(f"/channels/{created.body['id']}/messages", {"content": content})
+        return created.body["id"]
 
     named, found = await start("Named", f"<@{me}> look"), await start("Found", f"needle <@{me}>")
     linked, hidden = await start("Linked", "here", 11), await start("Hidden", "needle")

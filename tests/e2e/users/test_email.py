@@ -23,16 +23,16 @@ IMAGES = os.environ.get("HEARTH_PICTURES")
 @pytest_asyncio.fixture(loop_scope="session")
 async def box(server: Server) -> AsyncGenerator[Mailbox]:
     """Restart the server with a mail server."""
-    async with mailbox() as made:
+    async with mailbox() as created:
         assert await asyncio.to_thread(server.stop) == 0
         server.env |= {
             "HEARTH_MAIL_SERVER": "127.0.0.1",
-            "HEARTH_MAIL_PORT": str(made.port),
+            "HEARTH_MAIL_PORT": str(created.port),
             "HEARTH_MAIL_TLS": "none",
             "HEARTH_MAIL_SENDER": "hearth@mail.test",
         }
         await asyncio.to_thread(server.start)
-        yield made
+        yield created
         assert await asyncio.to_thread(server.stop) == 0
 
 
@@ -55,9 +55,9 @@ async def _second_factor(ann: Client, password: str) -> str:
         "secret": base64.b32encode(secret).decode(),
         "code": code_at(secret, int(time.time()) // PERIOD_S),
     }
-    answer = await ann.post("/users/@me/mfa/totp/enable", body)
-    assert answer.status == 200, answer.body
-    return answer.body["backup_codes"][0]["code"]
+    response = await ann.post("/users/@me/mfa/totp/enable", body)
+    assert response.status == 200, response.body
+    return response.body["backup_codes"][0]["code"]
 
 
 async def test_a_forgotten_password_is_reset_by_mail(

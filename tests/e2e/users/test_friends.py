@@ -14,7 +14,7 @@ from tests.support.harness import PASSWORD, Client, Server, poll_until
 
 async def befriend(one: Client, other: Client) -> None:
     """Make two users friends."""
-    ids = [(await each.get("/users/@me")).body["id"] for each in (one, other)]
+    ids = [(await item.get("/users/@me")).body["id"] for item in (one, other)]
     await one.put(f"/users/@me/relationships/{ids[1]}", json={})
     await other.put(f"/users/@me/relationships/{ids[0]}", json={})
 
@@ -109,7 +109,7 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text("Bobby, cat")
     private = (await clients("ann").get("/users/@me/channels")).body
-    assert len([each for each in private if each["type"] == ChannelType.GROUP_DM]) == 1
+    assert len([item for item in private if item["type"] == ChannelType.GROUP_DM]) == 1
     await page.get_by_role("button", name="Group settings").click()
     dialog = page.get_by_role("dialog")
     await expect(dialog.get_by_role("button", name="Add people")).to_be_visible()

@@ -116,10 +116,10 @@ async def test_links_create_accounts_and_set_passwords(
     claim = server.admin_call("create_claim_link")["link"]
     reset = server.admin_call("create_reset_link", {"user": "bob"})["link"]
     codes = [link.partition("=")[2] for link in (claim, reset)]
-    asked: list[str] = []
+    requested: list[str] = []
 
     def note(request: Request) -> None:
-        asked.append(request.url.partition("#")[0])
+        requested.append(request.url.partition("#")[0])
 
     owner, guest, bob = [await visitor(browser) for _ in range(3)]
     for reader in (owner, bob):
@@ -143,7 +143,7 @@ async def test_links_create_accounts_and_set_passwords(
     await bob.page.get_by_label("New password").fill("another horse")
     await bob.page.keyboard.press("Enter")
     await bob.connected()
-    assert [url for url in asked if any(code in url for code in codes)] == []
+    assert [url for url in requested if any(code in url for code in codes)] == []
     await guest.page.goto(f"{server.url}/invite/{await an_invite(clients('ann'))}")
     await expect(guest.page.get_by_role("heading", name="Join Den")).to_be_visible()
     await guest.log_in("gwen")

@@ -167,18 +167,18 @@ async def test_an_unavailable_microphone_is_explained(
     room = bob.page.get_by_role("region", name="Call in Kitchen")
     eye = Inspector()
     await expect(room.get_by_text("Microphone access is blocked.")).to_be_visible()
-    told = bob.page.get_by_role("status").filter(
+    received = bob.page.get_by_role("status").filter(
         has_text=re.compile("^(Voice connected|Unstable|Some|High|Moderate)")
     )
-    await expect(told).to_have_count(1)
+    await expect(received).to_have_count(1)
     await eye.look(bob.page, "refused")
     await bob.hears(440)
     again = room.get_by_role("button", name="Retry microphone")
-    for refusal, words in (
+    for rejection, words in (
         ("NotReadableError", "Another app is using your microphone."),
         ("NotFoundError", "No microphone found."),
     ):
-        await bob.page.evaluate("name => { refusal = name }", refusal)
+        await bob.page.evaluate("name => { refusal = name }", rejection)
         await again.click()
         await expect(room.get_by_text(words)).to_be_visible()
     await bob.page.evaluate("refusal = ''")

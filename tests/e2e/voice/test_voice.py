@@ -128,9 +128,9 @@ class Speaker(WebUser):
         the browser.
         """
         script = f"({MEDIA})({hertz});" + (f"({trouble})();" if trouble else "")
-        made = await cls.open(browser, server, name, script, **context)
-        await made.go("Den")
-        return made
+        created = await cls.open(browser, server, name, script, **context)
+        await created.go("Den")
+        return created
 
     async def join(self, channel: str) -> None:
         """Click a voice channel, and wait until the connection works."""
@@ -214,11 +214,11 @@ async def rooms(server: Server, clients: Callable[[str], Client]) -> AsyncIterat
     """Return the IDs of the guild's two voice channels."""
     ann = clients("ann")
     guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    made = [
+    created = [
         (await ann.post(f"/guilds/{guild}/channels", {"name": name, "type": 2})).body["id"]
         for name in ("Kitchen", "Attic")
     ]
-    yield made[0], made[1]
+    yield created[0], created[1]
 
 
 async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
@@ -559,22 +559,22 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await bob.page.get_by_role("button", name="Share your screen").click()
     seen = ann.page.get_by_role("region", name="Call in Kitchen")
     await seen.get_by_role("button", name="Watch").click()
-    for each in (ann, bob):
-        await each.sees_again(0)
+    for item in (ann, bob):
+        await item.sees_again(0)
     await seen.locator("video").first.hover(force=True)
     await seen.get_by_role("button", name="Pop out").click()
     await ann.until(f"({APART})()")
-    for each in (ann, bob):
-        await each.page.evaluate(NOTE_WORDS)
+    for item in (ann, bob):
+        await item.page.evaluate(NOTE_WORDS)
     for end in (server.stop, server.kill):
-        before = [await each.connections() for each in (ann, bob)]
+        before = [await item.connections() for item in (ann, bob)]
         await asyncio.to_thread(end)
         await asyncio.to_thread(server.start)
         await ann.hears(880)
         await bob.hears(440)
         # Nobody had to click, including users who watch a screen.
-        for each, connections in zip((ann, bob), before, strict=True):
-            await each.sees_again(connections)
+        for item, connections in zip((ann, bob), before, strict=True):
+            await item.sees_again(connections)
         await ann.until(f"({APART})()")
         await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(re.compile("camera on$"))
         if end == server.stop:
@@ -582,8 +582,8 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
             # The screen stays watched on other pages, during all reconnects.
             tree = ann.page.get_by_role("navigation", name="Channels")
             await tree.get_by_role("link", name="general", exact=True).click()
-    for each in (ann, bob):
-        words: list[str] = await each.page.evaluate("[...words]")
+    for item in (ann, bob):
+        words: list[str] = await item.page.evaluate("[...words]")
         assert "Reconnecting…" in words
         assert not {"Joining…", "Connecting…"} & set(words), words
     await ann.join("Kitchen")
@@ -628,11 +628,11 @@ async def test_calls_continue_after_a_crash_of_the_voice_process(
     await bob.sees_again(before)
     (now,) = server.admin_call("show_stats")["voice"]
     assert (now["pid"] != voice["pid"], now["restarts"]) == (True, 1)
-    for each in (ann, bob):
-        await expect(each.page.locator("[data-connection]")).to_have_attribute(
+    for item in (ann, bob):
+        await expect(item.page.locator("[data-connection]")).to_have_attribute(
             "data-connection", "ready"
         )
-        await each.is_in()
+        await item.is_in()
     assert ann.faults == bob.faults == []
 
 

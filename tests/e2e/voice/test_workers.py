@@ -39,11 +39,11 @@ async def test_users_return_to_their_call_after_the_end_of_the_leader(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await ann.hears(880)
-    before = {each: await each.connections() for each in (ann, bob)}
+    before = {item: await item.connections() for item in (ann, bob)}
     os.kill(leader_pid(server), number)
-    for each, count in before.items():
-        await each.until(f"connections.length > {count}")
-        await each.is_in()
+    for item, count in before.items():
+        await item.until(f"connections.length > {count}")
+        await item.is_in()
     await ann.hears(880)
     await bob.hears(440)
     await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)

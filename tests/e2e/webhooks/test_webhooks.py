@@ -16,8 +16,8 @@ from tests.support.samples.images import still
 async def post(server: Server, address: str, **body: Any) -> int:
     """Post through a webhook, and return the status."""
     assert address.startswith(f"{server.url}/api/webhooks/")
-    async with aiohttp.request("POST", address, json=body) as answer:
-        return answer.status
+    async with aiohttp.request("POST", address, json=body) as response:
+        return response.status
 
 
 async def test_a_webhook_is_created_replaced_moved_and_deleted(

@@ -61,27 +61,27 @@ def expect_error(*words: str | Path, **env: str) -> str:
     done = hearth("admin", *words, **env)
     assert (done.returncode, done.stdout) == (1, ""), done
     # Ignore earlier log lines.
-    said = done.stderr.splitlines()[-1]
-    assert said.startswith("Error: "), done.stderr
-    return said
+    reported = done.stderr.splitlines()[-1]
+    assert reported.startswith("Error: "), done.stderr
+    return reported
 
 
 def open_to_others(folder: Path) -> list[Path]:
     """Return files that other users of the machine can read."""
-    return [each for each in (folder, *folder.rglob("*")) if each.stat().st_mode & 0o077]
+    return [item for item in (folder, *folder.rglob("*")) if item.stat().st_mode & 0o077]
 
 
 async def send(ann: Client, channel: int, data: bytes | None) -> dict[str, Any]:
     path = f"/channels/{channel}/messages"
     if data is None:
-        answer = await ann.post(path, {"content": "words only"})
+        response = await ann.post(path, {"content": "words only"})
     else:
         form = aiohttp.FormData(default_to_multipart=True)
         form.add_field("files[0]", data, filename="f.bin")
         form.add_field("payload_json", json.dumps({"content": hashlib.sha256(data).hexdigest()}))
-        answer = await ann.call("POST", path, data=form)
-    assert answer.status == 200, answer.body
-    return answer.body
+        response = await ann.call("POST", path, data=form)
+    assert response.status == 200, response.body
+    return response.body
 
 
 async def history(ann: Client, channel: int) -> dict[str, dict[str, Any]]:
@@ -98,9 +98,9 @@ async def history(ann: Client, channel: int) -> dict[str, dict[str, Any]]:
 
 async def found_again(reader: Client, path: str) -> bool:
     """Return whether the search index is ready and finds messages."""
-    answer = await reader.get(path)
-    assert answer.status == 202 or answer.body["total_results"] >= 1
-    return answer.status == 200
+    response = await reader.get(path)
+    assert response.status == 202 or response.body["total_results"] >= 1
+    return response.status == 200
 
 
 async def test_a_backup_under_load_can_be_restored_elsewhere(
@@ -126,20 +126,20 @@ async def test_a_backup_under_load_can_be_restored_elsewhere(
     assert (await ann.delete(f"/channels/{channel}/messages/{gone['id']}")).status == 204
     before = answered[1:]
     backup = tmp_path / "backup"
-    said = await asyncio.to_thread(made, server.data, "backup", backup)
+    output = await asyncio.to_thread(made, server.data, "backup", backup)
     more = len(answered) + 5
     await wait_until(lambda: len(answered) >= more)  # the load continues
     over.set()
     await asyncio.gather(*work)
-    assert 0 < said["barrier_ms"] < 10_000
-    assert said["lost"] == []
-    assert said["counts"]["messages"] >= len(before)
-    assert (said["counts"]["users"], said["counts"]["guilds"]) == (1, 1)
+    assert 0 < output["barrier_ms"] < 10_000
+    assert output["lost"] == []
+    assert output["counts"]["messages"] >= len(before)
+    assert (output["counts"]["users"], output["counts"]["guilds"]) == (1, 1)
     assert not (tmp_path / "backup.part").exists()
     assert open_to_others(backup) == []
 
     restored = await asyncio.to_thread(made, again.data, "restore", backup)
-    assert (restored["counts"], restored["left_out"]) == (said["counts"], [])
+    assert (restored["counts"], restored["left_out"]) == (output["counts"], [])
     checked = await asyncio.to_thread(hearth, "admin", "--data", again.data, "check")
     assert (checked.returncode, checked.stdout) == (0, "All is well.\n")
     await asyncio.to_thread(again.start)
@@ -147,8 +147,8 @@ async def test_a_backup_under_load_can_be_restored_elsewhere(
     try:
         found = await history(reader, channel)
         assert gone["id"] not in found
-        assert {each["id"] for each in before} <= found.keys()
-        assert len(found) == said["counts"]["messages"]
+        assert {item["id"] for item in before} <= found.keys()
+        assert len(found) == output["counts"]["messages"]
         files = 0
         async with aiohttp.ClientSession() as http:
             for message in found.values():
@@ -157,7 +157,7 @@ async def test_a_backup_under_load_can_be_restored_elsewhere(
                         assert got.status == 200
                         assert hashlib.sha256(await got.read()).hexdigest() == message["content"]
                     files += 1
-        assert files == said["counts"]["blobs"]
+        assert files == output["counts"]["blobs"]
         after = await send(reader, channel, b"after the restore")
         assert int(after["id"]) > max(map(int, found))
         login = await reader.post("/auth/login", {"login": "ann", "password": PASSWORD})
@@ -191,13 +191,13 @@ def backup(tmp_path_factory: pytest.TempPathFactory) -> Path:
         assert server.stop() == 0
     (folder / "data" / "tls").mkdir()
     (folder / "data" / "tls" / "ca.pem").write_text("a certificate")
-    said = made(folder / "data", "backup", folder / "backup")
-    assert (said["counts"]["messages"], said["counts"]["blobs"]) == (2, 2)
+    reported = made(folder / "data", "backup", folder / "backup")
+    assert (reported["counts"]["messages"], reported["counts"]["blobs"]) == (2, 2)
     return folder / "backup"
 
 
 def texts(path: Path) -> dict[str, bytes]:
-    return {str(each.relative_to(path)): each.read_bytes() for each in path.rglob("*.*")}
+    return {str(item.relative_to(path)): item.read_bytes() for item in path.rglob("*.*")}
 
 
 def test_restoring_needs_an_empty_directory(backup: Path, tmp_path: Path) -> None:
@@ -241,9 +241,9 @@ def test_damaged_files_can_be_omitted_from_a_restore(backup: Path, tmp_path: Pat
     shutil.copytree(backup, copy)
     file = sorted(copy.glob("blobs/*/*/*"))[0]
     file.write_bytes(file.read_bytes()[:-1])
-    said = expect_error("--data", data, "restore", copy)
-    assert file.name in said
-    assert "--without-damaged" in said
+    error = expect_error("--data", data, "restore", copy)
+    assert file.name in error
+    assert "--without-damaged" in error
     assert not data.exists()
     assert made(data, "restore", copy, "--without-damaged")["left_out"] == [file.name]
     (fault,) = json.loads(hearth("admin", "--data", data, "--json", "check").stdout)["faults"]
@@ -258,12 +258,12 @@ def test_restoring_to_a_full_disk_is_rejected(backup: Path, tmp_path: Path) -> N
     made(data, "restore", backup)
     assert "Free at least" in expect_error("--data", data, "backup", target, **much)
     # A limit on the file size stops the process as a disk quota does.
-    for words in (
+    for args in (
         ("--data", tmp_path / "b", "restore", backup),
         ("--data", data, "backup", target),
     ):
         done = subprocess.run(
-            [sys.executable, "-m", "hearth", "admin", *map(str, words)],
+            [sys.executable, "-m", "hearth", "admin", *map(str, args)],
             preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (100_000, 100_000)),
             capture_output=True,
             text=True,
@@ -361,10 +361,10 @@ async def test_backups_share_unchanged_files(server: Server, ann: Client, tmp_pa
     await asyncio.to_thread(made, server.data, "backup", first)
     assert all(place(first, name).samefile(place(server.data, name)) for name in digests)
     place(server.data, digests[0]).unlink()
-    said = await asyncio.to_thread(made, server.data, "backup", tmp_path / "alone")
-    assert (said["lost"], said["counts"]["blobs"]) == ([digests[0]], 1)
-    said = await asyncio.to_thread(made, server.data, "backup", second, "--previous", first)
-    assert (said["lost"], said["replaced"], said["counts"]["blobs"]) == ([], [digests[0]], 2)
+    output = await asyncio.to_thread(made, server.data, "backup", tmp_path / "alone")
+    assert (output["lost"], output["counts"]["blobs"]) == ([digests[0]], 1)
+    output = await asyncio.to_thread(made, server.data, "backup", second, "--previous", first)
+    assert (output["lost"], output["replaced"], output["counts"]["blobs"]) == ([], [digests[0]], 2)
     assert (await asyncio.to_thread(made, tmp_path / "data2", "restore", second))["left_out"] == []
     (entry, *_) = (await asyncio.to_thread(made, server.data, "log"))["entries"]
     assert (entry["action"], entry["uid"]) == ("create_backup", os.getuid())

@@ -119,7 +119,7 @@ async def back_up(server: Server, place: Path | dict[str, Any]) -> dict[str, str
 
 
 def files_in(folder: Path) -> dict[Path, bytes]:
-    return {each: each.read_bytes() for each in folder.rglob("*") if each.is_file()}
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
 def people(data: Path) -> str:
@@ -212,7 +212,7 @@ def test_the_newer_log_wins_in_data_of_any_version(tmp_path: Path, is_early: boo
             carry_operator_log(readonly_uri(new), old)
         other.execute("DROP TRIGGER no")
     assert carry_operator_log(readonly_uri(new), old)
-    entries = {each.id: each for each in read_log_entries(immutable_uri(old)) or ()}
+    entries = {item.id: item for item in read_log_entries(immutable_uri(old)) or ()}
     assert entries[1009].action == "true"
     assert "Read it" in entries[7].action + entries[7].summary
     new.write_bytes(b"damaged" * 1000)
@@ -231,7 +231,7 @@ def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> 
     shutil.copy(old, again := tmp_path / "again.db")
     for newer, older in ((new, old), (old, again)):
         assert carry_operator_log(readonly_uri(newer), older)
-        summaries = {each.id: each.summary for each in read_log_entries(readonly_uri(older)) or ()}
+        summaries = {item.id: item.summary for item in read_log_entries(readonly_uri(older)) or ()}
         assert summaries[7] == f"Read (by account {bob})"
 
 
@@ -298,11 +298,11 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     wanted = {"server.name": "Hearth", "backups.place": str(tmp_path / "place"), **later}
     assert {name: shown[name]["value"] for name in wanted} == wanted
     assert logged(server)[0] == f"Replace all data by the backup {first['backup']}"
-    assert any("Later" in each for each in logged(server))
+    assert any("Later" in item for item in logged(server))
     assert await run_task(server, "check") == await run_task(server, "backup") == []
     assert files_in(copy) == archived
     written = [*files_in(server.data).values(), server.log.read_bytes()]
-    assert not any(first["key"].encode() in each for each in written)
+    assert not any(first["key"].encode() in item for item in written)
     (kept,) = map(Path, recovery["kept"])
     assert "bob" in people(kept)
     assert await step(server, "delete_kept") == ""
@@ -326,9 +326,9 @@ async def test_a_server_without_a_destination_restores_twice_from_a_copy_with_da
         txn.put(key, stored[:-1] + bytes([stored[-1] ^ 1]))
     first = await back_up(server.start(), tmp_path / "place")
     server.admin_call("delete_user", {"user": "cat"})
-    said = await step(server, "test_key", **first)
-    assert "This key restores" in said
-    assert "damaged before the backup: 1." in said
+    reported = await step(server, "test_key", **first)
+    assert "This key restores" in reported
+    assert "damaged before the backup: 1." in reported
     change_settings(server, {"backups.place": None})
     archived = files_in(copy := shutil.copytree(tmp_path / "place", tmp_path / "copy"))
     for place in ({"backups.place": str(copy)}, {}):
@@ -350,12 +350,12 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     first = await back_up(lost, tmp_path / "place")
     assert lost.stop() == 0
     before = files_in((tmp_path / "place").rename(place))
-    asked = {**first, "place": {"backups.place": str(place)}}
+    request = {**first, "place": {"backups.place": str(place)}}
 
     full = start("full", HEARTH_STORAGE_RESERVE_BYTES=str(shutil.disk_usage(place).free - 10**8))
     record = next(place.glob("backups/2*.json"))
     record.write_bytes(before[record].replace(b'"file_bytes": ', b'"file_bytes": 10000000000'))
-    assert "too little space" in await step(full, "prepare", **asked)
+    assert "too little space" in await step(full, "prepare", **request)
     record.write_bytes(before[record])
     assert full.stop() == 0
 
@@ -363,23 +363,23 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     server.create_user("newcomer")
     assert "no backups in" in await step(server, "find", place={"backups.place": str(tmp_path)})
     assert "not a private key" in await step(
-        server, "prepare", **asked | {"key": first["key"][:-1]}
+        server, "prepare", **request | {"key": first["key"][:-1]}
     )
     assert "does not open" in await step(
-        server, "prepare", **asked | {"key": generate_private_key()}
+        server, "prepare", **request | {"key": generate_private_key()}
     )
     archive, file = next(place.glob("backups/*.age")), next(place.glob("files/*/*.age"))
     archive.write_bytes(before[archive][:-1])
-    assert "is damaged" in await step(server, "prepare", **asked)
+    assert "is damaged" in await step(server, "prepare", **request)
     assert not any(server.data.glob("restore*"))
     archive.write_bytes(before[archive])
     file.unlink()
-    assert "damaged or missing" in await step(server, "test_key", **asked)
-    assert await step(server, "prepare", **asked) == ""
+    assert "damaged or missing" in await step(server, "test_key", **request)
+    assert await step(server, "prepare", **request) == ""
     assert server.admin_call("show_server")["machine"]["recovery"]["prepared"]["damaged_files"] == 1
     file.write_bytes(before[file])
 
-    assert await step(server, "prepare", **asked) == ""
+    assert await step(server, "prepare", **request) == ""
     await run_restarting_step(server, "restore", **confirmation(server))
     assert await history(server, lived) == [*TEXTS, *FILES]
     (alert,) = (await wait_for_state(server, lambda state: state["alerts"]))["alerts"]
@@ -412,7 +412,7 @@ async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     await run_restarting_step(server, "restore", **confirmation(server))
     assert "ann" in people(server.data)
     assert files_in(server.data / "tls") == certificates
-    assert not any(bucket.secret in each for each in logged(server))
+    assert not any(bucket.secret in entry for entry in logged(server))
     assert await run_task(server, "take_over") == []
 
 
@@ -503,7 +503,7 @@ async def test_the_console_rolls_an_upgrade_back(
         wanted |= {"server.name": "Early" if migration else "Later"}
         assert {name: shown[name]["value"] for name in wanted} == wanted
         assert logged(server)[0] == "Roll the last upgrade back"
-        assert any("Later" in each for each in logged(server))
+        assert any("Later" in entry for entry in logged(server))
         last = state["machine"]["recovery"]["last"]
         assert (last["returned"], last["log_lost"]) == ([], False)
     finally:
@@ -555,6 +555,6 @@ async def test_a_start_completes_a_killed_rollback_of_the_console(
             assert last is None
         if killed == "by hand":
             assert await step(server, "delete_kept") == ""
-        assert any("Later" in each for each in logged(server))
+        assert any("Later" in item for item in logged(server))
     finally:
         assert server.stop() == 0

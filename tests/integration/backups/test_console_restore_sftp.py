@@ -61,7 +61,7 @@ async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, st
     assert place["backups.sftp_host_keys"][0] in await step(server, "find", place=unknown)
     assert await step(server, "find", place=place) == ""
     found = server.admin_call("show_server")["tasks"]["find"]["value"]
-    assert [each["name"] for each in found] == [first["backup"]]
+    assert [item["name"] for item in found] == [first["backup"]]
 
     assert "127.0.0.1" in await step(server, "prepare", **first, place=wrong)
     assert not any(server.data.glob("restore*"))
@@ -73,7 +73,7 @@ async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, st
     assert files_in(sftp.home) == before
     assert await run_task(server, "take_over") == []
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2
-    assert not any(PASSWORD in each for each in (*logged(server), server.log.read_text()))
+    assert not any(PASSWORD in item for item in (*logged(server), server.log.read_text()))
 
 
 async def test_a_server_restores_with_the_ssh_key_of_its_settings(

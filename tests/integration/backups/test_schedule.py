@@ -122,11 +122,11 @@ class BackupEnv:
 
 @pytest.fixture
 async def backup_env(tmp_path: Path) -> AsyncIterator[BackupEnv]:
-    made = BackupEnv(tmp_path)
-    yield made
-    for client in made.clients:
+    env = BackupEnv(tmp_path)
+    yield env
+    for client in env.clients:
         await client.close()
-    for server in made.servers:
+    for server in env.servers:
         if server.process is not None:
             server.kill()
 
@@ -149,13 +149,13 @@ async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(
     (backup,) = done("list", "--place", backup_env.place)["backups"]
     assert (backup["files"], backup["faults"]) == (1, [])
     assert open_to_others(backup_env.place) == []
-    assert [each.name for each in (server.data / "backups").iterdir()] == ["state.json"]
+    assert [path.name for path in (server.data / "backups").iterdir()] == ["state.json"]
 
     other = backup_env.root / "other.key"
     done("key", other)
     assert "exists already" in expect_error("key", backup_env.key)
-    words = ["--place", backup_env.place, "--data", backup_env.root / "again"]
-    assert "does not open" in expect_error("restore", *words, "--key", other)
+    args = ["--place", backup_env.place, "--data", backup_env.root / "again"]
+    assert "does not open" in expect_error("restore", *args, "--key", other)
     assert not (backup_env.root / "again").exists()
     assert (
         done("test", "--place", backup_env.place, "--key", backup_env.key)["counts"]["messages"]
@@ -175,7 +175,7 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
     server = backup_env.server = backup_env.start("data", **backup_env.env)
     with_place = dict(server.env)
     without = {name: value for name, value in with_place.items() if name not in backup_env.env}
-    told = server.data / "backups" / "off"
+    received = server.data / "backups" / "off"
 
     def restart(env: dict[str, str]) -> None:
         assert server.stop() == 0
@@ -193,14 +193,14 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
         {}
     )
     restart(without)
-    await wait_until(told.exists)
+    await wait_until(received.exists)
     assert "trouble: The running server makes no backups" in await doctor(backup_env.env)
     restart(without)
     assert "Backups have stopped" in backup_env.alerts()["backup-off"]
     restart(with_place)
     await wait_until(lambda: not backup_env.alerts())
     restart(without)
-    await wait_until(told.exists)
+    await wait_until(received.exists)
     assert server.admin_call("delete_alert", {"key": "backup-off"})["found"]
     restart(without)
     assert "makes no backups by itself" in await doctor({})
@@ -221,9 +221,11 @@ def test_the_command_that_a_restore_prints_takes_the_destination_over(
     assert server.stop() == 0
     for option, value in (("--config", file), ("--place", backup_env.place)):
         data = backup_env.root / f"again{option}"
-        said = hearth("backups", "restore", option, value, "--key", backup_env.key, "--data", data)
-        assert said.returncode == 0, said
-        words = shlex.split(said.stdout.partition(": hearth backups ")[2].splitlines()[0])
+        output = hearth(
+            "backups", "restore", option, value, "--key", backup_env.key, "--data", data
+        )
+        assert output.returncode == 0, output
+        words = shlex.split(output.stdout.partition(": hearth backups ")[2].splitlines()[0])
         assert ("FILE" in words) == (option == "--place")
         assert done(*(file if word == "FILE" else word for word in words))["backup"]
 
@@ -271,8 +273,8 @@ async def test_a_backup_that_hangs_ends_with_its_server(backup_env: BackupEnv) -
     os.mkfifo(pipe)
 
     async def hanging() -> "tuple[asyncio.Task[subprocess.CompletedProcess[str]], int]":
-        words = "backups", "run", "--data", server.data
-        running = asyncio.create_task(asyncio.to_thread(hearth, *words))
+        args = "backups", "run", "--data", server.data
+        running = asyncio.create_task(asyncio.to_thread(hearth, *args))
         await wait_until(lambda: (server.data / "backups" / "work").exists())
         pid = backup_env.process()
         assert pid is not None
@@ -330,12 +332,12 @@ async def test_a_small_disk_for_backups_is_not_filled(backup_env: BackupEnv) -> 
     server.start()
     done("run", "--data", server.data)
     assert server.process is not None
-    place = Path(f"/proc/{server.process.pid}/root{backup_env.place}")
-    before = everything(place)
+    path = Path(f"/proc/{server.process.pid}/root{backup_env.place}")
+    before = everything(path)
     await send(backup_env.ann, backup_env.channel, random.Random(2).randbytes(900_000))
     assert "too little space" in expect_error("run", "--data", server.data)
     assert "too little space" in backup_env.alerts()["backup"]
-    assert everything(place) == before != set()
+    assert everything(path) == before != set()
     await send(backup_env.ann, backup_env.channel, None)
 
 

@@ -81,7 +81,7 @@ async def test_files_go_both_ways_and_an_ephemeral_answer_has_one_reader(
     option = {"type": 11, "name": "file", "description": "A file"}
     wish = {"name": "read", "description": "Read", "options": [option]}
     command = (await bot.post(f"/applications/{bot.id}/commands", wish)).body
-    gateways = [await each.connect() for each in (bot, guild_env.ann, guild_env.bob)]
+    gateways = [await item.connect() for item in (bot, guild_env.ann, guild_env.bob)]
     data = {"id": command["id"], "version": command["version"], "options": [option | {"value": 0}]}
     body = {"type": 2, "application_id": bot.id, "channel_id": guild_env.channel, "data": data}
     sent = await guild_env.bob.call(
@@ -147,12 +147,12 @@ class Endpoint:
     @asynccontextmanager
     async def running(cls, bot: Client) -> AsyncIterator["Endpoint"]:
         """Listen on `PORT` during the block."""
-        made = cls(bot, (await bot.get("/applications/@me")).body["verify_key"])
-        runner = web.ServerRunner(web.Server(made.handle))
+        instance = cls(bot, (await bot.get("/applications/@me")).body["verify_key"])
+        runner = web.ServerRunner(web.Server(instance.handle))
         await runner.setup()
         try:
             await web.TCPSite(runner, "127.0.0.1", PORT).start()
-            yield made
+            yield instance
         finally:
             await runner.cleanup()
 
@@ -250,9 +250,9 @@ async def hasty(tmp_path: Path) -> AsyncIterator[GuildEnv]:
     running = Server(
         tmp_path / "data", HEARTH_SERVER_WORKERS="2", HEARTH_INTERACTIONS_ANSWER_SECONDS="3"
     ).start()
-    made = GuildEnv(running)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(running)
+    yield env
+    for client in env.clients:
         await client.close()
     assert running.stop() == 0
 
@@ -267,5 +267,5 @@ async def test_a_rejected_answer_is_not_logged_as_silence(hasty: GuildEnv) -> No
     wrong = {"type": 4, "data": {"embeds": [{"title": "x" * 257}]}}
     assert (await bot.post(callback(got), wrong)).status == 400
     assert not (await hasty.bob.event("INTERACTION_FAILURE"))["offline"]
-    reasons = {each["subject"]: each["reason"] for each in await logged(hasty, bot, 2)}
+    reasons = {entry["subject"]: entry["reason"] for entry in await logged(hasty, bot, 2)}
     assert reasons["Component b"] == "The bot responded, but its response was rejected."

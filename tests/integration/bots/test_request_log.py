@@ -30,9 +30,9 @@ async def logged(guild_env: GuildEnv, bot: Client, refusals: int) -> list[dict[s
 
     async def is_whole() -> bool:
         await asyncio.sleep(0.25)  # Faster polling would reach the rate limit.
-        answer = await guild_env.ann.get(f"/applications/{bot.id}/request-log")
-        found[:] = answer.body if answer.status == 200 else []
-        return sum(each["count"] for each in found) >= refusals
+        response = await guild_env.ann.get(f"/applications/{bot.id}/request-log")
+        found[:] = response.body if response.status == 200 else []
+        return sum(item["count"] for item in found) >= refusals
 
     await poll_until(is_whole)
     return found
@@ -50,7 +50,7 @@ async def test_rejected_requests_are_explained_without_secrets(guild_env: GuildE
     await guild_env.bob.get(f"/guilds/{guild_env.guild}/bans")
 
     log = await logged(guild_env, bot, 11)
-    by_subject = {each["subject"]: each for each in log}
+    by_subject = {entry["subject"]: entry for entry in log}
     assert len(by_subject) == len(log) == 4
     bans = by_subject[f"GET /guilds/{guild_env.guild}/bans"]
     assert (bans["count"], bans["code"], bans["details"]) == (8, 50013, ["BAN_MEMBERS"])
@@ -111,10 +111,10 @@ async def test_rejected_answers_to_interactions_are_logged(guild_env: GuildEnv) 
         await nobody.post(path, {"type": 4, "data": {"content": content}})
 
     log = await logged(guild_env, bot, 2)
-    assert {(each["source"], each["subject"]) for each in log} == {
+    assert {(entry["source"], entry["subject"]) for entry in log} == {
         ("interaction", f"POST /interactions/{interaction['id']}/…/callback")
     }
-    fields = {each["code"]: [line.partition(":")[0] for line in each["details"]] for each in log}
+    fields = {entry["code"]: [line.partition(":")[0] for line in entry["details"]] for entry in log}
     assert fields == {50035: ["data.content"], 40060: []}
 
 
@@ -129,7 +129,7 @@ async def test_rejected_access_tokens_are_logged(guild_env: GuildEnv) -> None:
     for path in ("/users/@me", "/users/@me/guilds", "/applications"):
         await guild_env.bob.get(path, headers={"Authorization": f"Bearer {token}"})
 
-    remedies = {each["subject"]: each["remedy"] for each in await logged(guild_env, bot, 2)}
+    remedies = {entry["subject"]: entry["remedy"] for entry in await logged(guild_env, bot, 2)}
     assert remedies.keys() == {"GET /users/@me/guilds", "GET /applications"}
     assert "OAuth2" in remedies["GET /applications"]
 
@@ -137,12 +137,12 @@ async def test_rejected_access_tokens_are_logged(guild_env: GuildEnv) -> None:
 async def test_images_of_an_application_are_served(guild_env: GuildEnv) -> None:
     bot = guild_env.bot(P.SEND_MESSAGES)
     images = {"icon": data_uri(still()), "cover_image": data_uri(still(width=20))}
-    shown = (await bot.patch("/applications/@me", images)).body
+    result = (await bot.patch("/applications/@me", images)).body
     wish = {"name": "tick", "image": data_uri(still())}
     emoji = (await bot.post(f"/applications/{bot.id}/emojis", wish)).body
-    assert shown["icon"] != shown["cover_image"]
-    paths = [f"app-icons/{bot.id}/{shown[name]}" for name in images]
+    assert result["icon"] != result["cover_image"]
+    paths = [f"app-icons/{bot.id}/{result[name]}" for name in images]
     assert bot.session is not None
     for path in (*paths, f"emojis/{emoji['id']}"):
-        async with bot.session.get(f"{guild_env.server.url}/cdn/{path}.png") as answer:
-            assert (answer.status, answer.content_type) == (200, "image/png")
+        async with bot.session.get(f"{guild_env.server.url}/cdn/{path}.png") as response:
+            assert (response.status, response.content_type) == (200, "image/png")

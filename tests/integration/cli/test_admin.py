@@ -30,24 +30,24 @@ def admin(data: Path, *words: str | int, stdin: str | None = None) -> dict[str, 
     """Return the JSON that `hearth admin WORDS --json` prints, and check that there is text output
     too.
     """
-    code, said = run(data, *words, "--json", stdin=stdin)
-    assert code == 0, said
-    assert len(said.splitlines()) == 1
-    return json.loads(said)
+    code, reported = run(data, *words, "--json", stdin=stdin)
+    assert code == 0, reported
+    assert len(reported.splitlines()) == 1
+    return json.loads(reported)
 
 
 def shown(data: Path, *words: str | int) -> str:
     """Return the text output of a reading command."""
-    code, said = run(data, *words)
-    assert code == 0, said
-    return said
+    code, reported = run(data, *words)
+    assert code == 0, reported
+    return reported
 
 
 def expect_error(data: Path, *words: str | int) -> str:
     """Return the error message of a command."""
-    code, said = run(data, *words)
-    assert code == 1, said
-    return said.splitlines()[-1].removeprefix("Error: ")
+    code, reported = run(data, *words)
+    assert code == 1, reported
+    return reported.splitlines()[-1].removeprefix("Error: ")
 
 
 @pytest.fixture(params=["with a server", "without a server"])
@@ -80,7 +80,7 @@ def test_user_commands(data: Path) -> None:
     ]
     assert users[0].keys() == {"id", "username", "state", "created_at"}
     rest = admin(data, "user", "list", "--after", users[0]["id"], "--limit", 1)["users"]
-    assert [each["username"] for each in rest] == ["bob"]
+    assert [item["username"] for item in rest] == ["bob"]
     assert "bob active" in shown(data, "user", "list")
     ann = admin(data, "user", "show", "ann")
     assert ann["guilds"] == [{"id": ann["guilds"][0]["id"], "name": "Den", "owner": True}]
@@ -124,10 +124,10 @@ def test_guild_commands(data: Path) -> None:
     assert "Den: 3 members" in shown(data, "guild", "list")
     details = admin(data, "guild", "show", "Den")
     assert details["owner"] == "ann"
-    assert {each["name"] for each in details["channel_list"]} >= {"general", "General"}
-    told = shown(data, "guild", "show", guild_env["id"])
-    assert "of ann" in told
-    assert " general (text)" in told
+    assert {item["name"] for item in details["channel_list"]} >= {"general", "General"}
+    received = shown(data, "guild", "show", guild_env["id"])
+    assert "of ann" in received
+    assert " general (text)" in received
     members = admin(data, "guild", "members", "Den")["members"]
     assert [member["user"]["username"] for member in members] == ["ann", "bob", "pinger"]
     assert "bob since" in shown(data, "guild", "members", "Den", "--limit", 2)
@@ -146,9 +146,9 @@ def test_guild_commands(data: Path) -> None:
 
 def test_invite_role_and_ban_commands(data: Path) -> None:
     channel = next(
-        each["id"]
-        for each in admin(data, "guild", "show", "Den")["channel_list"]
-        if each["name"] == "general"
+        item["id"]
+        for item in admin(data, "guild", "show", "Den")["channel_list"]
+        if item["name"] == "general"
     )
     code = admin(data, "invite", "create", channel, "--max-age", 0, "--max-uses", 3)["id"]
     (invite,) = admin(data, "invite", "list", "Den")["invites"]
@@ -205,15 +205,15 @@ def test_sizes_are_printed_with_units(count: int, text: str) -> None:
 
 def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
     """Users confirm with yes or no. Scripts and `--yes` need no confirmation."""
-    words = [sys.executable, "-m", "hearth", "admin", "--data", str(data), "guild", "delete", "Den"]
+    args = [sys.executable, "-m", "hearth", "admin", "--data", str(data), "guild", "delete", "Den"]
     controller, terminal = pty.openpty()
     try:
         os.write(controller, b"n\n")
-        done = subprocess.run(words, stdin=terminal, capture_output=True, text=True, check=False)
+        done = subprocess.run(args, stdin=terminal, capture_output=True, text=True, check=False)
         assert done.returncode == 1
         assert "Delete Den with all its channels and messages permanently? [y/N]" in done.stderr
         assert len(admin(data, "guild", "list")["guilds"]) == 1
-        done = subprocess.run([*words, "--yes"], stdin=terminal, capture_output=True, check=False)
+        done = subprocess.run([*args, "--yes"], stdin=terminal, capture_output=True, check=False)
         assert done.returncode == 0
     finally:
         os.close(controller)
@@ -225,12 +225,14 @@ def test_deleting_asks_for_confirmation_in_a_terminal(data: Path) -> None:
 async def test_members_get_events_about_changes_by_the_operator(guild_env: GuildEnv) -> None:
     """Changes by the operator send the same events as changes by members."""
     server, guild = guild_env.server, guild_env.guild
-    made = await guild_env.ann.post(f"/guilds/{guild}/roles", {"name": "mods", "permissions": "0"})
+    created = await guild_env.ann.post(
+        f"/guilds/{guild}/roles", {"name": "mods", "permissions": "0"}
+    )
     bob = await guild_env.bob.connect()
     server.admin_call(
         "grant_role", {"guild": str(guild), "user": guild_env.bob.name, "role": "mods"}
     )
-    assert (await bob.event("GUILD_MEMBER_UPDATE"))["roles"] == [made.body["id"]]
+    assert (await bob.event("GUILD_MEMBER_UPDATE"))["roles"] == [created.body["id"]]
     server.admin_call(
         "revoke_role", {"guild": str(guild), "user": guild_env.bob.name, "role": "mods"}
     )
@@ -277,7 +279,7 @@ async def test_members_get_events_about_changes_by_the_operator(guild_env: Guild
     server.admin_call("delete_message_as_operator", named)
     assert (await bob.event("MESSAGE_DELETE"))["id"] == message["id"]
     log = (await guild_env.ann.get(f"/guilds/{guild}/audit-logs")).body["audit_log_entries"]
-    nobodys = [each["action_type"] for each in log if each["user_id"] is None]
+    nobodys = [entry["action_type"] for entry in log if entry["user_id"] is None]
     assert nobodys[:4] == [72, 92, 62, 25]
     server.admin_call("end_sessions", {"user": guild_env.bob.name})
     assert await bob.closed() == 4004
@@ -287,14 +289,16 @@ async def test_members_get_events_about_changes_by_the_operator(guild_env: Guild
 async def test_access_to_private_messages_is_logged(guild_env: GuildEnv) -> None:
     """The operator log has both entries. There is no audit log, because a DM has none."""
     server = guild_env.server
-    made = await guild_env.ann.post("/users/@me/channels", {"recipient_id": str(guild_env.bob.id)})
-    dm = made.body["id"]
+    created = await guild_env.ann.post(
+        "/users/@me/channels", {"recipient_id": str(guild_env.bob.id)}
+    )
+    dm = created.body["id"]
     sent = (await guild_env.ann.post(f"/channels/{dm}/messages", {"content": "in private"})).body
     named = {"channel": dm, "message": sent["id"]}
     value = server.admin_call("show_message", named)
     assert (value["private"], value["message"]["content"]) == (True, "in private")
-    code, said = run(server.data, "message", "show", dm, sent["id"])
-    assert (code, "private" in said.splitlines()[0]) == (0, True)
+    code, reported = run(server.data, "message", "show", dm, sent["id"])
+    assert (code, "private" in reported.splitlines()[0]) == (0, True)
     assert run(server.data, "message", "delete", dm, sent["id"])[0] == 0
     assert (await guild_env.ann.get(f"/channels/{dm}/messages")).body == []
     assert "no such message" in run(server.data, "message", "show", dm, sent["id"])[1]

@@ -63,8 +63,8 @@ def test_commands_print_stable_json(data: Path) -> None:
     assert (
         admin(data, "guild", "join", guild["id"], bob["id"]) == {}
     )  # repeating the command changes nothing
-    words = ("--owner", ann["id"], "--guild", "Den", "--permissions", 8)
-    bot = admin(data, "bot", "create", "Pinger", *words)
+    args = ("--owner", ann["id"], "--guild", "Den", "--permissions", 8)
+    bot = admin(data, "bot", "create", "Pinger", *args)
     assert bot.keys() == {"application_id", "user_id", "token"}
     why = admin(data, "why", "bob", "general", "SEND_MESSAGES")
     assert why["allowed"] is True
@@ -94,19 +94,19 @@ def test_wrong_arguments_are_rejected_with_a_reason(tmp_path: Path) -> None:
 
 
 async def test_why_explains_a_permission(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.put(
+    response = await guild_env.ann.put(
         f"/channels/{guild_env.channel}/permissions/{guild_env.bob.id}",
         {"type": 1, "deny": str(1 << 11), "allow": "0"},
     )
-    assert answer.status == 204
-    words = (guild_env.bob.name, str(guild_env.channel), "SEND_MESSAGES")
-    done = await asyncio.to_thread(hearth, "admin", "--data", guild_env.server.data, "why", *words)
+    assert response.status == 204
+    args = (guild_env.bob.name, str(guild_env.channel), "SEND_MESSAGES")
+    done = await asyncio.to_thread(hearth, "admin", "--data", guild_env.server.data, "why", *args)
     assert done.returncode == 0
     lines = done.stdout.splitlines()
     assert len(lines) >= 2
     assert "SEND_MESSAGES" in done.stdout
     assert "overwrite" in done.stdout
-    why = await asyncio.to_thread(admin, guild_env.server.data, "why", *words)
+    why = await asyncio.to_thread(admin, guild_env.server.data, "why", *args)
     assert (why["allowed"], why["because"]) == (False, lines)
 
 
@@ -116,11 +116,11 @@ async def test_changes_by_the_operator_are_announced_at_once(guild_env: GuildEnv
     run, data = asyncio.to_thread, guild_env.server.data
     await run(admin, data, "guild", "join", guild_env.guild, cat.name)
     assert (await gateway.event("GUILD_CREATE"))["id"] == str(guild_env.guild)
-    made = await run(
+    created = await run(
         admin, data, "bot", "create", f"bot-of-{cat.name}", "--owner", guild_env.ann.name,
         "--guild", guild_env.guild, "--permissions", 1 << 11,
     )  # fmt: skip
-    bot = Client(guild_env.server, int(made["user_id"]), made["token"], name="bot", bot=True)
+    bot = Client(guild_env.server, int(created["user_id"]), created["token"], name="bot", bot=True)
     guild_env.clients.append(bot)
     assert (await guild_env.say(bot, "pong"))["author"]["bot"] is True
     token = (await run(admin, data, "user", "token", guild_env.ann.id))["token"]
@@ -130,7 +130,7 @@ async def test_changes_by_the_operator_are_announced_at_once(guild_env: GuildEnv
     # Only the operator sees new tokens. The log does not contain them.
     log = guild_env.server.log.read_text()
     assert token not in log
-    assert made["token"] not in log
+    assert created["token"] not in log
 
 
 def test_only_the_operator_can_use_the_socket(server: Server) -> None:
@@ -204,10 +204,10 @@ def test_commands_work_after_a_crash(tmp_path: Path) -> None:
 def test_the_data_directory_can_come_from_environment_or_file(tmp_path: Path) -> None:
     file = tmp_path / "hearth.toml"
     file.write_text(f"[server]\ndata = '{tmp_path / 'file'}'\n")
-    words = ("user", "create", "ann", "--password-stdin", "--json")
-    assert hearth("admin", "--config", file, *words, stdin=PASSWORD).returncode == 0
+    args = ("user", "create", "ann", "--password-stdin", "--json")
+    assert hearth("admin", "--config", file, *args, stdin=PASSWORD).returncode == 0
     variable = {"HEARTH_SERVER_DATA": str(tmp_path / "environment")}
-    assert hearth("admin", "--config", file, *words, stdin=PASSWORD, **variable).returncode == 0
+    assert hearth("admin", "--config", file, *args, stdin=PASSWORD, **variable).returncode == 0
     assert {path.name for path in tmp_path.iterdir() if path.is_dir()} == {"file", "environment"}
     # Both options can also stand behind the command.
     listed = [
@@ -219,18 +219,20 @@ def test_the_data_directory_can_come_from_environment_or_file(tmp_path: Path) ->
 
 def test_help_and_version_are_printed() -> None:
     assert hearth("--version").stdout.strip().endswith(__version__)
-    said = hearth("--help")
-    assert said.returncode == 0
-    assert "serve" in said.stdout
-    assert "admin" in said.stdout
+    output = hearth("--help")
+    assert output.returncode == 0
+    assert "serve" in output.stdout
+    assert "admin" in output.stdout
     assert hearth("admin", "user", "fly").returncode == 2
 
 
 async def test_reading_messages_is_logged(guild_env: GuildEnv) -> None:
     data = guild_env.server.data
     await guild_env.say(guild_env.ann, "in public")
-    made = await guild_env.ann.post("/users/@me/channels", {"recipient_id": str(guild_env.bob.id)})
-    dm = made.body["id"]
+    created = await guild_env.ann.post(
+        "/users/@me/channels", {"recipient_id": str(guild_env.bob.id)}
+    )
+    dm = created.body["id"]
     await guild_env.ann.post(f"/channels/{dm}/messages", {"content": "in private"})
 
     def look() -> None:

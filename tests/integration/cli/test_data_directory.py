@@ -36,8 +36,8 @@ WITHOUT_DATA = {"proxy", "backups key", "backups list", "doctor sso"}
 def leaves(command: click.Command, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
     """Return every command that is not a group."""
     if isinstance(command, click.Group):
-        for name, each in command.commands.items():
-            yield from leaves(each, (*path, name))
+        for name, item in command.commands.items():
+            yield from leaves(item, (*path, name))
     else:
         yield path
 
@@ -122,8 +122,8 @@ async def test_messages_cannot_imitate_other_output(guild_env: GuildEnv) -> None
 )
 def test_a_password_file_from_windows_works(password: bytes, said: str, tmp_path: Path) -> None:
     """The first user can log in, so that the byte-order mark is not part of the password."""
-    words = ["admin", "--data", str(tmp_path / "data"), "user", "create", "Ann", "--password-stdin"]
-    done = CliRunner().invoke(main, words, input=password)
+    args = ["admin", "--data", str(tmp_path / "data"), "user", "create", "Ann", "--password-stdin"]
+    done = CliRunner().invoke(main, args, input=password)
     assert (done.exit_code, said in done.output) == (1 if said else 0, True), done.output
     if not said:
         server = Server(tmp_path / "data").start()
@@ -269,6 +269,6 @@ def test_an_error_about_file_permissions_names_the_owner(service: int, tmp_path:
         os._exit(0)
     os.close(writing)
     os.waitpid(child, 0)
-    said = os.read(reading, 10_000).decode()
+    reported = os.read(reading, 10_000).decode()
     os.close(reading)
-    assert "Permission denied. It belongs to root: run the command as root" in said, said
+    assert "Permission denied. It belongs to root: run the command as root" in reported, reported

@@ -73,9 +73,9 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
         assert box.tries == 0
     assert states(found, "server", "alerts", "ports", "mail", "voice") == ["ok"] * 5
     assert "operator add USER" in found["operators"][0]["todo"]
-    assert [found[each][0]["advice"] for each in ("operators", "backups")] == ["", "backups"]
+    assert [found[item][0]["advice"] for item in ("operators", "backups")] == ["", "backups"]
     about_tls = re.compile("There is no (TLS|HTTPS)").match
-    assert [k for k, v in found.items() for each in v if about_tls(each["text"])] == ["certificate"]
+    assert [k for k, v in found.items() for item in v if about_tls(item["text"])] == ["certificate"]
     assert {"certificate", "disk", "clock", "memory", "push", "versions"} < found.keys()
     assert not {"database", "messages", "counters", "cluster", "files"} & found.keys()
     # The test cannot choose the memory of its machine.
@@ -103,8 +103,8 @@ async def test_an_alert_reaches_operators_in_every_way(tmp_path: Path) -> None:
         await ann.connect()
         (alert,) = (await ann.event("SERVER_ALERTS_UPDATE"))["alerts"]
         assert alert["key"] == "disk-full"
-        async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as answer:
-            lines = (await answer.text()).splitlines()
+        async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as response:
+            lines = (await response.text()).splitlines()
         assert [line[-2:] for line in lines if line.startswith("hearth_alerts")] == [" 1"]
         assert bob.gateway is not None
         await bob.gateway.send(1, None)

@@ -22,12 +22,12 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 async def nodes(tmp_path: Path, s3: S3Server) -> AsyncIterator[list[Node]]:
-    made = await cluster(tmp_path, s3)
-    yield made
-    for each in made:
-        if each.process is not None:
-            each.kill()
-        assert not each.log.exists() or "Traceback" not in each.log.read_text()
+    created = await cluster(tmp_path, s3)
+    yield created
+    for item in created:
+        if item.process is not None:
+            item.kill()
+        assert not item.log.exists() or "Traceback" not in item.log.read_text()
 
 
 def shown(node: Node, pebble: pebbles.Pebble | None = None) -> bytes:
@@ -64,7 +64,7 @@ async def test_the_leader_orders_and_all_nodes_serve(
         front, second, third, late = nodes
         front.env["HEARTH_CLUSTER_ROLES"] = "gateway,rest"
         await start(front, second)
-        await wait_until(lambda: all(shown(each, pebble) for each in (front, second)))
+        await wait_until(lambda: all(shown(item, pebble) for item in (front, second)))
         assert said(f"certificate issued challenge={kind}", second) == 1
         await wait_until(lambda: not (front.data / "challenge.pem").exists())
         certificate = shown(front)
@@ -105,9 +105,9 @@ async def test_a_new_leader_goes_on_renewing(tmp_path: Path, nodes: list[Node]) 
 
 
 async def test_a_certificate_from_files_alerts_near_its_end(nodes: list[Node]) -> None:
-    for each in nodes[:2]:
-        store(each.data, ending_in(3))
-        file = str(each.data / "tls/server.pem")
-        each.env |= {"HEARTH_TLS_CERTIFICATE": file, "HEARTH_TLS_KEY": file}
+    for node in nodes[:2]:
+        store(node.data, ending_in(3))
+        file = str(node.data / "tls/server.pem")
+        node.env |= {"HEARTH_TLS_CERTIFICATE": file, "HEARTH_TLS_KEY": file}
     await start(*nodes[:2])
     await wait_until(lambda: said("alert key=certificate", *nodes[:2]) > 0)

@@ -114,15 +114,15 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
                 await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
                 if not 0 < plan.lasts_s < GAP_S:
                     await wait_for_audio(
-                        callers, *(each.host for each in nodes if each is not node)
+                        callers, *(item.host for item in nodes if item is not node)
                     )
     except TimeoutError as error:
         raise AssertionError(f"no end of {plan!r}\n{traffic}") from error
     direct, proxied = callers[: len(nodes) - 1], callers[len(nodes) - 1 :]
     pauses = traffic.pause_s(node), *traffic.proxied_pauses_s()
-    gaps = [max(each.gap_s for each in some) for some in (direct, proxied)]
-    lost = traffic.lost(nodes) - traffic.lost([node]) + sum(each.returns for each in direct)
-    again = traffic.lost([crowd.proxy]) + sum(each.returns for each in proxied)
+    gaps = [max(item.gap_s for item in some) for some in (direct, proxied)]
+    lost = traffic.lost(nodes) - traffic.lost([node]) + sum(item.returns for item in direct)
+    again = traffic.lost([crowd.proxy]) + sum(item.returns for item in proxied)
     details = (
         "direct_writing_listening={:.1f}/{:.1f}/{:.1f} direct_proxied={:.1f}/{:.1f} ".format(
             *pauses, *gaps
@@ -159,7 +159,7 @@ async def test_the_other_nodes_go_on_without_the_leader(
 @pytest.mark.timeout(0)
 async def test_random_failures(crowd: ClusterGuild, capsys: pytest.CaptureFixture[str]) -> None:
     """The runs go on after a fault, so that one pass shows all faults."""
-    chosen = [int(each) for each in os.environ.get("HEARTH_SEEDS", "").split(",") if each]
+    chosen = [int(item) for item in os.environ.get("HEARTH_SEEDS", "").split(",") if item]
     results: dict[str, list[Result]] = {}
     failed: list[int] = []
     for seed in chosen or range(SEEDS):
@@ -182,7 +182,7 @@ async def test_random_failures(crowd: ClusterGuild, capsys: pytest.CaptureFixtur
                 kill(node)
         log_progress(capsys, f"seed={seed} {plan} for_s={plan.lasts_s:.1f} {report}")
     for name, its in sorted(results.items()):
-        text, sound = _span([each.pause_s for each in its]), _span([each.gap_s for each in its])
+        text, sound = _span([item.pause_s for item in its]), _span([item.gap_s for item in its])
         log_progress(capsys, f"{name} runs={len(its)} text: {text} sound: {sound}")
     assert not failed
 

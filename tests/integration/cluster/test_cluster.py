@@ -53,16 +53,16 @@ def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[
     """Start a cluster of three nodes. Another node is not started."""
     with ThreadPoolExecutor() as threads, ExitStack() as stack:
         folder = tmp_path_factory.mktemp("cluster")
-        made = threads.submit(asyncio.run, cluster(folder, s3)).result()
+        created = threads.submit(asyncio.run, cluster(folder, s3)).result()
         if namespaces.can_create_namespaces():
-            stack.callback(isolate_nodes(made).close)
-        made[0].start()
-        assert len([*threads.map(Node.start, made[1:3])]) == 2
-        yield made
-        for each in made:
-            if each.process is not None:
-                each.signal(signal.SIGCONT)
-                each.kill()
+            stack.callback(isolate_nodes(created).close)
+        created[0].start()
+        assert len([*threads.map(Node.start, created[1:3])]) == 2
+        yield created
+        for item in created:
+            if item.process is not None:
+                item.signal(signal.SIGCONT)
+                item.kill()
 
 
 @pytest.fixture
@@ -109,7 +109,7 @@ class RetryingWriter:
         """Return the texts of all messages, the oldest first."""
         page = await retry_at_leader(self.ann, self.nodes, "GET", f"{self.place}?limit=100")
         await self.ann.close()
-        return [each["content"] for each in reversed(page)]
+        return [item["content"] for item in reversed(page)]
 
 
 async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) -> None:
@@ -119,8 +119,8 @@ async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) 
         f"/channels/{(await retry_at_leader(ann, nodes, 'POST', place, json={'name': 't'}))['id']}"
     )
     talk.place = f"{thread}/messages"
-    said = await retry_at_leader(ann, nodes, "POST", talk.place, json={"content": "one"})
-    await retry_at_leader(ann, nodes, "PUT", f"{thread}/messages/pins/{said['id']}")
+    reported = await retry_at_leader(ann, nodes, "POST", talk.place, json={"content": "one"})
+    await retry_at_leader(ann, nodes, "PUT", f"{thread}/messages/pins/{reported['id']}")
     await retry_at_leader(ann, nodes, "PATCH", thread, json={"archived": True})
     # The next leader does not have the archived thread in memory.
     await asyncio.to_thread(first.kill)
@@ -182,9 +182,9 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
 async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     """The other nodes have its data exports, and a search index of their own."""
     talk = await RetryingWriter.begin(nodes)
-    said = ["heron", "heron two"]
-    for each in said:
-        await talk.say(each)
+    reported = ["heron", "heron two"]
+    for item in reported:
+        await talk.say(item)
     while (await talk.ann.post("/users/@me/harvest")).status == 503:
         await wait_connected(nodes)
     export = await wait_for_export(talk.ann)
@@ -200,8 +200,8 @@ async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     found: dict[str, Any] = {}
     while "messages" not in found:
         found = await retry_at_leader(talk.ann, nodes, "GET", f"{talk.place}/search?content=heron")
-    assert [each["content"] for [each] in found["messages"]] == said[::-1]
-    assert await talk.end() == [*said, "three"]
+    assert [item["content"] for [item] in found["messages"]] == reported[::-1]
+    assert await talk.end() == [*reported, "three"]
 
 
 async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list[Node]) -> None:
@@ -332,8 +332,8 @@ async def test_machines_without_the_key_or_a_name_cannot_join(
         assert fourth.stop() == 1
         return fourth.log.read_text()
 
-    said = await asyncio.to_thread(reason, HEARTH_CLUSTER_KEY="another-secret-text")
-    assert "key in section [cluster] differs" in said
+    output = await asyncio.to_thread(reason, HEARTH_CLUSTER_KEY="another-secret-text")
+    assert "key in section [cluster] differs" in output
     own = {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": name}
     assert f"has the name {name} already" in await asyncio.to_thread(reason, **own)
 
@@ -389,20 +389,20 @@ async def test_an_earlier_version_neither_joins_nor_takes_over(
     logged = [len(other.log.read_text()) for other in others]
 
     def logs() -> list[str]:
-        return [each.log.read_text()[at:] for each, at in zip(others, logged, strict=True)]
+        return [item.log.read_text()[at:] for item, at in zip(others, logged, strict=True)]
 
     run = partial(postgres.server().run, database=database)
     run("INSERT INTO _sqlite_migrations VALUES (9999, 'hearth', '9999_later', '')")
     try:
-        await wait_until(lambda: all("cannot take over; update it" in each for each in logs()))
+        await wait_until(lambda: all("cannot take over; update it" in item for item in logs()))
         await asyncio.to_thread(first.stop)
-        await wait_until(lambda: all("node=none" in each for each in logs()))
-        said = await asyncio.to_thread(start_refused, started[3], tmp_path)
-        assert "newer version of Hearth (9999_later). Install the version" in said
-        words = "cluster", "--data", others[0].data
-        shown = await asyncio.to_thread(hearth, *words, **others[0].env)
+        await wait_until(lambda: all("node=none" in item for item in logs()))
+        output = await asyncio.to_thread(start_refused, started[3], tmp_path)
+        assert "newer version of Hearth (9999_later). Install the version" in output
+        args = "cluster", "--data", others[0].data
+        shown = await asyncio.to_thread(hearth, *args, **others[0].env)
         assert "cannot take over: a newer version of Hearth" in shown.stdout
-        assert not any("is the leader now" in each for each in logs())
+        assert not any("is the leader now" in item for item in logs())
     finally:
         run("DELETE FROM _sqlite_migrations WHERE id = 9999")
     await wait_for_leader(others)

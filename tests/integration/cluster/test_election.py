@@ -75,6 +75,6 @@ async def test_another_node_replaces_the_leader() -> None:
     await left.ownership.close()
     assert not left.owns
     await wait_until(lambda: machines[0].owns)
-    assert [each.here for each in machines[0].told][-1]
-    await asyncio.gather(*(each.stop() for each in (left, *machines)))
+    assert [item.here for item in machines[0].told][-1]
+    await asyncio.gather(*(item.stop() for item in (left, *machines)))
     await places.close()

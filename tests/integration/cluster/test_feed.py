@@ -23,8 +23,8 @@ from tests.support.sizes import size
 
 @pytest.fixture
 async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 @pytest.mark.parametrize("is_earlier", [False, True])
@@ -43,7 +43,7 @@ async def test_a_worker_without_a_replica_gets_only_changes_and_mentions(
     await group.gateway_env.call("update_guild", ANN, {"name": "Other"}, guild_id=GUILD_ID)
     await worker.reconnect()
     needless = ["MESSAGE_CREATE", "TYPING_START"] if is_earlier else []
-    names = [each.events[0].name for each in heard if each.aggregate_id == GUILD_ID]
+    names = [event.events[0].name for event in heard if event.aggregate_id == GUILD_ID]
     assert names == [*needless, "MESSAGE_CREATE", "GUILD_UPDATE"]
 
 
@@ -58,7 +58,7 @@ async def test_a_new_leader_repeats_no_message_from_before_a_replica(
     await group.say("missed")
     await group.replace_leader()
     await worker.confirmed()
-    assert [event.message.content for each in heard for event in each.events] == ["missed"]
+    assert [event.message.content for item in heard for event in item.events] == ["missed"]
 
 
 @pytest.mark.parametrize("is_dropped", [False, True])
@@ -79,7 +79,7 @@ async def test_a_new_leader_follows_a_replica_once_it_loads_the_home(
     worker.runtime.bus.subscribe(heard.append)
     await group.say("one")
     await worker.reconnect()
-    assert [each.aggregate_id for each in heard if each.events] == (
+    assert [event.aggregate_id for event in heard if event.events] == (
         [] if is_dropped else [GUILD_ID]
     )
 
@@ -98,19 +98,19 @@ async def test_random_failures_lose_and_double_nothing(
     """Ann is in two guilds, and Bob in one of them. Each has a worker."""
     monkeypatch.setattr(feed, "FEW", 0)
     await group.gateway_env.guild(3000, ANN)
-    do, dice = group.gateway_env.call, random.Random(seed)
+    do, rng = group.gateway_env.call, random.Random(seed)
     own = id_of(await do("create_guild_channel", ANN, {"name": "own"}, guild_id=3000))
     chat = id_of(await do("create_dm", ANN, {"recipient_id": str(BOB)}))
     workers = [await group.follower(number) for number in (1, 2)]
     ann, bob = await workers[0].connect(ANN), await workers[1].connect(BOB)
     await group.say("first", chat)
-    for each in ann, bob:
-        await next_event(each, "MESSAGE_CREATE")
+    for item in ann, bob:
+        await next_event(item, "MESSAGE_CREATE")
     sent = []
     for number in range(40):
-        sent.append((str(number), dice.choice([TEXT, own, own, chat])))
+        sent.append((str(number), rng.choice([TEXT, own, own, chat])))
         await group.say(*sent[-1])
-        worker, luck = dice.choice(workers), dice.random()
+        worker, luck = rng.choice(workers), rng.random()
         if luck < 0.15:
             await group.replace_leader()
         elif luck < 0.3:

@@ -37,8 +37,8 @@ INVALID_SESSION = 9
 
 @pytest.fixture
 async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 @pytest.fixture
@@ -313,7 +313,7 @@ async def test_a_worker_gives_up_if_sessions_only_end(
 ) -> None:
     monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
     await group.gateway_env.guild(3000, CAT)
-    sessions = [(await worker.connect(each)).session for each in (ANN, BOB, CAT)]
+    sessions = [(await worker.connect(item)).session for item in (ANN, BOB, CAT)]
 
     async def refuse_slowly(_: bytes) -> None:
         worker.gateway.drop(sessions.pop())

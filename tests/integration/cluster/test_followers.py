@@ -38,8 +38,8 @@ INVALID_SESSION = 9
 
 @pytest.fixture
 async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 @pytest.fixture

@@ -46,8 +46,8 @@ def nodes(
         roles=("jobs", "jobs", "gateway,rest"),
         HEARTH_PREVIEWS_ENABLED="true",
         HEARTH_OUTSIDE_ALLOWED_HOSTS=f"127.0.0.1:{port}",
-    ) as made:
-        yield made
+    ) as created:
+        yield created
 
 
 async def _page(request: web.Request) -> web.Response:
@@ -141,12 +141,12 @@ async def jobs(nodes: list[Node], port: int) -> AsyncIterator[Jobs]:
         [web.get("/pages/{name}", _page), web.post("/fails-once/{channel}", fail_once)]
     )
     async with serve_app(service.app, port) as service.url:
-        made = await asyncio.to_thread(Jobs, nodes, service)
-        await made.guild_env.say(
-            made.guild_env.ann, "Hello"
+        created = await asyncio.to_thread(Jobs, nodes, service)
+        await created.guild_env.say(
+            created.guild_env.ann, "Hello"
         )  # A node opens its index with the second row.
-        yield made
-        for client in made.guild_env.clients:
+        yield created
+        for client in created.guild_env.clients:
             await client.close()
 
 
@@ -198,7 +198,7 @@ async def test_another_node_finds_all_that_the_leader_has_indexed(jobs: Jobs) ->
 async def test_the_index_of_every_node_is_rebuilt(jobs: Jobs) -> None:
     await jobs.guild_env.say(jobs.guild_env.ann, "quince")
     await jobs.helper_finds("quince", "quince")
-    builds = [each.log.read_text().count("search index built") for each in jobs.nodes[:2]]
+    builds = [item.log.read_text().count("search index built") for item in jobs.nodes[:2]]
     await asyncio.to_thread(jobs.nodes[2].admin_call, "rebuild_search")
     for node, before in zip(jobs.nodes, builds, strict=False):
         await wait_until(lambda: node.log.read_text().count("search index built") > before)  # noqa: B023
@@ -259,12 +259,15 @@ async def test_a_node_with_other_settings_declines(jobs: Jobs) -> None:
         await jobs.preview()
         await jobs.push()
         assert (await jobs.done("preview"), await jobs.done("push")) == (0, 0)
-        name, asked = (await jobs.helper()).data.name, jobs.nodes[2]
-        doctor = partial(hearth, "doctor", "cluster", "--data", asked.data, **asked.env)
+        name, requested = (await jobs.helper()).data.name, jobs.nodes[2]
+        doctor = partial(hearth, "doctor", "cluster", "--data", requested.data, **requested.env)
 
         async def is_named() -> bool:
-            said = (await asyncio.to_thread(doctor)).stdout
-            return f"{name} makes no link previews" in said and f"{name} sends no notif" in said
+            reported = (await asyncio.to_thread(doctor)).stdout
+            return (
+                f"{name} makes no link previews" in reported
+                and f"{name} sends no notif" in reported
+            )
 
         await poll_until(is_named)
 

@@ -19,8 +19,8 @@ async def group(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> AsyncIterator[InProcessCluster]:
     monkeypatch.setattr(leader, "JOIN_GRACE_S", 10 * WAIT_TIMEOUT_S)
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 async def take_over(group: InProcessCluster, pool_size: int, *workers: Follower) -> None:
@@ -47,7 +47,7 @@ async def test_a_search_ends_when_the_last_worker_has_come(group: InProcessClust
     await late.connect(BOB)
     (kept,) = late.gateway.sessions
     await take_over(group, 2, early, late)
-    searches = [asyncio.create_task(early.line.find_session(each)) for each in (kept, "0" * 32)]
+    searches = [asyncio.create_task(early.line.find_session(item)) for item in (kept, "0" * 32)]
     assert all([await waits(search, early) for search in searches])
     await late.reconnect()
     found, lost = await asyncio.wait_for(asyncio.gather(*searches), WAIT_TIMEOUT_S)

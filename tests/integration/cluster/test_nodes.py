@@ -93,9 +93,9 @@ class Outside:
 
 @pytest.fixture
 def outside(member: LocalNode) -> Iterator[Outside]:
-    made = Outside(member)
-    yield made
-    made.close()
+    created = Outside(member)
+    yield created
+    created.close()
 
 
 async def test_a_node_answers_only_genuine_and_new_datagrams(outside: Outside) -> None:
@@ -172,10 +172,10 @@ async def test_each_link_is_for_one_service() -> None:
         await unknown.request(FrameKind.CALL, b"no")
     services.expect("late")
     early = await connect_service(place, KEY, "late", "node3", Calls().make)
-    answer = early.request(FrameKind.CALL, b"at last")
+    response = early.request(FrameKind.CALL, b"at last")
     await wait_until(lambda: services._waiting["late"])
     services.register("late", lambda node: Calls().make())
-    assert await answer == b"at last"
+    assert await response == b"at last"
     await asyncio.gather(wire.close(), early.close())
     services.close()
 

@@ -27,19 +27,19 @@ WRITE_S = 0.05
 def nodes(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[list[Node]]:
     """Start a node with all roles, one without REST, and one without the gateway."""
     folder = tmp_path_factory.mktemp("nodes")
-    with three_nodes(folder, s3, roles=ROLES, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1") as made:
-        yield made
+    with three_nodes(folder, s3, roles=ROLES, HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1") as created:
+        yield created
 
 
 @pytest.fixture
 def proxies(nodes: list[Node]) -> Iterator[list[Proxy]]:
     """Start both proxies in front of the same nodes."""
-    made: list[Proxy] = []
+    created: list[Proxy] = []
     with ExitStack() as stack:
         for recipe in (haproxy, nginx):
-            made.append(Proxy(recipe, nodes[0].data.parent, *nodes))
-            stack.callback(made[-1].stop)
-        yield made
+            created.append(Proxy(recipe, nodes[0].data.parent, *nodes))
+            stack.callback(created[-1].stop)
+        yield created
 
 
 @pytest.mark.slow
@@ -55,24 +55,24 @@ async def _stop_under_load(node: Node, proxies: list[Proxy]) -> None:
     guild_env = await asyncio.to_thread(GuildEnv, node)
     async with AsyncExitStack() as stack:
         # Each proxy spreads its two sessions over the two nodes with the gateway.
-        sessions = [(each, await _enter(stack, each, guild_env)) for each in proxies * 2]
+        sessions = [(item, await _enter(stack, item, guild_env)) for item in proxies * 2]
         stopping = asyncio.create_task(asyncio.to_thread(node.stop))
         stack.push_async_callback(asyncio.wait, [stopping])
         async with asyncio.TaskGroup() as group:
-            writing = [group.create_task(_write(each, guild_env, stopping)) for each in proxies * 2]
+            writing = [group.create_task(_write(item, guild_env, stopping)) for item in proxies * 2]
         assert stopping.result() == 0
-        due = sorted(id for each in writing for id in each.result())
+        due = sorted(id for item in writing for id in item.result())
         for proxy, first in sessions:
             await first.close(4000)
             second = await _enter(stack, proxy, guild_env, first)
-            told = [
+            received = [
                 int(d["id"])
                 for _, name, d in first.dispatches
                 if name == "MESSAGE_CREATE" and d["content"]
             ]
-            while len(told) < len(due):
-                told.append(int((await second.event("MESSAGE_CREATE"))["id"]))
-            assert told == due
+            while len(received) < len(due):
+                received.append(int((await second.event("MESSAGE_CREATE"))["id"]))
+            assert received == due
 
 
 async def _enter(
@@ -99,13 +99,13 @@ async def _write(proxy: Proxy, guild_env: GuildEnv, stopping: asyncio.Task[int])
         f"{proxy.url}/api/v10/channels/{guild_env.channel}/messages",
         {"Authorization": guild_env.ann.token},
     )
-    made: list[int] = []
+    created: list[int] = []
     later = 3
     async with proxy.http() as http:
         while later:
             later -= stopping.done()
-            async with http.post(url, json={"content": "hello"}, headers=headers) as answer:
-                assert answer.status == 200, (proxy.log, await answer.text())
-                made.append(int((await answer.json())["id"]))
+            async with http.post(url, json={"content": "hello"}, headers=headers) as response:
+                assert response.status == 200, (proxy.log, await response.text())
+                created.append(int((await response.json())["id"]))
             await asyncio.sleep(WRITE_S)
-    return made
+    return created

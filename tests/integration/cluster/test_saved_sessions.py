@@ -31,9 +31,9 @@ def cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Valkey]:
 def nodes(
     tmp_path_factory: pytest.TempPathFactory, s3: S3Server, cache: Valkey
 ) -> Iterator[list[Node]]:
-    more = {"HEARTH_STORAGE_COUNTERS": valkey.address(cache.port)}
-    with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **more) as made:
-        yield made
+    extra = {"HEARTH_STORAGE_COUNTERS": valkey.address(cache.port)}
+    with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **extra) as created:
+        yield created
 
 
 class SessionEnv:
@@ -49,7 +49,7 @@ class SessionEnv:
         await wait_connected(self.nodes)
         for who, node in zip(self.people, self.nodes, strict=True):
             who.server = node
-        self.sessions = [await each.connect() for each in self.people]
+        self.sessions = [await user.connect() for user in self.people]
 
     async def stop(self, *nodes: Node) -> None:
         """Stop these nodes at the same moment."""
@@ -84,10 +84,10 @@ class SessionEnv:
 @pytest.fixture
 async def visit(nodes: list[Node]) -> AsyncIterator[SessionEnv]:
     await start_all(nodes)
-    made = await asyncio.to_thread(SessionEnv, nodes)
-    yield made
-    for each in made.people:
-        await each.close()
+    created = await asyncio.to_thread(SessionEnv, nodes)
+    yield created
+    for user in created.people:
+        await user.close()
 
 
 def in_database(node: Node, statement: str) -> None:
@@ -125,11 +125,11 @@ async def test_sessions_wait_in_the_database_while_valkey_is_away(
 async def test_a_caller_gets_a_new_token(visit: SessionEnv, nodes: list[Node]) -> None:
     guild_env = visit.guild_env
     await visit.connect()
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
     )
     bot = VoiceBot(guild_env.bob, guild_env.guild)
-    await bot.join(int(made.body["id"]))
+    await bot.join(int(created.body["id"]))
     await visit.stop(*nodes)
     await start_all(nodes)
     await visit.goes_on()
@@ -159,9 +159,9 @@ async def test_sessions_end_if_they_may_have_missed_a_change(
     if change == "owner":
         in_database(last, "UPDATE hearth_places SET epoch = epoch + 1")
     else:
-        words = "admin", "--data", last.data, "user", "token", visit.guild_env.bob.name
+        args = "admin", "--data", last.data, "user", "token", visit.guild_env.bob.name
         alone = {name: value for name, value in last.env.items() if "_CLUSTER_" not in name}
-        done = await asyncio.to_thread(hearth, *words, **alone)
+        done = await asyncio.to_thread(hearth, *args, **alone)
         assert done.returncode == 0, done.stderr
     await start_all(nodes)
     await visit.is_over()
@@ -174,7 +174,7 @@ async def test_sessions_survive_an_update_that_changes_the_database(
     await visit.connect()
     code = earlier_versions.next_version(tmp_path, "99.0.0", "CREATE TABLE later (id ID) STRICT;")
     first = await wait_for_leader(nodes)
-    for node in sorted(nodes, key=lambda each: each is first):
+    for node in sorted(nodes, key=lambda item: item is first):
         await visit.stop(node)
         node.install(code)
         await asyncio.to_thread(node.start)

@@ -21,14 +21,14 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 @pytest.fixture
 def engines(tmp_path: Path) -> Iterator[ReplicatedStorage]:
-    with replicated_storage(tmp_path) as made:
-        yield made
+    with replicated_storage(tmp_path) as created:
+        yield created
 
 
 @pytest.fixture
 def crowd(tmp_path: Path, s3: S3Server, engines: ReplicatedStorage) -> Iterator[ClusterGuild]:
-    more = {"HEARTH_STORAGE_COUNTERS": engines.counters}
-    with three_nodes(tmp_path, s3, database=engines.metadata, **more) as nodes:
+    extra = {"HEARTH_STORAGE_COUNTERS": engines.counters}
+    with three_nodes(tmp_path, s3, database=engines.metadata, **extra) as nodes:
         yield ClusterGuild(nodes)
 
 
@@ -55,9 +55,9 @@ async def test_all_nodes_leave_a_primary_that_hangs(
 
     async def goes_on(who: Client) -> None:
         async def writes() -> bool:
-            answer = await who.post("/guilds", {"name": "Den"})
-            assert answer.status in (201, 503), answer.body
-            return answer.status == 201
+            response = await who.post("/guilds", {"name": "Den"})
+            assert response.status in (201, 503), response.body
+            return response.status == 201
 
         async def identifies() -> bool:
             try:

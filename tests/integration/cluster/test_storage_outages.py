@@ -50,10 +50,10 @@ class Scene:
 
     async def say(self, who: Client) -> ApiResponse:
         """Post a message, and remember it if it is acknowledged."""
-        answer = await who.post(self.place, {"content": "hello"})
-        if answer.status == 200:
-            self.acknowledged.append(answer.body["id"])
-        return answer
+        response = await who.post(self.place, {"content": "hello"})
+        if response.status == 200:
+            self.acknowledged.append(response.body["id"])
+        return response
 
     async def has_history(self, who: Client) -> bool:
         """Return whether a node shows exactly the acknowledged messages."""
@@ -63,7 +63,7 @@ class Scene:
             assert page.status == 200, page.body
             if not page.body:
                 return found == sorted(self.acknowledged, key=int)
-            found += [each["id"] for each in reversed(page.body)]
+            found += [item["id"] for item in reversed(page.body)]
 
     async def during_outage(self, check: Callable[[Client], Awaitable[None]]) -> None:
         """Repeat a check at each node, and read the history there, until the outage is over."""
@@ -97,9 +97,9 @@ def check_refusal(answer: ApiResponse, reason: str) -> None:
 
 async def until_accepted(call: Callable[[], Awaitable[ApiResponse]]) -> None:
     async def is_accepted() -> bool:
-        answer = await call()
-        assert answer.status < 300 or answer.status == 503, answer.body
-        return answer.status < 300
+        response = await call()
+        assert response.status < 300 or response.status == 503, response.body
+        return response.status < 300
 
     async with asyncio.timeout(WAIT_TIMEOUT_S):
         await poll_until(is_accepted)
@@ -127,10 +127,10 @@ async def scene(
         await asyncio.to_thread(nodes[0].start)
         await start_all(nodes)
         await wait_connected(nodes)
-        made = await asyncio.to_thread(Scene, nodes, await wait_for_leader(nodes), cables)
-        await made.begin()
-        yield made
-        for who in made.people:
+        created = await asyncio.to_thread(Scene, nodes, await wait_for_leader(nodes), cables)
+        await created.begin()
+        yield created
+        for who in created.people:
             await who.close()
 
 
@@ -163,6 +163,6 @@ async def test_all_nodes_refuse_changes_while_postgresql_is_away(
         await until_accepted(lambda who=who: who.post(place, {"name": "kept"}))
         assert (await scene.say(who)).status == 200
     await scene.end()
-    stored = await next(each for each in scene.people if each.server.process).get(place)
-    names = [each["name"] for each in stored.body]
+    stored = await next(item for item in scene.people if item.server.process).get(place)
+    names = [item["name"] for item in stored.body]
     assert (names.count("kept"), names.count("refused")) == (len(scene.people), 0)

@@ -29,8 +29,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 @pytest.fixture(scope="module")
 def nodes(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[list[Node]]:
-    with three_nodes(tmp_path_factory.mktemp("cluster"), s3, regions=REGIONS) as made:
-        yield made
+    with three_nodes(tmp_path_factory.mktemp("cluster"), s3, regions=REGIONS) as created:
+        yield created
 
 
 class Call:
@@ -52,7 +52,7 @@ class Call:
 
     async def regions(self, path: str = "/voice/regions") -> list[str]:
         """Return the IDs of all regions."""
-        return [each["id"] for each in (await self.guild_env.ann.get(path)).body]
+        return [item["id"] for item in (await self.guild_env.ann.get(path)).body]
 
     async def mute_works(self) -> None:
         """Mute bob, and wait until ann hears nothing while bob still hears her."""
@@ -80,8 +80,8 @@ async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) ->
                 await poll_until(all_listed)
                 region = call.far.env["HEARTH_CLUSTER_REGION"]
                 body = {"name": "talk", "type": 2, "rtc_region": region}
-                made = await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", body)
-                call.channel = int(made.body["id"])
+                created = await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", body)
+                call.channel = int(created.body["id"])
                 async with run_call(
                     guild_env.guild, call.channel, guild_env.ann, guild_env.bob
                 ) as call.callers:

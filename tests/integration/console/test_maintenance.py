@@ -48,8 +48,8 @@ async def test_a_change_counts_at_once_in_every_worker(guild_env: GuildEnv) -> N
         url = f"{guild_env.server.url}/api/v10/channels/{guild_env.channel}/messages"
         async with aiohttp.request(
             "POST", url, data=form, headers={"Authorization": guild_env.ann.token}
-        ) as answer:
-            assert (await answer.json())["code"] == 50045
+        ) as response:
+            assert (await response.json())["code"] == 50045
     shown = change_settings(guild_env.server, {"registration.mode": None, "media.file_bytes": None})
     assert (shown["registration.mode"]["value"], shown["media.file_bytes"]["stored"]) == (
         "invite",
@@ -106,7 +106,7 @@ async def test_mail_begins_without_a_restart_and_its_password_stays_secret(
     listed = hearth("admin", "--data", server.data, "settings", "list").stdout
     assert 'mail.user = "hearth"\nmail.password = (secret)\n' in listed
     kept = [server.log, *server.data.glob("metadata.db*")]
-    assert not any(secret.encode() in each.read_bytes() for each in kept)
+    assert not any(secret.encode() in item.read_bytes() for item in kept)
     assert hearth("admin", "--data", server.data, "settings", "reset", "mail").returncode == 0
     assert not (await guild_env.ann.get("/auth/registration")).body["mail"]
 
@@ -119,8 +119,8 @@ async def test_backups_begin_at_once_and_open_with_the_shown_key(
     state = await wait_for_state(server, lambda state: state["machine"]["backups"]["kept"])
     assert state["machine"]["backups"]["kept"][0]["tested_at"]
     # The command finds the place although no file names it.
-    words = "backups", "--data", server.data, "test", "--key", "-"
-    assert "All is well" in hearth(*words, stdin=keys["private_key"]).stdout
+    args = "backups", "--data", server.data, "test", "--key", "-"
+    assert "All is well" in hearth(*args, stdin=keys["private_key"]).stdout
     change_settings(server, {"backups.place": None})
     state = await wait_for_state(server, lambda state: not state["machine"]["backups"]["place"])
     assert (await run_task(server, "backup"))[0]["text"] == "No backup destination is set."
@@ -149,7 +149,7 @@ async def test_statistics_outlast_a_restart(tmp_path: Path) -> None:
         await measures.save()
     async with open_runtime(config) as runtime:
         _, past = await StatisticsCollector(runtime, report).get_series(14_400)
-    assert [each.memory_bytes for each in past] == [7]
+    assert [item.memory_bytes for item in past] == [7]
 
 
 async def test_damaged_settings_keep_no_server_from_starting(tmp_path: Path) -> None:
@@ -175,9 +175,9 @@ async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -
         change_settings(server, {f"mail.{key}": value for key, value in mail.items()})
         found = await run_task(server, "doctor")
         change_settings(server, {f"mail.{key}": None for key in mail})
-    states = {(each["check"], each["state"]) for each in found}
+    states = {(item["check"], item["state"]) for item in found}
     assert {("server", "ok"), ("ports", "ok"), ("mail", "ok")} <= states, json.dumps(found)
-    assert {each["check"] for each in await run_task(server, "voice")} == {"voice"}
+    assert {item["check"] for item in await run_task(server, "voice")} == {"voice"}
     assert await run_task(server, "check") == await run_task(server, "search") == []
     await run_task(server, "stats")
     assert "disk" in server.admin_call("show_server")["tasks"]["stats"]["value"]
@@ -207,8 +207,8 @@ async def test_a_restart_applies_the_settings_that_wait(
         file.write_text("")
         server.admin_call("start_task", {"name": "restart"})
         await wait_for_state(server, lambda state: not state["machine"]["waiting"])
-        async with aiohttp.request("GET", f"{server.url}/readyz") as answer:
-            assert answer.status == 200
+        async with aiohttp.request("GET", f"{server.url}/readyz") as response:
+            assert response.status == 200
     finally:
         assert server.stop() == 0
         if isinstance(server, SocketActivatedServer):
@@ -223,8 +223,8 @@ async def test_a_restored_server_knows_its_destination_and_takes_it_over(tmp_pat
     change_settings(first, {"backups.place": place, "backups.public_keys": [keys["public_key"]]})
     await wait_for_state(first, lambda state: state["machine"]["backups"]["kept"])
     assert first.stop() == 0
-    words = "backups", "restore", "--place", place, "--key", "-", "--data", second.data
-    assert hearth(*words, stdin=keys["private_key"]).returncode == 0
+    args = "backups", "restore", "--place", place, "--key", "-", "--data", second.data
+    assert hearth(*args, stdin=keys["private_key"]).returncode == 0
     second.start()
     (alert,) = (await wait_for_state(second, lambda state: state["alerts"]))["alerts"]
     assert "--take-over" in alert["remedy"]  # The console shows its button for these words.

@@ -102,10 +102,10 @@ async def test_the_identify_of_discord_py_works(guild_env: GuildEnv) -> None:
         },
     )
     assert (await gateway.event("READY"))["user"]["id"] == str(bot.id)
-    told = await guild_env.ann.event("PRESENCE_UPDATE")
-    while told["user"]["id"] != str(bot.id):
-        told = await guild_env.ann.event("PRESENCE_UPDATE")
-    assert (told["status"], told["activities"]) == ("idle", [game])
+    event = await guild_env.ann.event("PRESENCE_UPDATE")
+    while event["user"]["id"] != str(bot.id):
+        event = await guild_env.ann.event("PRESENCE_UPDATE")
+    assert (event["status"], event["activities"]) == ("idle", [game])
     await gateway.close()
 
 

@@ -211,9 +211,9 @@ async def test_events_confirmed_by_a_heartbeat_cannot_be_replayed(guild_env: Gui
     await gateway.send(1, gateway.seq)
     await gateway.other(11)
     gateway.cut()
-    again = await resume(guild_env.bob, gateway.session_id, 1)
-    assert (await again.other(9))["d"] is False
-    await again.close()
+    resumed = await resume(guild_env.bob, gateway.session_id, 1)
+    assert (await resumed.other(9))["d"] is False
+    await resumed.close()
 
 
 async def test_a_wrong_resume_does_not_harm_the_session(guild_env: GuildEnv) -> None:
@@ -244,12 +244,12 @@ async def test_only_normal_close_codes_end_the_session(
     gateway = await guild_env.bob.connect()
     session, seq = gateway.session_id, gateway.seq
     await gateway.close(code)
-    again = await resume(guild_env.bob, session, seq)
+    resumed = await resume(guild_env.bob, session, seq)
     if kept:
-        await again.event("RESUMED")
+        await resumed.event("RESUMED")
     else:
-        assert (await again.other(9))["d"] is False
-    await again.close()
+        assert (await resumed.other(9))["d"] is False
+    await resumed.close()
 
 
 async def test_two_disconnected_sessions_are_kept_per_client(guild_env: GuildEnv) -> None:
@@ -293,9 +293,9 @@ def fragile(tmp_path: Path) -> Iterator[Server]:
 @pytest.fixture
 async def fragile_env(fragile: Server) -> AsyncIterator[GuildEnv]:
     """Create a guild on this server."""
-    made = GuildEnv(fragile)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(fragile)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -320,12 +320,12 @@ async def test_sessions_resume_after_a_normal_restart(fragile_env: GuildEnv) -> 
     await guild_env.say(guild_env.ann, "three")
     for who, name, old in ((guild_env.bob, plain.session_id, plain), (bot, session, packed)):
         seq = next(s for s, t, d in old.dispatches if t == "MESSAGE_CREATE")
-        again = await resume(who, name, seq)
-        await again.event("RESUMED")
-        assert said(again) == ["two", "three"]
-        assert numbers(again) == list(range(seq + 1, again.seq + 1))
+        resumed = await resume(who, name, seq)
+        await resumed.event("RESUMED")
+        assert said(resumed) == ["two", "three"]
+        assert numbers(resumed) == list(range(seq + 1, resumed.seq + 1))
         await old.close()
-        await again.close()
+        await resumed.close()
 
 
 async def test_clients_identify_again_after_a_crash(fragile_env: GuildEnv) -> None:
@@ -336,15 +336,15 @@ async def test_clients_identify_again_after_a_crash(fragile_env: GuildEnv) -> No
     await asyncio.to_thread(server.kill)
     await gateway.closed()
     server.start()
-    again = await resume(guild_env.bob, gateway.session_id, gateway.seq)
-    assert await again.other(9) == {"op": 9, "d": False, "s": None, "t": None}
-    await again.send(2, {"token": guild_env.bob.token, "properties": {}})
-    ready = await again.event("READY")
+    resumed = await resume(guild_env.bob, gateway.session_id, gateway.seq)
+    assert await resumed.other(9) == {"op": 9, "d": False, "s": None, "t": None}
+    await resumed.send(2, {"token": guild_env.bob.token, "properties": {}})
+    ready = await resumed.event("READY")
     assert ready["guilds"][0]["id"] == str(guild_env.guild)
     await guild_env.say(guild_env.ann, "two")
-    assert (await again.event("MESSAGE_CREATE"))["content"] == "two"
-    assert numbers(again) == list(range(1, again.seq + 1))
-    await again.close()
+    assert (await resumed.event("MESSAGE_CREATE"))["content"] == "two"
+    assert numbers(resumed) == list(range(1, resumed.seq + 1))
+    await resumed.close()
 
 
 # Receivers of events
@@ -370,11 +370,11 @@ async def test_logging_out_closes_the_sessions_of_the_token(guild_env: GuildEnv)
     assert (await guild_env.bob.post("/auth/logout")).status == 204
     for gateway in (first, second):
         assert await gateway.closed() == 4004
-    again = await resume(guild_env.bob, cut.session_id, cut.seq)
-    assert await again.closed() == 4004
+    resumed = await resume(guild_env.bob, cut.session_id, cut.seq)
+    assert await resumed.closed() == 4004
     await guild_env.say(guild_env.ann, "hello")
     await stays.event("MESSAGE_CREATE")
-    for gateway in (first, second, again):
+    for gateway in (first, second, resumed):
         await gateway.close()
 
 
@@ -428,24 +428,28 @@ async def status_of(gateway: Gateway, who: Client) -> Any:
 
 async def test_all_sessions_of_a_user_form_one_presence(guild_env: GuildEnv) -> None:
     watching = await guild_env.ann.connect()
-    desk = await guild_env.bob.connect(presence={"status": "idle", "since": 1, "afk": True})
-    told = await status_of(watching, guild_env.bob)
-    assert (told["status"], told["client_status"]) == ("idle", {"web": "idle"})
-    assert told["guild_id"] == str(guild_env.guild)
+    desktop = await guild_env.bob.connect(presence={"status": "idle", "since": 1, "afk": True})
+    received = await status_of(watching, guild_env.bob)
+    assert (received["status"], received["client_status"]) == ("idle", {"web": "idle"})
+    assert received["guild_id"] == str(guild_env.guild)
     phone = await guild_env.bob.connect(properties={"browser": "Discord iOS"})
-    told = await status_of(watching, guild_env.bob)
-    assert told["status"] == "online"
-    assert told["client_status"] == {"web": "idle", "mobile": "online"}
+    received = await status_of(watching, guild_env.bob)
+    assert received["status"] == "online"
+    assert received["client_status"] == {"web": "idle", "mobile": "online"}
     chess = {"name": "chess", "type": 0}
     await phone.send(3, {"status": "dnd", "since": None, "activities": [chess], "afk": False})
-    told = await status_of(watching, guild_env.bob)
-    assert (told["status"], told["activities"]) == ("dnd", [chess])
+    received = await status_of(watching, guild_env.bob)
+    assert (received["status"], received["activities"]) == ("dnd", [chess])
     await phone.send(3, {"status": "invisible", "since": None, "activities": [], "afk": False})
-    told = await status_of(watching, guild_env.bob)
-    assert (told["status"], told["client_status"]) == ("idle", {"web": "idle"})
-    await desk.close(1000)
-    told = await status_of(watching, guild_env.bob)
-    assert (told["status"], told["activities"], told["client_status"]) == ("offline", [], {})
+    received = await status_of(watching, guild_env.bob)
+    assert (received["status"], received["client_status"]) == ("idle", {"web": "idle"})
+    await desktop.close(1000)
+    received = await status_of(watching, guild_env.bob)
+    assert (received["status"], received["activities"], received["client_status"]) == (
+        "offline",
+        [],
+        {},
+    )
     await phone.send(3, {"status": "online", "since": None, "activities": [], "afk": False})
     assert (await status_of(watching, guild_env.bob))["status"] == "online"
     await phone.close(1000)
@@ -472,8 +476,11 @@ async def test_bots_need_an_intent_for_presences_of_others(guild_env: GuildEnv) 
 async def test_typing_is_announced(guild_env: GuildEnv) -> None:
     gateway = await guild_env.bob.connect()
     assert (await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")).status == 204
-    told = await gateway.event("TYPING_START")
-    assert (told["user_id"], told["channel_id"]) == (str(guild_env.ann.id), str(guild_env.channel))
-    assert told["guild_id"] == str(guild_env.guild)
-    assert told["member"]["user"]["id"] == str(guild_env.ann.id)
-    assert isinstance(told["timestamp"], int)
+    event = await gateway.event("TYPING_START")
+    assert (event["user_id"], event["channel_id"]) == (
+        str(guild_env.ann.id),
+        str(guild_env.channel),
+    )
+    assert event["guild_id"] == str(guild_env.guild)
+    assert event["member"]["user"]["id"] == str(guild_env.ann.id)
+    assert isinstance(event["timestamp"], int)

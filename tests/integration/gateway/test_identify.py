@@ -26,9 +26,9 @@ def outcome(client: MemoryClient) -> str | None:
     names = client.names()
     if client.code is not None:
         return str(client.code)
-    told = [payload for payload in client.others if payload["op"] == 9]
-    if told:
-        assert [payload["d"] for payload in told] == [False]
+    received = [payload for payload in client.others if payload["op"] == 9]
+    if received:
+        assert [payload["d"] for payload in received] == [False]
         return "9"
     return names[0] if names else None
 
@@ -58,8 +58,8 @@ async def test_a_bot_that_identifies_too_often_can_retry(gateway_env: GatewayEnv
 
 async def test_identify_limits_count_per_shard(gateway_env: GatewayEnv) -> None:
     gateway_env.runtime.settings.scale = 1 / IDENTIFY_RATE.limit
-    told = [outcome(await bot(gateway_env, shard=[n, 64])) for n in range(MAX_CONCURRENCY)]
-    assert told == ["READY"] * MAX_CONCURRENCY
+    received = [outcome(await bot(gateway_env, shard=[n, 64])) for n in range(MAX_CONCURRENCY)]
+    assert received == ["READY"] * MAX_CONCURRENCY
     gateway_env.clock.seconds += IDENTIFY_RATE.per
     assert outcome(await bot(gateway_env, shard=[3, 64])) == "READY"
     assert outcome(await bot(gateway_env, shard=[3 + MAX_CONCURRENCY, 64])) == "9"
@@ -91,12 +91,12 @@ async def test_identifies_are_limited_per_day_without_rejected_ones(
 
 async def test_connections_per_user_are_limited(gateway_env: GatewayEnv) -> None:
     gateway_env.runtime.settings.scale, gateway_env.gateway.max_connections = 1.0, MAX_CONNECTIONS
-    people = [await gateway_env.connect("token11") for _ in range(MAX_CONNECTIONS)]
-    assert {outcome(each) for each in people} == {"READY"}
+    users = [await gateway_env.connect("token11") for _ in range(MAX_CONNECTIONS)]
+    assert {outcome(user) for user in users} == {"READY"}
     assert outcome(await gateway_env.connect("token11")) == "4015"
     assert outcome(await gateway_env.connect("token12")) == "READY"
     # Disconnected sessions do not count, because they may never return.
-    people[0].cut()
+    users[0].cut()
     await gateway_env.settle()
     assert outcome(await gateway_env.connect("token11")) == "READY"
 
@@ -117,16 +117,16 @@ async def test_each_shard_gets_its_own_guilds_and_resumes(gateway_env: GatewayEn
     there.cut()
     await gateway_env.settle()
     await gateway_env.call("update_guild", 11, {"name": "New"}, guild_id=GUILD_ID)
-    again = await gateway_env.resume(f"token{BOT}", session_id, seq)
-    assert again.names() == ["GUILD_UPDATE", "RESUMED"]
+    resumed = await gateway_env.resume(f"token{BOT}", session_id, seq)
+    assert resumed.names() == ["GUILD_UPDATE", "RESUMED"]
     assert elsewhere.names() == []
 
 
 async def test_events_without_a_guild_go_to_the_first_shard(gateway_env: GatewayEnv) -> None:
     first, second = [await bot(gateway_env, shard=[n, 2]) for n in (0, 1)]
     first.take(), second.take()
-    home = gateway_env.runtime.user_aggregate(BOT)
-    gateway_env.runtime.publish(home, events=[MessageAck(BOT, GUILD_ID + 1, 1)])
+    aggregate = gateway_env.runtime.user_aggregate(BOT)
+    gateway_env.runtime.publish(aggregate, events=[MessageAck(BOT, GUILD_ID + 1, 1)])
     await gateway_env.settle()
     assert (first.names(), second.names()) == (["MESSAGE_ACK"], [])
 
@@ -194,11 +194,11 @@ async def test_users_can_request_the_newest_messages_of_channels(gateway_env: Ga
         await gateway_env.call("create_message", 11, {"content": text}, channel_id=GUILD_ID + 1)
     bob = await gateway_env.connect("token12")
     bob.take()
-    asked = {
+    request = {
         "guild_id": str(GUILD_ID),
         "channel_ids": [str(GUILD_ID + 1), str(OTHER_GUILD_ID + 1), "77"],
     }
-    bob.say((34, asked))
+    bob.say((34, request))
     await gateway_env.settle()
     ((name, told),) = bob.take()
     assert (name, told["guild_id"]) == ("LAST_MESSAGES", str(GUILD_ID))
@@ -209,7 +209,7 @@ async def test_users_can_request_the_newest_messages_of_channels(gateway_env: Ga
         "set_channel_permission_overwrite", 11, hide, channel_id=GUILD_ID + 1, overwrite_id=12
     )
     bob.take()
-    bob.say((34, asked))
+    bob.say((34, request))
     await gateway_env.settle()
     assert [d["messages"] for t, d in bob.take() if t == "LAST_MESSAGES"] == [[]]
 
@@ -262,13 +262,13 @@ async def test_answers_contain_their_guild_id(gateway_env: GatewayEnv) -> None:
 
 async def test_users_can_send_more_commands_at_once_than_bots(gateway_env: GatewayEnv) -> None:
     long = {"guild_id": str(GUILD_ID), "query": "x" * 5000}
-    person, machine = await gateway_env.connect("token12"), await bot(gateway_env)
-    for client in (person, machine):
+    user, machine = await gateway_env.connect("token12"), await bot(gateway_env)
+    for client in (user, machine):
         client.take()
         client.say((8, long))
     await gateway_env.settle()
-    assert (person.names(), person.code) == (["GUILD_MEMBERS_CHUNK"], None)
+    assert (user.names(), user.code) == (["GUILD_MEMBERS_CHUNK"], None)
     assert (machine.names(), machine.code) == ([], 4002)
-    person.say((8, {**long, "query": "x" * 15_500}))
+    user.say((8, {**long, "query": "x" * 15_500}))
     await gateway_env.settle()
-    assert (person.names(), person.code) == ([], 4002)
+    assert (user.names(), user.code) == ([], 4002)

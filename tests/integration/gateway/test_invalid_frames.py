@@ -46,11 +46,11 @@ async def talk(server: Server, data: bytes, query: str = "?v=10&encoding=json") 
         + data
     )
     try:
-        told = await asyncio.wait_for(reader.read(), 20)
+        received = await asyncio.wait_for(reader.read(), 20)
     finally:
         writer.close()
-    assert b"Traceback" not in told
-    body = told[told.index(b"\r\n\r\n") + 4 :]
+    assert b"Traceback" not in received
+    body = received[received.index(b"\r\n\r\n") + 4 :]
     while body:
         size, start = body[1], 2
         if size == 126:

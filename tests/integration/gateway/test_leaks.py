@@ -124,14 +124,14 @@ class RandomActions:
             await self.gateway_env.call("update_guild_bots", owner, cap, guild_id=guild_id)
             for oracle in self.oracles:
                 oracle.watch(await oracle.gateway.runtime.load_aggregate(guild_id))
-        for channel_id, people in DM_RECIPIENTS.items():
-            kind, owner = (3, people[0]) if len(people) > 2 else (1, None)
+        for channel_id, users in DM_RECIPIENTS.items():
+            kind, owner = (3, users[0]) if len(users) > 2 else (1, None)
             await self.gateway_env.runtime.save(
                 [
                     Channel(id=channel_id, guild_id=None, type=kind, name="", owner_id=owner),
                     *(
                         Recipient(channel_id=channel_id, user_id=user_id, joined_at_ms=1)
-                        for user_id in people
+                        for user_id in users
                     ),
                 ],
                 aggregate_id=channel_id,
@@ -171,7 +171,9 @@ class RandomActions:
                 at = self.gateway_env.gateways.index(client.gateway)
                 # The client may have read less than the server has written.
                 seq = self.rng.randint(session.base, session.sent)
-                self.told[session] = [told for told in self.told[session] if told[0] <= seq]
+                self.told[session] = [
+                    received for received in self.told[session] if received[0] <= seq
+                ]
                 client.cut()
                 self.cut.append((session, at, seq))
 
@@ -378,9 +380,9 @@ class RandomActions:
     def check(self) -> int:
         """Compare all received events with the expected ones, and return their number."""
         total = 0
-        for session, told in self.told.items():
-            assert [s for s, _, _ in told] == list(range(1, len(told) + 1))
-            events = [(t, d) for _, t, d in told if t not in BEGINNINGS]
+        for session, received in self.told.items():
+            assert [s for s, _, _ in received] == list(range(1, len(received) + 1))
+            events = [(t, d) for _, t, d in received if t not in BEGINNINGS]
             expected = [one for oracle in self.oracles for one in oracle.expected.get(session, ())]
             live = any(gateway.sessions.get(session.id) for gateway in self.gateway_env.gateways)
             if session in self.left or not live or session.write is None:
@@ -388,15 +390,15 @@ class RandomActions:
             assert events == expected
             total += len(events)
             self.psst += sum(t == "MESSAGE_CREATE" and "guild_id" not in d for t, d in events)
-            self.in_order(session, [(t, d) for _, t, d in told])
+            self.in_order(session, [(t, d) for _, t, d in received])
         for gateway in self.gateway_env.gateways:
             for session in gateway.sessions.values():
                 member_of = {
-                    home.id
-                    for home in gateway.runtime.aggregates.values()
-                    if home.snapshot is not None
-                    and home.snapshot.guild is not None
-                    and home.snapshot.can_access(session.user_id)
+                    aggregate.id
+                    for aggregate in gateway.runtime.aggregates.values()
+                    if aggregate.snapshot is not None
+                    and aggregate.snapshot.guild is not None
+                    and aggregate.snapshot.can_access(session.user_id)
                 }
                 assert set(session.guilds) == member_of
         return total
@@ -502,9 +504,9 @@ async def test_a_second_process_sends_the_same_events_as_the_owner(guilds_shown:
                 except ApiError:
                     continue
                 await playing.gateway_env.settle()
-                told = [alike(client.take()) for client, _ in playing.clients]
-                assert told[0::2] == told[1::2]
-                total += sum(map(len, told))
+                received = [alike(client.take()) for client, _ in playing.clients]
+                assert received[0::2] == received[1::2]
+                total += sum(map(len, received))
                 for client, _ in playing.clients:
                     playing.read(client)
     assert total > 10 * ROUNDS
@@ -538,17 +540,17 @@ async def test_a_missed_commit_ends_the_sessions_of_its_guild(what: str) -> None
     at_owner = await gateway_env.connect(tokens[1])
     for client in (in_guild, elsewhere, at_owner):
         client.take()
-    said = {"content": "x"}
+    reported = {"content": "x"}
     real = gateway_env.runtimes[1].receive
     kept: list[Commit] = []
     gateway_env.bus._subscribers[1] = kept.append
-    await gateway_env.call("create_message", 11, said, channel_id=1001)
+    await gateway_env.call("create_message", 11, reported, channel_id=1001)
     await gateway_env.settle()
     gateway_env.bus._subscribers[1] = real
     if what == "held":
         for commit in kept:
             real(commit)
-    await gateway_env.call("create_message", 11, said, channel_id=1001)
+    await gateway_env.call("create_message", 11, reported, channel_id=1001)
     await gateway_env.settle()
     if what == "late":
         for commit in kept:
@@ -564,7 +566,7 @@ async def test_a_missed_commit_ends_the_sessions_of_its_guild(what: str) -> None
         assert not in_guild.pipe.is_closing()
         in_guild.say((2, {"token": tokens[1], "properties": {}}))
         await gateway_env.settle()
-        await gateway_env.call("create_message", 11, said, channel_id=1001)
+        await gateway_env.call("create_message", 11, reported, channel_id=1001)
         await gateway_env.settle()
         assert in_guild.heard() == ["READY", "MESSAGE_CREATE"]
     assert 9 not in elsewhere.ops()

@@ -24,7 +24,7 @@ CROWD = 2500
 async def fill(data: Path) -> None:
     """Fill the database with a guild of ann, a bot and many members."""
     (data / "key").write_bytes(bytes(32))
-    directory = await SqlMetadataStore.open(data / "metadata.db")
+    store = await SqlMetadataStore.open(data / "metadata.db")
     crowd = range(10_000, 10_000 + CROWD)
     users = [
         User(id=ANN, username="ann"),
@@ -39,8 +39,8 @@ async def fill(data: Path) -> None:
         Role(id=HALL, guild_id=HALL, name="@everyone", permissions=DEFAULT_PERMISSIONS),
         *(Member(guild_id=HALL, user_id=user.id, joined_at_ms=1) for user in users),
     ]
-    await directory.commit([*users, application, token_of(ANN), token_of(BOT), *large_guild], [])
-    await directory.close()
+    await store.commit([*users, application, token_of(ANN), token_of(BOT), *large_guild], [])
+    await store.close()
     await LmdbLog(data / "messages", lambda results: None).close()
 
 

@@ -104,8 +104,8 @@ async def test_subscribers_get_a_list_and_its_changes(guild_env: GuildEnv) -> No
     (sync,) = first["ops"]
     assert (sync["op"], sync["range"]) == ("SYNC", [0, 99])
     assert sync["items"][0] == {"group": {"id": "online", "count": 2}}
-    shown = (await guild_env.bob.get(f"/guilds/{guild_env.guild}/members/{guild_env.ann.id}")).body
-    assert sync["items"][1]["member"] == shown | {
+    result = (await guild_env.bob.get(f"/guilds/{guild_env.guild}/members/{guild_env.ann.id}")).body
+    assert sync["items"][1]["member"] == result | {
         "presence": {
             "user": {"id": str(guild_env.ann.id)},
             "status": "online",
@@ -131,8 +131,8 @@ async def test_subscribers_get_a_list_and_its_changes(guild_env: GuildEnv) -> No
 
 async def test_a_list_contains_members_who_see_the_channel(gateway_env: GatewayEnv) -> None:
     role = Role(id=7, guild_id=GUILD_ID, name="crew", hoist=True, position=1)
-    home = await gateway_env.runtime.load_aggregate(GUILD_ID)
-    gateway_env.runtime.publish(home, save=[role])
+    aggregate = await gateway_env.runtime.load_aggregate(GUILD_ID)
+    gateway_env.runtime.publish(aggregate, save=[role])
     body = {"type": 1, "deny": VIEW}
     await gateway_env.call(
         "set_channel_permission_overwrite", ANN, body, channel_id=TEXT, overwrite_id=BOT
@@ -153,9 +153,9 @@ async def test_a_list_contains_members_who_see_the_channel(gateway_env: GatewayE
 
 async def test_losing_access_to_a_channel_stops_its_list(gateway_env: GatewayEnv) -> None:
     ann, bob = await Watcher.connect(gateway_env, ANN), await Watcher.connect(gateway_env, BOB)
-    for each in (ann, bob):
-        await each.ask(channels=FIRST)
-        await each.next()
+    for item in (ann, bob):
+        await item.ask(channels=FIRST)
+        await item.next()
     body = {"type": 1, "deny": VIEW}
     where = {"channel_id": TEXT, "overwrite_id": BOB}
     await gateway_env.call("set_channel_permission_overwrite", ANN, body, **where)
@@ -218,13 +218,13 @@ async def test_lists_are_updated_at_most_four_times_a_second(gateway_env: Gatewa
     bob = await Watcher.connect(gateway_env, BOB)
     await bob.ask(channels=FIRST)
     await bob.next()
-    home, loop = await gateway_env.runtime.load_aggregate(GUILD_ID), asyncio.get_running_loop()
+    aggregate, loop = await gateway_env.runtime.load_aggregate(GUILD_ID), asyncio.get_running_loop()
     times: list[float] = []
     for number in range(3):
         for digit in range(20):
             nick = f"n{number}{digit}"
             member = Member(guild_id=GUILD_ID, user_id=ANN, joined_at_ms=1, nick=nick)
-            gateway_env.runtime.publish(home, save=[member])
+            gateway_env.runtime.publish(aggregate, save=[member])
         d = await bob.next()
         times.append(loop.time())
         # Make twenty changes. Only the last one is sent.
@@ -235,9 +235,9 @@ async def test_lists_are_updated_at_most_four_times_a_second(gateway_env: Gatewa
 
 async def test_a_resumed_session_gets_its_lists_again(gateway_env: GatewayEnv) -> None:
     ann, bob = await Watcher.connect(gateway_env, ANN), await Watcher.connect(gateway_env, BOB)
-    for each in (ann, bob):
-        await each.ask(channels=FIRST)
-        await each.next()
+    for item in (ann, bob):
+        await item.ask(channels=FIRST)
+        await item.next()
     session_id, seq = bob.client.session.id, bob.client.seq
     bob.client.cut()
     await gateway_env.call("update_my_nick", ANN, {"nick": "Anna"}, guild_id=GUILD_ID)
@@ -330,11 +330,11 @@ async def test_presence_and_typing_in_a_large_guild() -> None:
     assert (d["user"]["id"], d["status"], d["guild_id"]) == (str(ANN), "online", str(GUILD_ID))
     await cat.ask(members=[str(ANN), str(CROWD[0]), "5"])
     assert (await cat.next("PRESENCE_UPDATE"))["user"]["id"] == str(ANN)
-    for each in (bob, cat, bot):
-        each.names()
+    for item in (bob, cat, bot):
+        item.names()
     ann.client.say((3, {"status": "dnd"}))
-    for each in (bob, cat):
-        assert (await each.next("PRESENCE_UPDATE"))["status"] == "dnd"
+    for item in (bob, cat):
+        assert (await item.next("PRESENCE_UPDATE"))["status"] == "dnd"
     await gateway_env.call("trigger_typing_indicator", ANN, channel_id=TEXT)
     assert (await bob.next("TYPING_START"))["user_id"] == str(ANN)
     assert bot.names() == {"PRESENCE_UPDATE", "TYPING_START"}
@@ -358,14 +358,14 @@ async def test_lists_work_if_another_process_owns_the_guild() -> None:
     gateway_env = await large_guild(2)
     local = await Watcher.connect(gateway_env, BOB)
     there = await Watcher.connect(gateway_env, CAT, gateway=1)
-    for each in (local, there):
-        await each.ask(channels=FIRST)
-        await each.next()
+    for item in (local, there):
+        await item.ask(channels=FIRST)
+        await item.next()
     await gateway_env.call("update_my_nick", ANN, {"nick": "Anna"}, guild_id=GUILD_ID)
-    for each in (local, there):
-        d = await each.next()
+    for item in (local, there):
+        d = await item.next()
         while "Anna" not in str(d["ops"]):
-            d = await each.next()
+            d = await item.next()
     assert local.rows() == there.rows()
     await gateway_env.close()
 
@@ -376,10 +376,10 @@ async def test_a_failed_update_is_logged_and_not_sent(
     bob = await Watcher.connect(gateway_env, BOB)
     await bob.ask(channels=FIRST)
     await bob.next()
-    home = await gateway_env.runtime.load_aggregate(GUILD_ID)
+    aggregate = await gateway_env.runtime.load_aggregate(GUILD_ID)
     nick: Any = 5
     member = Member(guild_id=GUILD_ID, user_id=BOB, joined_at_ms=1, nick=nick)
-    gateway_env.runtime.publish(home, save=[member])
+    gateway_env.runtime.publish(aggregate, save=[member])
     await wait_until(lambda: "lists failed guild=1000" in caplog.text)
     assert gateway_env.gateway.hub.subscriptions.guilds == {}
     assert UPDATE not in bob.names()

@@ -41,19 +41,19 @@ FAR = 9000
 
 @pytest.fixture
 async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 def shown(runtime: Runtime) -> dict[int, str]:
     """Return the status of each member who is online."""
-    return {i: each.status for i, each in runtime.aggregates[GUILD_ID].snapshot.presences.items()}
+    return {i: item.status for i, item in runtime.aggregates[GUILD_ID].snapshot.presences.items()}
 
 
 def seen(client: MemoryClient) -> list[tuple[int, str]]:
     """Return the presences that a client has got since the last call."""
-    told = [d for name, d in client.take() if name == "PRESENCE_UPDATE"]
-    return [(int(d["user"]["id"]), d["status"]) for d in told]
+    received = [d for name, d in client.take() if name == "PRESENCE_UPDATE"]
+    return [(int(d["user"]["id"]), d["status"]) for d in received]
 
 
 def change(client: MemoryClient, status: str, *, quiet: bool = False) -> SessionPresence:
@@ -74,10 +74,10 @@ async def test_changes_of_one_moment_keep_their_order(group: InProcessCluster) -
     watcher.take()
     commits: list[Commit] = []
     group.runtime.bus.subscribe(commits.append)
-    dice, statuses = random.Random(1), ["online"]
+    rng, statuses = random.Random(1), ["online"]
     while len(statuses) <= 2 * MAX_PRESENCE_BATCH + 1 or statuses[-1] != "dnd":
-        statuses.append(dice.choice(sorted({"online", "idle", "dnd", "offline"} - {statuses[-1]})))
-    await send(worker.runtime, *(change(bob, each) for each in statuses[1:]))
+        statuses.append(rng.choice(sorted({"online", "idle", "dnd", "offline"} - {statuses[-1]})))
+    await send(worker.runtime, *(change(bob, item) for item in statuses[1:]))
     await other.reconnect()
     assert received_statuses(watcher, BOB) == statuses[1:]
     assert shown(group.runtime) == shown(other.runtime) == {ANN: "online", BOB: "dnd"}
@@ -92,7 +92,7 @@ async def test_an_announcement_never_undoes_a_command(
     is_earlier: bool,
 ) -> None:
     if is_earlier:
-        known = {name: each for name, each in OPERATIONS.items() if name != "set_session_presences"}
+        known = {name: item for name, item in OPERATIONS.items() if name != "set_session_presences"}
         monkeypatch.setattr(rpc, "OPERATIONS", known)
     caplog.set_level("INFO")
     worker = await group.follower()
@@ -206,7 +206,7 @@ async def test_a_new_friend_gets_a_status_that_changes_meanwhile(gateway_env: Ga
 
 
 async def test_a_new_friend_gets_no_status_from_before(gateway_env: GatewayEnv) -> None:
-    ann, bob, cat = [await gateway_env.connect(f"token{each}") for each in (ANN, BOB, CAT)]
+    ann, bob, cat = [await gateway_env.connect(f"token{item}") for item in (ANN, BOB, CAT)]
     await gateway_env.call("create_relationship", CAT, {}, user_id=BOB)
     gate = CallBarrier(gateway_env, "presence_audiences")
     ann.say((3, {"status": "idle"}))

@@ -50,18 +50,18 @@ class FriendsEnv(GuildEnv):
 
     async def do(self, who: Client, method: str, path: str, body: Any = None) -> Any:
         """Send a request that must succeed."""
-        answer = await who.call(method, path, json=body)
-        assert answer.status < 300, (path, answer.body)
-        return answer.body
+        response = await who.call(method, path, json=body)
+        assert response.status < 300, (path, response.body)
+        return response.body
 
 
 @pytest.fixture
 async def friends_env(server: Server) -> AsyncIterator[FriendsEnv]:
     """Create the guild with its data."""
-    made = FriendsEnv(server)
-    await made.furnish()
-    yield made
-    for client in made.clients:
+    env = FriendsEnv(server)
+    await env.furnish()
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -69,8 +69,8 @@ async def begin(who: Client, capabilities: int | None) -> tuple[Gateway, Any]:
     """Return a connection and the content of its READY."""
     if who.gateway is not None:
         await who.gateway.close()
-    more = {} if capabilities is None else {"capabilities": capabilities}
-    gateway = await who.connect(**more)
+    extra = {} if capabilities is None else {"capabilities": capabilities}
+    gateway = await who.connect(**extra)
     s, name, ready = gateway.dispatches[0]
     assert (s, name) == (1, "READY")
     return gateway, ready
@@ -180,7 +180,7 @@ async def test_presences_can_follow_after_ready(friends_env: FriendsEnv) -> None
     assert later["guilds"] == [{"id": str(friends_env.guild), "voice_states": []}]
     assert later["merged_members"] == [[]]
     assert [friend["user_id"] for friend in later["merged_presences"]["friends"]] == [bob]
-    assert [[each["user_id"] for each in g] for g in later["merged_presences"]["guilds"]] == [[bob]]
+    assert [[item["user_id"] for item in g] for g in later["merged_presences"]["guilds"]] == [[bob]]
     assert later["lazy_private_channels"] == later["disclose"] == []
     assert (await names(gateway)).count("READY_SUPPLEMENTAL") == 1
 
@@ -188,7 +188,7 @@ async def test_presences_can_follow_after_ready(friends_env: FriendsEnv) -> None
 def test_capabilities_have_discords_values() -> None:
     named = {"LAZY_USER_NOTES": 0, "VERSIONED_READ_STATES": 2, "VERSIONED_USER_GUILD_SETTINGS": 3}
     named |= {"DEDUPE_USER_OBJECTS": 4, "PRIORITIZED_READY_PAYLOAD": 5}
-    assert {each.name: 1 << bit for each, bit in zip(Capability, named.values(), strict=True)} == {
+    assert {item.name: 1 << bit for item, bit in zip(Capability, named.values(), strict=True)} == {
         name: 1 << bit for name, bit in named.items()
     }
 
@@ -204,7 +204,7 @@ async def test_hidden_channels_are_missing_in_ready(
     )
     await friends_env.do(friends_env.bob, "POST", f"{path}/{sent['id']}/ack", {})
     gateway, ready = await begin(friends_env.bob, capabilities)
-    assert [each["id"] for each in entries(ready)] == [str(friends_env.channel)]
+    assert [item["id"] for item in entries(ready)] == [str(friends_env.channel)]
     await gateway.close()
     view = {"type": 1, "allow": "0", "deny": str(int(P.VIEW_CHANNEL))}
     await friends_env.do(
@@ -235,12 +235,12 @@ async def friends(gateway_env: GatewayEnv) -> None:
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])
 async def either(request: pytest.FixtureRequest) -> Any:
     """Return one Runtime, or two where the second follows the first, with ann's guild and bob."""
-    made = await GatewayEnv.build(request.param)
+    env = await GatewayEnv.build(request.param)
     for user_id in (ANN, BOB):
-        await made.create_user(user_id)
-    await made.guild(GUILD_ID, ANN, [BOB])
-    yield made
-    await made.close()
+        await env.create_user(user_id)
+    await env.guild(GUILD_ID, ANN, [BOB])
+    yield env
+    await env.close()
 
 
 async def test_a_friend_who_connects_while_ready_is_built_is_online(either: GatewayEnv) -> None:
@@ -252,11 +252,11 @@ async def test_a_friend_who_connects_while_ready_is_built_is_online(either: Gate
     await wait_until(lambda: bob.connection.session)
     gate.open()
     await either.settle()
-    told = ann.take()
-    assert told[0][0] == "READY"
-    shown = [p["status"] for p in told[0][1]["presences"] if p["user"]["id"] == str(BOB)]
+    events = ann.take()
+    assert events[0][0] == "READY"
+    shown = [p["status"] for p in events[0][1]["presences"] if p["user"]["id"] == str(BOB)]
     shown += [
-        d["status"] for t, d in told if t == "PRESENCE_UPDATE" and d["user"]["id"] == str(BOB)
+        d["status"] for t, d in events if t == "PRESENCE_UPDATE" and d["user"]["id"] == str(BOB)
     ]
     assert shown[-1] == "online"
 
@@ -266,8 +266,8 @@ async def test_newer_presences_of_friends_replace_older_ones(gateway_env: Gatewa
     busy = Presence(user_id=BOB, status="dnd", activities=b"[]", clients={})
     with gateway_env.gateway.hub.pending_sessions.watch(ann.session) as arrival:
         friends_env = gateway_env.runtime.user_aggregate(ANN)
-        told = [FriendPresence(ANN, BOB, busy), FriendPresence(ANN, CAT, busy)]
-        gateway_env.runtime.publish(friends_env, events=told)
+        received = [FriendPresence(ANN, BOB, busy), FriendPresence(ANN, CAT, busy)]
+        gateway_env.runtime.publish(friends_env, events=received)
         assert not arrival.is_stale
         found = ready_user.ReadyUserData(presences={BOB: None})
         ready_user.add_live_state(

@@ -60,10 +60,10 @@ async def test_a_guild_joined_while_ready_is_built_follows_after_it(
     await gateway_env.call("join_guild", OPERATOR, {"user": "12"}, guild_id=OTHER_GUILD_ID)
     gate.open()
     await gateway_env.settle()
-    told = bob.take()
-    assert [t for t, _ in told if t != "PRESENCE_UPDATE"] == ["READY", "GUILD_CREATE"]
-    assert [guild["id"] for guild in told[0][1]["guilds"]] == [str(GUILD_ID)]
-    created = next(d for t, d in told if t == "GUILD_CREATE")
+    events = bob.take()
+    assert [t for t, _ in events if t != "PRESENCE_UPDATE"] == ["READY", "GUILD_CREATE"]
+    assert [guild["id"] for guild in events[0][1]["guilds"]] == [str(GUILD_ID)]
+    created = next(d for t, d in events if t == "GUILD_CREATE")
     assert created["id"] == str(OTHER_GUILD_ID)
     assert "unavailable" not in created
 
@@ -204,9 +204,9 @@ async def test_commands_sent_with_identify_run_after_it(gateway_env: GatewayEnv)
     assert not bob.pipe.reading
     await gateway_env.settle()
     assert bob.pipe.reading
-    told = bob.names()
-    assert told[0] == "READY"
-    assert "GUILD_MEMBERS_CHUNK" in told
+    received = bob.names()
+    assert received[0] == "READY"
+    assert "GUILD_MEMBERS_CHUNK" in received
     assert bob.ops() == [10, 11]
     assert received_statuses(ann, BOB) == ["online", "idle", "dnd"]
 
@@ -225,14 +225,14 @@ async def test_successive_statuses_keep_their_order(gateway_env: GatewayEnv) -> 
 
 
 async def test_statuses_of_two_sessions_are_sent_in_order(gateway_env: GatewayEnv) -> None:
-    ann, desk = await gateway_env.connect("token11"), await gateway_env.connect("token12")
+    ann, desktop = await gateway_env.connect("token11"), await gateway_env.connect("token12")
     phone = await gateway_env.connect("token12")
     ann.take()
     gate = CallBarrier(gateway_env, "presence_audiences", first=True)
-    desk.say((3, {"status": "dnd"}))
+    desktop.say((3, {"status": "dnd"}))
     await gate.reached.wait()
     phone.say((3, {"status": "idle"}))
-    desk.goodbye(1000)
+    desktop.goodbye(1000)
     for _ in range(100):
         await asyncio.sleep(0)
     gate.open()
@@ -306,10 +306,10 @@ async def test_member_requests_need_intents(gateway_env: GatewayEnv) -> None:
         bot.say((8, {**ask, "query": "", "limit": 0}))
         bot.say((8, {**ask, "user_ids": str(BOB), "nonce": "one"}))
         await gateway_env.settle()
-        told = [d for t, d in bot.take() if t == "GUILD_MEMBERS_CHUNK"]
-        assert [d.get("nonce") for d in told] == [None, "one"][not answered :]
-        assert [int(member["user"]["id"]) for member in told[-1]["members"]] == [BOB]
-        assert ("presences" in told[-1]) is shown
+        received = [d for t, d in bot.take() if t == "GUILD_MEMBERS_CHUNK"]
+        assert [d.get("nonce") for d in received] == [None, "one"][not answered :]
+        assert [int(member["user"]["id"]) for member in received[-1]["members"]] == [BOB]
+        assert ("presences" in received[-1]) is shown
         bot.goodbye(1000)
 
 
@@ -321,9 +321,9 @@ async def test_member_chunks_are_empty_after_leaving_the_guild(gateway_env: Gate
     await gateway_env.settle()
     await gateway_env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
     bob.connection.resume_writing()
-    told = dict(bob.take())
-    assert told["GUILD_MEMBERS_CHUNK"]["members"] == []
-    assert "GUILD_DELETE" in told
+    result = dict(bob.take())
+    assert result["GUILD_MEMBERS_CHUNK"]["members"] == []
+    assert "GUILD_DELETE" in result
 
 
 async def test_confirming_an_unsent_event_closes_the_connection(gateway_env: GatewayEnv) -> None:
@@ -346,8 +346,8 @@ async def test_resuming_works_only_from_a_sent_event(gateway_env: GatewayEnv) ->
     ahead = await gateway_env.resume("token12", session.id, bob.seq + 1)
     ahead.take()
     assert ahead.code == 4007
-    again = await gateway_env.resume("token12", session.id, bob.seq)
-    assert again.names() == ["MESSAGE_CREATE", "RESUMED"]
+    resumed = await gateway_env.resume("token12", session.id, bob.seq)
+    assert resumed.names() == ["MESSAGE_CREATE", "RESUMED"]
 
 
 async def test_invalid_frames_close_the_connection(gateway_env: GatewayEnv) -> None:

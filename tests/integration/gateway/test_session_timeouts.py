@@ -54,8 +54,8 @@ async def test_a_resumed_session_restores_its_status(gateway_env: GatewayEnv) ->
     gateway_env.gateway.sweep()
     await gateway_env.settle()
     assert received_statuses(ann, BOB) == ["offline"]
-    again = await gateway_env.resume("token12", session.id, bob.seq)
-    assert "RESUMED" in again.names()
+    resumed = await gateway_env.resume("token12", session.id, bob.seq)
+    assert "RESUMED" in resumed.names()
     assert received_statuses(ann, BOB) == ["dnd"]
     snapshot = gateway_env.runtime.aggregates[GUILD_ID].snapshot
     assert snapshot is not None
@@ -108,11 +108,11 @@ async def test_a_session_can_be_resumed_for_five_minutes(gateway_env: GatewayEnv
     advance_time(gateway_env, 1)
     assert gateway_env.gateway.sessions == {}
     assert gateway_env.gateway.hub.guilds == {}
-    again = await gateway_env.resume("token12", session.id, bob.seq)
-    assert again.ops() == [10, 9]
-    again.say((2, {"token": "token12", "properties": {}}))
+    resumed = await gateway_env.resume("token12", session.id, bob.seq)
+    assert resumed.ops() == [10, 9]
+    resumed.say((2, {"token": "token12", "properties": {}}))
     await gateway_env.settle()
-    assert again.names()[0] == "READY"
+    assert resumed.names()[0] == "READY"
 
 
 async def test_two_disconnected_sessions_are_kept_per_client_and_shard(
@@ -219,8 +219,8 @@ async def test_resuming_a_session_with_lost_events_is_rejected(
     bob.cut()
     monkeypatch.setattr(session_module, "MAX_EVENTS", 2)
     advance_time(gateway_env)
-    again = await gateway_env.resume("token12", session.id, seq)
-    assert again.ops() == [10, 9]
+    resumed = await gateway_env.resume("token12", session.id, seq)
+    assert resumed.ops() == [10, 9]
     assert session.id not in gateway_env.gateway.sessions
 
 
@@ -311,8 +311,10 @@ async def test_a_bot_reads_its_mentions_but_not_the_original_messages(
     third = {"content": "no", "message_reference": {"message_id": second.id}}
     await gateway_env.call("create_message", ANN, third, channel_id=TEXT)
     await gateway_env.settle()
-    told = [(d["content"], d.get("referenced_message", {}).get("content")) for _, d in bot.take()]
-    assert told == [("", None), (f"<@{BOT}>", ""), ("", f"<@{BOT}>")]
+    received = [
+        (d["content"], d.get("referenced_message", {}).get("content")) for _, d in bot.take()
+    ]
+    assert received == [("", None), (f"<@{BOT}>", ""), ("", f"<@{BOT}>")]
 
 
 async def test_only_the_right_shard_gets_a_new_guild(gateway_env: GatewayEnv) -> None:
@@ -328,11 +330,11 @@ async def test_only_the_right_shard_gets_a_new_guild(gateway_env: GatewayEnv) ->
 
 
 async def test_the_large_threshold_of_a_session_is_respected(gateway_env: GatewayEnv) -> None:
-    people = range(100, 160)
-    for user_id in people:
+    users = range(100, 160)
+    for user_id in users:
         await gateway_env.create_user(user_id)
-    await gateway_env.guild(5000, ANN, [BOT, *people])
-    await gateway_env.guild(6000, ANN, people)
+    await gateway_env.guild(5000, ANN, [BOT, *users])
+    await gateway_env.guild(6000, ANN, users)
     for threshold, large in ((50, True), (250, False)):
         bot = await gateway_env.connect("token21", intents=ALL_INTENTS, large_threshold=threshold)
         guilds = {d["id"]: d for t, d in bot.take() if t == "GUILD_CREATE"}
@@ -365,9 +367,9 @@ async def test_loaded_guilds_in_use_are_not_unloaded(gateway_env: GatewayEnv) ->
 
 
 async def test_a_reloaded_guild_continues_its_commit_numbers(gateway_env: GatewayEnv) -> None:
-    home = await gateway_env.runtime.load_aggregate(GUILD_ID)
+    aggregate = await gateway_env.runtime.load_aggregate(GUILD_ID)
     await gateway_env.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
-    assert home.version == 1
+    assert aggregate.version == 1
     gateway_env.clock.seconds += 3600
     gateway_env.runtime.evict_idle(lambda key: False)
     assert (await gateway_env.runtime.load_aggregate(GUILD_ID)).version == 1
@@ -432,7 +434,7 @@ async def test_log_ins_of_a_crowd_begin_together(
         waiting = [asyncio.create_task(logins.wait_for_batch()) for _ in range(count - 1)]
         for _ in range(10):
             await asyncio.sleep(0)
-        assert not any(each.done() for each in waiting)
+        assert not any(item.done() for item in waiting)
         (ann,) = identifying(gateway_env, ANN)
         await asyncio.gather(*waiting)
         await wait_until(lambda: ann.connection.session)

@@ -24,9 +24,9 @@ async def converse(gateway_env: GatewayEnv, query: dict[str, str]) -> str:
     bob.cut()
     await gateway_env.settle()
     await gateway_env.call("update_guild", 11, {"name": SECRET}, guild_id=GUILD_ID)
-    again = await gateway_env.resume("token12", session_id, seq)
-    again.say((1, seq))
-    again.goodbye(1000)
+    resumed = await gateway_env.resume("token12", session_id, seq)
+    resumed.say((1, seq))
+    resumed.goodbye(1000)
     await gateway_env.settle()
     return session_id
 

@@ -54,17 +54,17 @@ class Watched:
 
         Presences of the watchers themselves are omitted unless `presence` is set.
         """
-        answer = await self.owner.post(f"/channels/{self.marker}/messages", {"content": "marker"})
+        response = await self.owner.post(f"/channels/{self.marker}/messages", {"content": "marker"})
         found: dict[str, list[tuple[str, Any]]] = {}
         for name, watcher in self.watchers.items():
             gateway = watcher.gateway
             assert gateway is not None
-            while (await watcher.event("MESSAGE_CREATE"))["id"] != answer.body["id"]:
+            while (await watcher.event("MESSAGE_CREATE"))["id"] != response.body["id"]:
                 pass
             end = next(
                 index
                 for index, (_, t, d) in enumerate(gateway.dispatches)
-                if t == "MESSAGE_CREATE" and d["id"] == answer.body["id"]
+                if t == "MESSAGE_CREATE" and d["id"] == response.body["id"]
             )
             found[name] = [
                 (t, d) for _, t, d in gateway.dispatches[:end] if presence or t != "PRESENCE_UPDATE"
@@ -89,9 +89,9 @@ class Scene:
 
     async def do(self, method: str, path: str, **body: Any) -> Any:
         """Send a request as the owner, which must succeed."""
-        answer = await self.owner.call(method, path, json=body)
-        assert answer.status < 300, answer.body
-        return answer.body
+        response = await self.owner.call(method, path, json=body)
+        assert response.status < 300, response.body
+        return response.body
 
     async def build(self, setting: dict[str, Any]) -> None:
         """Create the guild: `everyone` and `team` are base permissions, `overwrites` belong to the
@@ -108,27 +108,27 @@ class Scene:
         self.spare = await self.role(setting.get("spare", 0))
         for watcher in self.watchers:
             await self.give(watcher, self.team)
-        made = await self.do(
+        created = await self.do(
             "POST",
             f"/guilds/{self.guild}/channels",
             name="room",
             permission_overwrites=self.overwrites(**setting.get("overwrites", {})),
         )
-        self.room = int(made["id"])
+        self.room = int(created["id"])
         if setting.get("spare_given"):
             for watcher in self.watchers:
                 await self.give(watcher, self.spare)
 
     def overwrites(self, **wanted: tuple[int, int]) -> list[dict[str, Any]]:
         """Return overwrites from (allow, deny) by name."""
-        made: list[dict[str, Any]] = []
+        created: list[dict[str, Any]] = []
         for name, (allow, deny) in wanted.items():
             ids = [self.guild if name == "everyone" else getattr(self, name, 0)]
             if name == "watchers":
                 ids = [watcher.id for watcher in self.watchers]
             kind = 1 if name == "watchers" else 0
-            made += [{"id": i, "type": kind, "allow": allow, "deny": deny} for i in ids]
-        return made
+            created += [{"id": i, "type": kind, "allow": allow, "deny": deny} for i in ids]
+        return created
 
     async def role(self, permissions: int) -> int:
         """Create a role."""
@@ -162,17 +162,17 @@ Act = Callable[[Scene], Awaitable[object]]
 
 def set_overwrite(name: str, allow: int, deny: int) -> Act:
     async def act(scene: Scene) -> None:
-        for each in scene.overwrites(**{name: (allow, deny)}):
-            path = f"/channels/{scene.room}/permissions/{each.pop('id')}"
-            await scene.do("PUT", path, **each)
+        for item in scene.overwrites(**{name: (allow, deny)}):
+            path = f"/channels/{scene.room}/permissions/{item.pop('id')}"
+            await scene.do("PUT", path, **item)
 
     return act
 
 
 def delete_overwrite(name: str) -> Act:
     async def act(scene: Scene) -> None:
-        for each in scene.overwrites(**{name: (0, 0)}):
-            await scene.do("DELETE", f"/channels/{scene.room}/permissions/{each['id']}")
+        for item in scene.overwrites(**{name: (0, 0)}):
+            await scene.do("DELETE", f"/channels/{scene.room}/permissions/{item['id']}")
 
     return act
 
@@ -217,8 +217,8 @@ async def delete_spare(scene: Scene) -> None:
 async def move_into_hidden_category(scene: Scene) -> None:
     hidden = scene.overwrites(everyone=(0, VIEW))
     path = f"/guilds/{scene.guild}/channels"
-    made = await scene.do("POST", path, name="c", type=4, permission_overwrites=hidden)
-    await scene.do("PATCH", f"/channels/{scene.room}", parent_id=made["id"])
+    created = await scene.do("POST", path, name="c", type=4, permission_overwrites=hidden)
+    await scene.do("PATCH", f"/channels/{scene.room}", parent_id=created["id"])
 
 
 async def time_out(scene: Scene) -> None:
@@ -349,11 +349,11 @@ async def test_changes_of_visibility_send_the_right_events(watched: Watched, nam
         wanted += ["CHANNEL_UPDATE"] * case.updates
         wanted += ["MESSAGE_CREATE", "TYPING_START", "CHANNEL_UPDATE"]
     # Overwrites for three members are three changes. Each member sees the effect of only one.
-    told = {kind: scene.about_room(events) for kind, events in (await watched.told()).items()}
+    received = {kind: scene.about_room(events) for kind, events in (await watched.told()).items()}
     for kind in ("person", "bot"):
-        assert squeezed(told[kind]) == wanted, kind
-    silent = [each for each in wanted if not each.startswith("CHANNEL_")]
-    assert told["without GUILDS"] == silent
+        assert squeezed(received[kind]) == wanted, kind
+    silent = [item for item in wanted if not item.startswith("CHANNEL_")]
+    assert received["without GUILDS"] == silent
 
 
 def squeezed(names: list[str]) -> list[str]:
@@ -384,15 +384,15 @@ async def test_a_new_channel_is_announced_to_its_viewers(watched: Watched) -> No
     await scene.build({})
     await watched.watch()
     for overwrites, wanted in (((0, VIEW), []), ((VIEW, 0), ["CHANNEL_CREATE"])):
-        made = await scene.do(
+        created = await scene.do(
             "POST",
             f"/guilds/{scene.guild}/channels",
             name="made",
             permission_overwrites=scene.overwrites(everyone=overwrites),
         )
-        scene.room = int(made["id"])
-        told = {kind: scene.about_room(each) for kind, each in (await watched.told()).items()}
-        assert told == {"person": wanted, "bot": wanted, "without GUILDS": []}
+        scene.room = int(created["id"])
+        received = {kind: scene.about_room(item) for kind, item in (await watched.told()).items()}
+        assert received == {"person": wanted, "bot": wanted, "without GUILDS": []}
 
 
 async def test_joining_and_leaving_send_guild_events(watched: Watched) -> None:
@@ -404,14 +404,14 @@ async def test_joining_and_leaving_send_guild_events(watched: Watched) -> None:
     for watcher in scene.watchers:
         scene.server.admin_call("join_guild", {"user": str(watcher.id)}, guild_id=scene.guild)
     for watcher in (watched.person, watched.bot):
-        told = await watcher.event("GUILD_CREATE")
-        assert told["id"] == str(scene.guild)
+        received = await watcher.event("GUILD_CREATE")
+        assert received["id"] == str(scene.guild)
         # Without this field, discord.py knows that the bot joined the guild and that it was not
         # unavailable.
-        assert "unavailable" not in told
-        assert str(scene.room) not in {channel["id"] for channel in told["channels"]}
-    told = {kind: scene.about_room(each) for kind, each in (await watched.told()).items()}
-    assert told == {"person": ["GUILD_CREATE"], "bot": ["GUILD_CREATE"], "without GUILDS": []}
+        assert "unavailable" not in received
+        assert str(scene.room) not in {channel["id"] for channel in received["channels"]}
+    received = {kind: scene.about_room(item) for kind, item in (await watched.told()).items()}
+    assert received == {"person": ["GUILD_CREATE"], "bot": ["GUILD_CREATE"], "without GUILDS": []}
     for watcher in scene.watchers:
         await scene.do("DELETE", f"/guilds/{scene.guild}/members/{watcher.id}")
     await scene.do("PATCH", f"/guilds/{scene.guild}/roles/{scene.guild}", permissions=8)
@@ -424,7 +424,7 @@ async def test_joining_and_leaving_send_guild_events(watched: Watched) -> None:
         gone = [("GUILD_DELETE", {"id": str(scene.guild), **why})]
         # Until their own removal, the watchers get the removals of the others.
         of_others = "GUILD_MEMBER_REMOVE", "GUILD_INTEGRATIONS_UPDATE"
-        first = [each for each in in_guild if each[0] not in of_others]
+        first = [item for item in in_guild if item[0] not in of_others]
         assert first == ([] if kind == "without GUILDS" else gone), kind
         assert kind == "without GUILDS" or in_guild[-1] == gone[0]
 
@@ -437,14 +437,16 @@ async def test_deleting_a_category_keeps_its_channels(watched: Watched) -> None:
     await scene.do("PATCH", f"/channels/{scene.room}", parent_id=category["id"])
     await watched.watch()
     await scene.do("DELETE", f"/channels/{category['id']}")
-    told = await watched.told()
+    received = await watched.told()
     for kind in ("person", "bot"):
-        changed = [(t, d["id"], d.get("parent_id")) for t, d in told[kind] if t[:8] == "CHANNEL_"]
+        changed = [
+            (t, d["id"], d.get("parent_id")) for t, d in received[kind] if t[:8] == "CHANNEL_"
+        ]
         assert changed == [
             ("CHANNEL_DELETE", category["id"], None),
             ("CHANNEL_UPDATE", str(scene.room), None),
         ]
-    assert told["without GUILDS"] == []
+    assert received["without GUILDS"] == []
 
 
 async def test_the_first_guild_event_contains_only_visible_channels(watched: Watched) -> None:
@@ -476,8 +478,8 @@ async def test_audit_log_events_need_a_permission(watched: Watched) -> None:
     await scene.give(watched.bot, scene.spare)
     await watched.watch()
     await scene.do("POST", f"/guilds/{scene.guild}/roles", name="audited")
-    told = await watched.told()
-    names = {kind: [t for t, _ in events] for kind, events in told.items()}
+    received = await watched.told()
+    names = {kind: [t for t, _ in events] for kind, events in received.items()}
     entry = "GUILD_AUDIT_LOG_ENTRY_CREATE"
     assert names["bot"] == ["GUILD_ROLE_CREATE", entry]
     assert names["person"] == ["GUILD_ROLE_CREATE"]
@@ -505,24 +507,24 @@ async def test_presence_and_typing_in_a_small_guild(watched: Watched) -> None:
         assert watcher.gateway is not None
         await watcher.gateway.send(3, wish)
     for watcher, about in ((watched.bot, watched.person), (watched.person, watched.bot)):
-        told = await watcher.event("PRESENCE_UPDATE")
-        while (told["user"]["id"], told["status"]) != (str(about.id), "dnd"):
-            told = await watcher.event("PRESENCE_UPDATE")
-        assert told["client_status"]
-        assert told["activities"] == []
+        received = await watcher.event("PRESENCE_UPDATE")
+        while (received["user"]["id"], received["status"]) != (str(about.id), "dnd"):
+            received = await watcher.event("PRESENCE_UPDATE")
+        assert received["client_status"]
+        assert received["activities"] == []
     await scene.do("POST", f"/channels/{scene.room}/typing")
-    told = await watched.told(presence=True)
+    received = await watched.told(presence=True)
     # The user's other sessions get the event. A bot gets none about itself.
-    assert "dnd" in presences(told["person"], watched.person)
-    assert presences(told["bot"], watched.bot) == []
-    typing = {kind: [d for t, d in each if t == "TYPING_START"] for kind, each in told.items()}
-    assert [len(each) for each in typing.values()] == [1, 1, 0]
+    assert "dnd" in presences(received["person"], watched.person)
+    assert presences(received["bot"], watched.bot) == []
+    typing = {kind: [d for t, d in item if t == "TYPING_START"] for kind, item in received.items()}
+    assert [len(item) for item in typing.values()] == [1, 1, 0]
     start = typing["bot"][0]
     assert start["channel_id"] == str(scene.room)
     assert start["guild_id"] == str(scene.guild)
     assert start["user_id"] == start["member"]["user"]["id"] == str(scene.owner.id)
     assert isinstance(start["timestamp"], int)
-    assert [t for t, _ in told["without GUILDS"] if t == "PRESENCE_UPDATE"] == []
+    assert [t for t, _ in received["without GUILDS"] if t == "PRESENCE_UPDATE"] == []
 
 
 async def test_presence_and_typing_in_a_large_guild(watched: Watched) -> None:
@@ -537,15 +539,15 @@ async def test_presence_and_typing_in_a_large_guild(watched: Watched) -> None:
     try:
         await watched.watch()
         await eve.connect()
-        answer = await eve.post(f"/channels/{scene.room}/typing")
-        assert answer.status == 204
-        told = await watched.bot.event("PRESENCE_UPDATE")
-        while told["user"]["id"] != str(eve.id):
-            told = await watched.bot.event("PRESENCE_UPDATE")
-        told = await watched.told(presence=True)
+        response = await eve.post(f"/channels/{scene.room}/typing")
+        assert response.status == 204
+        received = await watched.bot.event("PRESENCE_UPDATE")
+        while received["user"]["id"] != str(eve.id):
+            received = await watched.bot.event("PRESENCE_UPDATE")
+        received = await watched.told(presence=True)
         in_guild = {
             kind: [(t, d) for t, d in events if d.get("guild_id") == str(scene.guild)]
-            for kind, events in told.items()
+            for kind, events in received.items()
         }
         # Users get only their own events, and bots get the events of all members.
         assert {d["user"]["id"] for _, d in in_guild["person"]} <= {str(watched.person.id)}
@@ -569,9 +571,9 @@ async def test_categories_appear_before_and_disappear_after_their_channels(
     permission = f"/channels/{category}/permissions/{scene.guild}"
     for deny, wanted in ((VIEW, "CHANNEL_DELETE"), (0, "CHANNEL_CREATE")):
         await scene.do("PUT", permission, deny=deny)
-        told = await watched.told()
+        received = await watched.told()
         for kind in ("person", "bot"):
-            moved = [d["id"] for t, d in told[kind] if t == wanted]
+            moved = [d["id"] for t, d in received[kind] if t == wanted]
             assert {*moved} == ids, kind
             assert moved.index(category) == (2 if deny else 0), kind
-        assert told["without GUILDS"] == []
+        assert received["without GUILDS"] == []

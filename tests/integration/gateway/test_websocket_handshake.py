@@ -538,7 +538,7 @@ async def test_an_error_in_the_new_protocol_closes_the_connection(server: Server
 @on_every_wire
 async def test_random_bytes_after_a_handshake_cause_no_errors(server: Server) -> None:
     """The server answers or closes the connection, logs nothing, and still works."""
-    dice = random.Random(6455)
+    rng = random.Random(6455)
     good = [
         masked(frames.TEXT, "hällo".encode()),
         masked(frames.BINARY, bytes(300)),
@@ -546,15 +546,15 @@ async def test_random_bytes_after_a_handshake_cause_no_errors(server: Server) ->
     ]
     for turn in range(60):
         client = await server.connect()
-        noise = b"".join(dice.choices(good, k=dice.randrange(4)))
+        noise = b"".join(rng.choices(good, k=rng.randrange(4)))
         match turn % 3:
             case 0:
-                noise += dice.randbytes(dice.randrange(1, 400))
+                noise += rng.randbytes(rng.randrange(1, 400))
             case 1:
-                noise = noise[: dice.randrange(len(noise) + 1)]
+                noise = noise[: rng.randrange(len(noise) + 1)]
             case _:
-                noise = bytes(byte ^ (dice.random() < 0.02) << dice.randrange(8) for byte in noise)
-        tail = dice.randrange(len(noise) + 1)
+                noise = bytes(byte ^ (rng.random() < 0.02) << rng.randrange(8) for byte in noise)
+        tail = rng.randrange(len(noise) + 1)
         client.send(request() + noise[:tail])
         assert (await client.response()).startswith(b"HTTP/1.1 101 ")
         client.send(noise[tail:])

@@ -20,11 +20,11 @@ async def make(guild_env: GuildEnv, who: Client | None = None, **body: Any) -> A
 
 async def moderator(guild_env: GuildEnv, permissions: int, name: str = "mod") -> Client:
     """Create a member with one role that has `permissions`."""
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/roles", {"permissions": str(permissions)}
     )
     who = guild_env.member(name)
-    path = f"/guilds/{guild_env.guild}/members/{who.id}/roles/{made.body['id']}"
+    path = f"/guilds/{guild_env.guild}/members/{who.id}/roles/{created.body['id']}"
     assert (await guild_env.ann.put(path)).status == 204
     return who
 
@@ -44,7 +44,7 @@ def changed(entry: dict[str, Any]) -> dict[str, tuple[Any, Any]]:
 
 async def test_every_field_of_a_channel_can_be_set(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
-    answer = await make(
+    response = await make(
         guild_env,
         topic="about",
         nsfw=True,
@@ -55,7 +55,7 @@ async def test_every_field_of_a_channel_can_be_set(guild_env: GuildEnv) -> None:
             {"id": guild_env.guild, "type": 0, "allow": "2048", "deny": 1 << 13}
         ],
     )
-    assert answer.status == 201
+    assert response.status == 201
     wanted = {
         "type": 0,
         "guild_id": str(guild_env.guild),
@@ -74,22 +74,22 @@ async def test_every_field_of_a_channel_can_be_set(guild_env: GuildEnv) -> None:
             {"id": str(guild_env.guild), "type": 0, "allow": "2048", "deny": str(1 << 13)}
         ],
     }
-    channel_id = answer.body["id"]
-    assert answer.body == {**wanted, "id": channel_id}
-    told = await guild_env.bob.event("CHANNEL_CREATE")
-    assert told == answer.body | {"member_list_id": "everyone"}
-    assert (await guild_env.bob.get(f"/channels/{channel_id}")).body == answer.body
+    channel_id = response.body["id"]
+    assert response.body == {**wanted, "id": channel_id}
+    event = await guild_env.bob.event("CHANNEL_CREATE")
+    assert event == response.body | {"member_list_id": "everyone"}
+    assert (await guild_env.bob.get(f"/channels/{channel_id}")).body == response.body
     listed = (await guild_env.bob.get(f"/guilds/{guild_env.guild}/channels")).body
-    assert answer.body in listed
+    assert response.body in listed
     assert len(listed) == 5
 
 
 async def test_voice_channels_have_their_own_fields(guild_env: GuildEnv) -> None:
-    made = (await make(guild_env, type=2)).body
-    assert (made["bitrate"], made["user_limit"], made["rtc_region"]) == (64000, 0, None)
-    assert made["video_quality_mode"] == 1
-    assert "topic" not in made
-    path = f"/channels/{made['id']}"
+    created = (await make(guild_env, type=2)).body
+    assert (created["bitrate"], created["user_limit"], created["rtc_region"]) == (64000, 0, None)
+    assert created["video_quality_mode"] == 1
+    assert "topic" not in created
+    path = f"/channels/{created['id']}"
     body = {"bitrate": 96000, "user_limit": 9, "rtc_region": "here", "video_quality_mode": 2}
     assert body.items() <= (await guild_env.ann.patch(path, body)).body.items()
 
@@ -156,18 +156,18 @@ async def test_channels_are_sorted_by_position(guild_env: GuildEnv) -> None:
     assert [(await make(guild_env)).body["position"] for _ in range(2)] == [2, 3]
     assert (await make(guild_env, type=2)).body["position"] == 0
     assert (await make(guild_env, position=9)).body["position"] == 9
-    answer = await guild_env.ann.patch(f"/channels/{guild_env.channel}", {"position": 4})
-    assert answer.body["position"] == 4
+    response = await guild_env.ann.patch(f"/channels/{guild_env.channel}", {"position": 4})
+    assert response.body["position"] == 4
 
 
 async def test_channel_changes_are_announced_and_logged(guild_env: GuildEnv) -> None:
     await guild_env.ann.connect()
     path = f"/channels/{guild_env.channel}"
     headers = {"X-Audit-Log-Reason": "why"}
-    answer = await guild_env.ann.patch(path, {"name": "new", "topic": "t"}, headers=headers)
-    assert (answer.body["name"], answer.body["topic"]) == ("new", "t")
-    told = await guild_env.ann.event("CHANNEL_UPDATE")
-    assert told == answer.body | {"member_list_id": "everyone"}
+    response = await guild_env.ann.patch(path, {"name": "new", "topic": "t"}, headers=headers)
+    assert (response.body["name"], response.body["topic"]) == ("new", "t")
+    event = await guild_env.ann.event("CHANNEL_UPDATE")
+    assert event == response.body | {"member_list_id": "everyone"}
     (entry,) = await entries(guild_env, 1)
     assert entry["action_type"] == 11
     assert (entry["target_id"], entry["user_id"]) == (str(guild_env.channel), str(guild_env.ann.id))
@@ -193,10 +193,10 @@ async def test_deleting_a_channel(guild_env: GuildEnv) -> None:
     assert guild["system_channel_id"] == str(guild_env.channel)
     message = await guild_env.say(guild_env.ann, "x")
     gateway = await guild_env.ann.connect()
-    answer = await guild_env.ann.delete(f"/channels/{guild_env.channel}")
-    assert answer.status == 200
-    assert answer.body["id"] == str(guild_env.channel)
-    assert answer.body["last_message_id"] == message["id"]
+    response = await guild_env.ann.delete(f"/channels/{guild_env.channel}")
+    assert response.status == 200
+    assert response.body["id"] == str(guild_env.channel)
+    assert response.body["last_message_id"] == message["id"]
     assert (await gateway.event("CHANNEL_DELETE"))["id"] == str(guild_env.channel)
     # Guild settings that used the channel are cleared.
     assert (await gateway.event("GUILD_UPDATE"))["system_channel_id"] is None
@@ -211,8 +211,8 @@ async def test_a_guild_has_up_to_500_channels(guild_env: GuildEnv) -> None:
     there = len((await guild_env.ann.get(f"/guilds/{guild_env.guild}/channels")).body)
     for _ in range(500 - there):
         assert (await make(guild_env)).status == 201
-    answer = await make(guild_env)
-    assert (answer.status, answer.code) == (400, 30013)
+    response = await make(guild_env)
+    assert (response.status, response.code) == (400, 30013)
 
 
 # Overwrites
@@ -221,29 +221,29 @@ async def test_a_guild_has_up_to_500_channels(guild_env: GuildEnv) -> None:
 async def test_overwrites_are_created_changed_and_deleted(guild_env: GuildEnv) -> None:
     await guild_env.ann.connect()
     path = f"/channels/{guild_env.channel}/permissions/{guild_env.bob.id}"
-    told: list[Any] = []
+    received: list[Any] = []
     for body in (
         {"type": 1, "allow": "2048", "deny": "0"},
         {"type": 1, "deny": 2048},
         {"deny": 2048},
     ):
         assert (await guild_env.ann.put(path, body)).status == 204
-        told = (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body[
+        received = (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body[
             "permission_overwrites"
         ]
-    assert told == [{"id": str(guild_env.bob.id), "type": 1, "allow": "0", "deny": "2048"}]
+    assert received == [{"id": str(guild_env.bob.id), "type": 1, "allow": "0", "deny": "2048"}]
     assert (await guild_env.ann.delete(path)).status == 204
     assert (await guild_env.ann.delete(path)).code == 10009
     assert (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body[
         "permission_overwrites"
     ] == []
     # The third PUT changed nothing, and so added no entry.
-    made, updated, deleted = await entries(guild_env, 3)
-    assert [each["action_type"] for each in (made, updated, deleted)] == [13, 14, 15]
-    for each in (made, updated, deleted):
-        assert each["target_id"] == str(guild_env.channel)
-        assert each["options"] == {"id": str(guild_env.bob.id), "type": "1"}
-    assert changed(made) == {"allow": (None, "2048"), "deny": (None, "0")}
+    created, updated, deleted = await entries(guild_env, 3)
+    assert [item["action_type"] for item in (created, updated, deleted)] == [13, 14, 15]
+    for item in (created, updated, deleted):
+        assert item["target_id"] == str(guild_env.channel)
+        assert item["options"] == {"id": str(guild_env.bob.id), "type": "1"}
+    assert changed(created) == {"allow": (None, "2048"), "deny": (None, "0")}
     assert changed(updated) == {"allow": ("2048", "0"), "deny": ("0", "2048")}
     assert changed(deleted) == {"allow": ("0", None), "deny": ("2048", None)}
 
@@ -263,10 +263,10 @@ async def test_overwrites_need_an_existing_role_or_member(guild_env: GuildEnv, k
     target = guild_env.bob.id if kind == 0 else guild_env.guild
     for overwrite_id in (target, 5):
         path = f"/channels/{guild_env.channel}/permissions/{overwrite_id}"
-        answer = await guild_env.ann.put(path, {"type": kind, "allow": "0", "deny": "2048"})
-        assert (answer.status, answer.code) == (404, 10009)
-        each = {"id": overwrite_id, "type": kind, "deny": "2048"}
-        assert (await make(guild_env, permission_overwrites=[each])).code == 10009
+        response = await guild_env.ann.put(path, {"type": kind, "allow": "0", "deny": "2048"})
+        assert (response.status, response.code) == (404, 10009)
+        item = {"id": overwrite_id, "type": kind, "deny": "2048"}
+        assert (await make(guild_env, permission_overwrites=[item])).code == 10009
     known = f"/channels/{guild_env.channel}/permissions/{guild_env.guild}"
     assert (await guild_env.ann.put(known, {"type": 0, "deny": "2048"})).status == 204
     assert (await guild_env.ann.put(known, {"type": 1, "deny": "2048"})).code == 10009
@@ -275,10 +275,10 @@ async def test_overwrites_need_an_existing_role_or_member(guild_env: GuildEnv, k
 async def test_unknown_permission_bits_are_dropped(guild_env: GuildEnv) -> None:
     path = f"/channels/{guild_env.channel}/permissions/{guild_env.guild}"
     assert (await guild_env.ann.put(path, {"deny": str(1 << 47 | 1 << 60 | 2048)})).status == 204
-    (told,) = (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body[
+    (received,) = (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body[
         "permission_overwrites"
     ]
-    assert told["deny"] == "2048"
+    assert received["deny"] == "2048"
     assert (await guild_env.ann.put(path, {"deny": "-1"})).code == 50035
 
 
@@ -318,9 +318,9 @@ async def test_manage_roles_in_a_channel_allows_granting_all_permissions(
     await guild_env.ann.put(own, {"type": 1, "allow": str(P.MANAGE_ROLES)})
     assert (await guild_env.bob.put(path, body)).status == 204
     # The overwrite has no effect in other channels.
-    made = (await make(guild_env)).body["id"]
+    created = (await make(guild_env)).body["id"]
     assert (
-        await guild_env.bob.put(f"/channels/{made}/permissions/{guild_env.guild}", body)
+        await guild_env.bob.put(f"/channels/{created}/permissions/{guild_env.guild}", body)
     ).code == 50013
 
 
@@ -334,8 +334,8 @@ async def test_overwrites_of_a_patch_need_manage_roles(guild_env: GuildEnv) -> N
 
 async def test_a_request_has_up_to_100_overwrites(guild_env: GuildEnv) -> None:
     many = [{"id": guild_env.guild, "type": 0}] * 101
-    answer = await make(guild_env, permission_overwrites=many)
-    assert list(answer.body["errors"]) == ["permission_overwrites"]
+    response = await make(guild_env, permission_overwrites=many)
+    assert list(response.body["errors"]) == ["permission_overwrites"]
 
 
 async def test_hidden_channels_are_rejected_with_missing_access(guild_env: GuildEnv) -> None:
@@ -350,4 +350,4 @@ async def test_hidden_channels_are_rejected_with_missing_access(guild_env: Guild
     ):
         assert (answer.status, answer.code) == (403, 50001)
     listed = (await guild_env.bob.get(f"/guilds/{guild_env.guild}/channels")).body
-    assert str(guild_env.channel) not in {each["id"] for each in listed}
+    assert str(guild_env.channel) not in {item["id"] for item in listed}

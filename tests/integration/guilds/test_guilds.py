@@ -19,9 +19,9 @@ async def marker(guild_env: GuildEnv, *clients: Any) -> None:
 
 
 async def invite(guild_env: GuildEnv, **body: Any) -> str:
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/invites", body)
-    assert answer.status == 200, answer.body
-    return answer.body["code"]
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/invites", body)
+    assert response.status == 200, response.body
+    return response.body["code"]
 
 
 async def test_moderators_get_ban_events_and_the_member_is_removed(guild_env: GuildEnv) -> None:
@@ -37,17 +37,17 @@ async def test_moderators_get_ban_events_and_the_member_is_removed(guild_env: Gu
         await bot.connect(intents=intents)
     await guild_env.bob.connect()
     await guild_env.ann.connect()
-    said = await guild_env.say(guild_env.bob, "spam")
+    message = await guild_env.say(guild_env.bob, "spam")
     path = f"/guilds/{guild_env.guild}/bans/{guild_env.bob.id}"
-    answer = await guild_env.ann.put(
+    response = await guild_env.ann.put(
         path, {"delete_message_seconds": 3600}, headers={"X-Audit-Log-Reason": "caf%C3%A9"}
     )
-    assert answer.status == 204
+    assert response.status == 204
     gone = {"id": str(guild_env.guild), "removal": "banned"}
     assert (await guild_env.bob.event("GUILD_DELETE")) == gone
     for client in (allowed, auditor, guild_env.ann):
-        told = await client.event("GUILD_BAN_ADD")
-        assert (told["guild_id"], told["user"]["id"]) == (
+        event = await client.event("GUILD_BAN_ADD")
+        assert (event["guild_id"], event["user"]["id"]) == (
             str(guild_env.guild),
             str(guild_env.bob.id),
         )
@@ -55,7 +55,7 @@ async def test_moderators_get_ban_events_and_the_member_is_removed(guild_env: Gu
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert (entry["action_type"], entry["reason"]) == (22, "café")
     gone = await guild_env.ann.event("MESSAGE_DELETE_BULK")
-    assert (gone["ids"], gone["channel_id"]) == ([said["id"]], str(guild_env.channel))
+    assert (gone["ids"], gone["channel_id"]) == ([message["id"]], str(guild_env.channel))
     assert (await guild_env.ann.get(path)).body["reason"] == "café"
     assert (await guild_env.ann.delete(path)).status == 204
     for client in (allowed, auditor, guild_env.ann):
@@ -70,8 +70,8 @@ async def test_banned_users_cannot_rejoin(guild_env: GuildEnv) -> None:
     code = await invite(guild_env)
     path = f"/guilds/{guild_env.guild}/bans/{guild_env.bob.id}"
     await guild_env.ann.put(path, {})
-    answer = await guild_env.bob.post(f"/invites/{code}", {})
-    assert (answer.status, answer.code) == (403, 40007)
+    response = await guild_env.bob.post(f"/invites/{code}", {})
+    assert (response.status, response.code) == (403, 40007)
     assert (await guild_env.bob.get(f"/guilds/{guild_env.guild}")).code == 50001
     with pytest.raises(AdminError, match="40007"):
         guild_env.server.join(guild_env.guild, guild_env.bob.name)
@@ -85,24 +85,24 @@ async def test_invite_events_need_manage_channels(guild_env: GuildEnv) -> None:
     # The permissions in the channel count, including overwrites.
     granted, denied = guild_env.bot(), guild_env.bot(P.MANAGE_CHANNELS)
     for bot, field in ((granted, "allow"), (denied, "deny")):
-        answer = await guild_env.ann.put(
+        response = await guild_env.ann.put(
             f"/channels/{guild_env.channel}/permissions/{bot.id}",
             {"type": 1, field: str(P.MANAGE_CHANNELS)},
         )
-        assert answer.status == 204
+        assert response.status == 204
     for bot in (allowed, without, granted, denied):
         await bot.connect(intents=GUILDS | INVITES | 1 << 9)
     await guild_env.ann.connect()
     code = await invite(guild_env, max_uses=3)
     for client in (allowed, granted, guild_env.ann):
-        told = await client.event("INVITE_CREATE")
-        assert (told["code"], told["max_uses"], told["uses"]) == (code, 3, 0)
-        assert told["inviter"]["id"] == str(guild_env.ann.id)
-        assert told["channel_id"] == str(guild_env.channel)
+        event = await client.event("INVITE_CREATE")
+        assert (event["code"], event["max_uses"], event["uses"]) == (code, 3, 0)
+        assert event["inviter"]["id"] == str(guild_env.ann.id)
+        assert event["channel_id"] == str(guild_env.channel)
     assert (await guild_env.ann.delete(f"/invites/{code}")).status == 200
     for client in (allowed, granted, guild_env.ann):
-        told = await client.event("INVITE_DELETE")
-        assert told == {
+        event = await client.event("INVITE_DELETE")
+        assert event == {
             "code": code,
             "guild_id": str(guild_env.guild),
             "channel_id": str(guild_env.channel),
@@ -158,8 +158,8 @@ async def test_all_members_are_notified_of_a_deleted_guild(guild_env: GuildEnv) 
     for path in (f"/guilds/{guild_env.guild}", f"/channels/{guild_env.channel}"):
         assert (await guild_env.ann.get(path)).status == 404
     # Their sessions continue.
-    made = (await guild_env.bob.post("/guilds", {"name": "New"})).body
-    assert (await guild_env.bob.event("GUILD_CREATE"))["id"] == made["id"]
+    created = (await guild_env.bob.post("/guilds", {"name": "New"})).body
+    assert (await guild_env.bob.event("GUILD_CREATE"))["id"] == created["id"]
 
 
 async def test_leaving_a_guild_sends_events(guild_env: GuildEnv) -> None:
@@ -172,20 +172,20 @@ async def test_leaving_a_guild_sends_events(guild_env: GuildEnv) -> None:
 
 async def test_changes_of_a_guild_are_announced(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
-    answer = await guild_env.ann.patch(
+    response = await guild_env.ann.patch(
         f"/guilds/{guild_env.guild}", {"name": "Forest", "owner_id": guild_env.bob.id}
     )
-    assert (answer.body["name"], answer.body["owner_id"]) == ("Forest", str(guild_env.bob.id))
-    told = await guild_env.bob.event("GUILD_UPDATE")
-    assert (told["name"], told["owner_id"]) == ("Forest", str(guild_env.bob.id))
+    assert (response.body["name"], response.body["owner_id"]) == ("Forest", str(guild_env.bob.id))
+    event = await guild_env.bob.event("GUILD_UPDATE")
+    assert (event["name"], event["owner_id"]) == ("Forest", str(guild_env.bob.id))
     # The new owner has all permissions.
     assert (await guild_env.bob.patch(f"/guilds/{guild_env.guild}", {"name": "Wood"})).status == 200
 
 
 async def test_lists_are_sent_as_json_arrays(guild_env: GuildEnv) -> None:
     for path in ("roles", "channels"):
-        answer = await guild_env.ann.patch(f"/guilds/{guild_env.guild}/{path}", {"id": 1})
-        assert (answer.status, answer.code) == (400, 50035)
+        response = await guild_env.ann.patch(f"/guilds/{guild_env.guild}/{path}", {"id": 1})
+        assert (response.status, response.code) == (400, 50035)
     body = [{"id": str(guild_env.channel), "position": 9}]
     assert (await guild_env.ann.patch(f"/guilds/{guild_env.guild}/channels", body)).status == 204
     assert (await guild_env.ann.get(f"/channels/{guild_env.channel}")).body["position"] == 9

@@ -12,11 +12,11 @@ from tests.support.harness import ApiResponse, Client
 
 async def moderator(guild_env: GuildEnv, permissions: int) -> Client:
     """Create a member with one role that has `permissions`. Earlier ones rank higher."""
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/roles", {"permissions": str(permissions)}
     )
     who = guild_env.member("mod")
-    path = f"/guilds/{guild_env.guild}/members/{who.id}/roles/{made.body['id']}"
+    path = f"/guilds/{guild_env.guild}/members/{who.id}/roles/{created.body['id']}"
     assert (await guild_env.ann.put(path)).status == 204
     return who
 
@@ -32,9 +32,9 @@ def later(**delta: float) -> str:
 
 
 async def test_every_field_of_a_member_can_be_set(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.get(f"/guilds/{guild_env.guild}/members/{guild_env.bob.id}")
-    body = answer.body
-    assert answer.status == 200
+    response = await guild_env.ann.get(f"/guilds/{guild_env.guild}/members/{guild_env.bob.id}")
+    body = response.body
+    assert response.status == 200
     assert body.pop("joined_at").endswith("+00:00")
     user = body.pop("user")
     assert (user["id"], user["username"], user["discriminator"]) == (
@@ -56,18 +56,18 @@ async def test_every_field_of_a_member_can_be_set(guild_env: GuildEnv) -> None:
     }
     stranger = guild_env.create_user("eve")
     for user_id in (stranger.id, 5):
-        answer = await guild_env.ann.get(f"/guilds/{guild_env.guild}/members/{user_id}")
-        assert (answer.status, answer.code) == (404, 10007)
+        response = await guild_env.ann.get(f"/guilds/{guild_env.guild}/members/{user_id}")
+        assert (response.status, response.code) == (404, 10007)
 
 
 async def test_nickname_changes_are_announced_and_logged(guild_env: GuildEnv) -> None:
     await guild_env.ann.connect()
     path = f"/guilds/{guild_env.guild}/members/{guild_env.bob.id}"
     headers = {"X-Audit-Log-Reason": "why"}
-    answer = await guild_env.ann.patch(path, {"nick": "Bobby"}, headers=headers)
-    assert (answer.status, answer.body["nick"]) == (200, "Bobby")
-    told = await guild_env.ann.event("GUILD_MEMBER_UPDATE")
-    assert told == {**answer.body, "guild_id": str(guild_env.guild)}
+    response = await guild_env.ann.patch(path, {"nick": "Bobby"}, headers=headers)
+    assert (response.status, response.body["nick"]) == (200, "Bobby")
+    event = await guild_env.ann.event("GUILD_MEMBER_UPDATE")
+    assert event == {**response.body, "guild_id": str(guild_env.guild)}
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert (entry["action_type"], entry["target_id"]) == (24, str(guild_env.bob.id))
     assert entry["changes"] == [{"key": "nick", "new_value": "Bobby"}]
@@ -112,12 +112,12 @@ async def test_all_roles_of_a_member_can_be_replaced(guild_env: GuildEnv) -> Non
         for name in "abc"
     ]
     await guild_env.ann.connect()
-    answer = await patch(
+    response = await patch(
         guild_env, guild_env.ann, guild_env.bob, roles=[roles[1], roles[0], str(guild_env.guild)]
     )
-    assert answer.body["roles"] == roles[:2]
-    answer = await patch(guild_env, guild_env.ann, guild_env.bob, roles=roles[1:])
-    assert answer.body["roles"] == roles[1:]
+    assert response.body["roles"] == roles[:2]
+    response = await patch(guild_env, guild_env.ann, guild_env.bob, roles=roles[1:])
+    assert response.body["roles"] == roles[1:]
     await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert entry["action_type"] == 25
@@ -144,19 +144,21 @@ async def test_members_cannot_assign_roles_above_their_own(guild_env: GuildEnv) 
 async def test_members_can_be_timed_out(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
     until = later(hours=1)
-    answer = await patch(
+    response = await patch(
         guild_env, guild_env.ann, guild_env.bob, communication_disabled_until=until
     )
-    shown = answer.body["communication_disabled_until"]
+    shown = response.body["communication_disabled_until"]
     assert shown[:19] == until[:19]
-    told = await guild_env.bob.event("GUILD_MEMBER_UPDATE")
-    assert told["communication_disabled_until"] == shown
+    event = await guild_env.bob.event("GUILD_MEMBER_UPDATE")
+    assert event["communication_disabled_until"] == shown
     path = f"/channels/{guild_env.channel}"
     assert (await guild_env.bob.post(f"{path}/messages", {"content": "x"})).code == 50013
     assert (await guild_env.bob.post(f"{path}/typing")).code == 50013
     assert (await guild_env.bob.get(f"{path}/messages")).status == 200
-    answer = await patch(guild_env, guild_env.ann, guild_env.bob, communication_disabled_until=None)
-    assert answer.body["communication_disabled_until"] is None
+    response = await patch(
+        guild_env, guild_env.ann, guild_env.bob, communication_disabled_until=None
+    )
+    assert response.body["communication_disabled_until"] is None
     await guild_env.say(guild_env.bob, "free")
 
 
@@ -169,11 +171,11 @@ async def test_a_timeout_expires(guild_env: GuildEnv) -> None:
 
 @pytest.mark.parametrize("until", ["soon", pytest.param(later(days=29), id="too late"), 5])
 async def test_invalid_timeouts_are_rejected(guild_env: GuildEnv, until: Any) -> None:
-    answer = await patch(
+    response = await patch(
         guild_env, guild_env.ann, guild_env.bob, communication_disabled_until=until
     )
-    assert (answer.status, answer.code) == (400, 50035)
-    assert list(answer.body["errors"]) == ["communication_disabled_until"]
+    assert (response.status, response.code) == (400, 50035)
+    assert list(response.body["errors"]) == ["communication_disabled_until"]
 
 
 async def test_only_members_of_lower_rank_can_be_timed_out(guild_env: GuildEnv) -> None:
@@ -212,20 +214,20 @@ async def test_only_one_member_flag_can_be_set(guild_env: GuildEnv) -> None:
 async def test_voice_changes_fail_for_members_who_are_not_in_voice(
     guild_env: GuildEnv, body: dict[str, Any]
 ) -> None:
-    answer = await patch(guild_env, guild_env.ann, guild_env.bob, **body)
-    assert (answer.status, answer.code) == (400, 40032)
+    response = await patch(guild_env, guild_env.ann, guild_env.bob, **body)
+    assert (response.status, response.code) == (400, 40032)
 
 
 async def test_members_can_be_kicked(guild_env: GuildEnv) -> None:
     await guild_env.ann.connect()
     await guild_env.bob.connect()
     path = f"/guilds/{guild_env.guild}/members/{guild_env.bob.id}"
-    answer = await guild_env.ann.delete(path, headers={"X-Audit-Log-Reason": "bye"})
-    assert answer.status == 204
+    response = await guild_env.ann.delete(path, headers={"X-Audit-Log-Reason": "bye"})
+    assert response.status == 204
     gone = {"id": str(guild_env.guild), "removal": "kicked"}
     assert await guild_env.bob.event("GUILD_DELETE") == gone
-    told = await guild_env.ann.event("GUILD_MEMBER_REMOVE")
-    assert (told["guild_id"], told["user"]["id"]) == (str(guild_env.guild), str(guild_env.bob.id))
+    event = await guild_env.ann.event("GUILD_MEMBER_REMOVE")
+    assert (event["guild_id"], event["user"]["id"]) == (str(guild_env.guild), str(guild_env.bob.id))
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert (entry["action_type"], entry["target_id"]) == (20, str(guild_env.bob.id))
     assert entry["reason"] == "bye"
@@ -235,8 +237,8 @@ async def test_members_can_be_kicked(guild_env: GuildEnv) -> None:
     # After rejoining, the member gets the guild, and others get an event.
     guild_env.server.join(guild_env.guild, guild_env.bob.name)
     assert (await guild_env.bob.event("GUILD_CREATE"))["id"] == str(guild_env.guild)
-    told = await guild_env.ann.event("GUILD_MEMBER_ADD")
-    assert (told["guild_id"], told["user"]["id"]) == (str(guild_env.guild), str(guild_env.bob.id))
+    event = await guild_env.ann.event("GUILD_MEMBER_ADD")
+    assert (event["guild_id"], event["user"]["id"]) == (str(guild_env.guild), str(guild_env.bob.id))
 
 
 async def test_only_members_of_lower_rank_can_be_kicked(guild_env: GuildEnv) -> None:
@@ -249,8 +251,8 @@ async def test_only_members_of_lower_rank_can_be_kicked(guild_env: GuildEnv) -> 
         (high, high),
         (guild_env.ann, guild_env.ann),
     ):
-        answer = await who.delete(f"{base}/{target.id}")
-        assert (answer.status, answer.code) == (403, 50013)
+        response = await who.delete(f"{base}/{target.id}")
+        assert (response.status, response.code) == (403, 50013)
     assert (await high.delete(f"{base}/{low.id}")).status == 204
 
 

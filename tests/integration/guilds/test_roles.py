@@ -39,9 +39,9 @@ async def test_every_field_of_a_role_can_be_set(guild_env: GuildEnv) -> None:
         "unicode_emoji": "🔥",
     }
     headers = {"X-Audit-Log-Reason": "why"}
-    answer = await guild_env.ann.post(f"/guilds/{guild_env.guild}/roles", wanted, headers=headers)
-    role = answer.body
-    assert answer.status == 200
+    response = await guild_env.ann.post(f"/guilds/{guild_env.guild}/roles", wanted, headers=headers)
+    role = response.body
+    assert response.status == 200
     assert role == {
         **wanted,
         "id": role["id"],
@@ -51,8 +51,8 @@ async def test_every_field_of_a_role_can_be_set(guild_env: GuildEnv) -> None:
         "icon": None,
         "flags": 0,
     }
-    told = await guild_env.ann.event("GUILD_ROLE_CREATE")
-    assert told == {"guild_id": str(guild_env.guild), "role": role}
+    event = await guild_env.ann.event("GUILD_ROLE_CREATE")
+    assert event == {"guild_id": str(guild_env.guild), "role": role}
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert (entry["action_type"], entry["target_id"]) == (30, role["id"])
     assert entry["reason"] == "why"
@@ -76,8 +76,8 @@ async def test_roles_can_have_colors(guild_env: GuildEnv) -> None:
     assert (role["color"], role["colors"]) == (1, {**colors, "tertiary_color": None})
     path = f"/guilds/{guild_env.guild}/roles/{role['id']}"
     assert (await guild_env.ann.patch(path, {"color": 5})).body["colors"]["primary_color"] == 5
-    answer = await make(guild_env, colors={"secondary_color": 2})
-    assert list(answer.body["errors"]["colors"]) == ["primary_color"]
+    response = await make(guild_env, colors={"secondary_color": 2})
+    assert list(response.body["errors"]["colors"]) == ["primary_color"]
 
 
 @pytest.mark.parametrize(
@@ -102,9 +102,9 @@ async def test_values_outside_the_limits_are_rejected(
 
 
 async def test_an_icon_must_be_an_image(guild_env: GuildEnv) -> None:
-    answer = await make(guild_env, icon="data:image/png;base64,AAAA")
-    assert (answer.status, answer.code) == (400, 50035)
-    assert list(answer.body["errors"]) == ["icon"]
+    response = await make(guild_env, icon="data:image/png;base64,AAAA")
+    assert (response.status, response.code) == (400, 50035)
+    assert list(response.body["errors"]) == ["icon"]
 
 
 async def test_unknown_permission_bits_are_dropped(guild_env: GuildEnv) -> None:
@@ -121,16 +121,16 @@ async def test_role_changes_are_announced_and_logged(guild_env: GuildEnv) -> Non
     role = (await make(guild_env, name="old")).body
     await guild_env.ann.connect()
     path = f"/guilds/{guild_env.guild}/roles/{role['id']}"
-    answer = await guild_env.ann.patch(path, {"name": "new", "hoist": True})
-    assert answer.body == {**role, "name": "new", "hoist": True}
-    told = await guild_env.ann.event("GUILD_ROLE_UPDATE")
-    assert told == {"guild_id": str(guild_env.guild), "role": answer.body}
+    response = await guild_env.ann.patch(path, {"name": "new", "hoist": True})
+    assert response.body == {**role, "name": "new", "hoist": True}
+    event = await guild_env.ann.event("GUILD_ROLE_UPDATE")
+    assert event == {"guild_id": str(guild_env.guild), "role": response.body}
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert (entry["action_type"], entry["target_id"]) == (31, role["id"])
     assert changed(entry) == {"name": ("old", "new"), "hoist": (False, True)}
     # Requests without changes, or with null for required fields, send no event and add no entry.
     same = await guild_env.ann.patch(path, {"name": None, "permissions": None, "hoist": True})
-    assert same.body == answer.body
+    assert same.body == response.body
     await make(guild_env, name="marker")
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
     assert entry["action_type"] == 30
@@ -153,8 +153,8 @@ async def test_deleting_a_role_removes_it_from_members_and_channels(guild_env: G
     gateway = await guild_env.ann.connect()
     path = f"/guilds/{guild_env.guild}/roles/{role}"
     assert (await guild_env.ann.delete(path)).status == 204
-    told = await gateway.event("GUILD_ROLE_DELETE")
-    assert told == {"guild_id": str(guild_env.guild), "role_id": role}
+    event = await gateway.event("GUILD_ROLE_DELETE")
+    assert event == {"guild_id": str(guild_env.guild), "role_id": role}
     assert (await gateway.event("GUILD_MEMBER_UPDATE"))["roles"] == []
     assert (await gateway.event("CHANNEL_UPDATE"))["permission_overwrites"] == []
     entry = await gateway.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
@@ -174,11 +174,11 @@ async def test_roles_can_be_given_and_removed(guild_env: GuildEnv) -> None:
     for method, roles, key in (("PUT", [role], "$add"), ("DELETE", [], "$remove")):
         # Repeating the request changes nothing.
         for _ in range(2):
-            answer = await guild_env.ann.call(method, path, headers={"X-Audit-Log-Reason": "why"})
-            assert answer.status == 204
-        told = await guild_env.ann.event("GUILD_MEMBER_UPDATE")
-        assert told["roles"] == roles
-        assert (told["guild_id"], told["user"]["id"]) == (
+            response = await guild_env.ann.call(method, path, headers={"X-Audit-Log-Reason": "why"})
+            assert response.status == 204
+        event = await guild_env.ann.event("GUILD_MEMBER_UPDATE")
+        assert event["roles"] == roles
+        assert (event["guild_id"], event["user"]["id"]) == (
             str(guild_env.guild),
             str(guild_env.bob.id),
         )
@@ -247,5 +247,5 @@ async def test_members_cannot_grant_permissions_that_they_lack(guild_env: GuildE
 async def test_a_guild_has_up_to_250_roles(guild_env: GuildEnv) -> None:
     for _ in range(249):
         assert (await make(guild_env)).status == 200
-    answer = await make(guild_env)
-    assert (answer.status, answer.code) == (400, 30005)
+    response = await make(guild_env)
+    assert (response.status, response.code) == (400, 30005)

@@ -37,21 +37,21 @@ class ClaimEnv:
 
     async def steer(self, who: Client, name: str, step: str, **more: Any) -> Any:
         path = f"{self.at}/imported-authors/{self.discord.community.id(name)}"
-        answer = await who.post(path, {"step": step, **more})
-        assert answer.status == 200, answer.body
-        return answer.body
+        response = await who.post(path, {"step": step, **more})
+        assert response.status == 200, response.body
+        return response.body
 
     async def claim(self, step: str, **more: str) -> str:
-        answer = await self.bob.post(f"{self.at}/claims", {"step": step, **more})
-        assert answer.status == 200, answer.body
-        return answer.body["result"]
+        response = await self.bob.post(f"{self.at}/claims", {"step": step, **more})
+        assert response.status == 200, response.body
+        return response.body["result"]
 
     async def shows(self, **writers: str | None) -> None:
         """Wait until the messages of old authors have these usernames. None means deleted."""
 
         async def is_so() -> bool:
             page = await history(self.ann, self.discord.community.id("general"))
-            names = {each["id"]: each["author"]["username"] for each in page}
+            names = {item["id"]: item["author"]["username"] for item in page}
             return all(names.get(self.said[old]) == new for old, new in writers.items())
 
         await poll_until(is_so)

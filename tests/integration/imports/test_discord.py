@@ -90,9 +90,9 @@ async def person(server: Server, name: str) -> AsyncIterator[Client]:
 
 
 async def got(client: Client, path: str) -> Any:
-    answer = await client.get(path)
-    assert answer.status == 200, (path, answer.body)
-    return answer.body
+    response = await client.get(path)
+    assert response.status == 200, (path, response.body)
+    return response.body
 
 
 async def history(client: Client, channel_id: str | int) -> list[Any]:
@@ -106,8 +106,8 @@ async def history(client: Client, channel_id: str | int) -> list[Any]:
 
 
 async def downloaded(url: str) -> bytes:
-    async with aiohttp.ClientSession() as http, http.get(url, raise_for_status=True) as answer:
-        return await answer.read()
+    async with aiohttp.ClientSession() as http, http.get(url, raise_for_status=True) as response:
+        return await response.read()
 
 
 def outline(message: Any) -> tuple[Any, ...]:
@@ -123,8 +123,8 @@ def outline(message: Any) -> tuple[Any, ...]:
         bool(message.get("edited_timestamp")),
         (message.get("message_reference") or {}).get("message_id"),
         len(message.get("attachments", ())),
-        [each["id"] for each in message.get("sticker_items", ())],
-        sorted((each["emoji"]["name"], each["count"]) for each in message.get("reactions", ())),
+        [item["id"] for item in message.get("sticker_items", ())],
+        sorted((item["emoji"]["name"], item["count"]) for item in message.get("reactions", ())),
     )
 
 
@@ -142,8 +142,8 @@ async def assert_arrived(owner: Client, it: SampleGuild) -> None:
         for key in ("name", "type", "parent_id", "topic", "available_tags", "applied_tags"):
             assert (new.get(key) or None) == (old.get(key) or None), (name, key)
         if old["type"] not in (4, 15):
-            theirs = [outline(each) for each in it.history(name)]
-            assert [outline(each) for each in await history(owner, old["id"])] == theirs, name
+            theirs = [outline(item) for item in it.history(name)]
+            assert [outline(item) for item in await history(owner, old["id"])] == theirs, name
 
     general = f"/channels/{it.id('general')}"
     messages = await got(owner, f"{general}/messages?limit=20&after=0")
@@ -160,7 +160,7 @@ async def assert_arrived(owner: Client, it: SampleGuild) -> None:
     await downloaded(
         f"{owner.server.url}/cdn/avatars/{first['author']['id']}/{first['author']['avatar']}.png"
     )
-    assert first["id"] in {each["id"] for each in await got(owner, f"{general}/pins")}
+    assert first["id"] in {item["id"] for item in await got(owner, f"{general}/pins")}
 
 
 async def assert_table(server: Server, it: SampleGuild) -> None:
@@ -178,15 +178,15 @@ async def assert_table(server: Server, it: SampleGuild) -> None:
             found = {name: allowed(server, who, it.channels[name]) for name in expected}
             assert found == expected, roles
             for name in ("general", "door", "lounge", "admins", "surprise"):
-                answer = await who.get(f"/channels/{it.id(name)}/messages?limit=1")
-                reads = answer.status == 200 and answer.body != []
+                response = await who.get(f"/channels/{it.id(name)}/messages?limit=1")
+                reads = response.status == 200 and response.body != []
                 assert reads == ("h" in expected[name] and bool(it.history(name))), (roles, name)
 
 
 def allowed(server: Server, who: Client, channel: Any) -> str:
     def may(letter: str) -> bool:
-        asked = {"user": who.name, "channel": channel["id"], "permission": LETTERS[letter]}
-        return server.admin_call("explain_permission", asked)["allowed"]
+        request = {"user": who.name, "channel": channel["id"], "permission": LETTERS[letter]}
+        return server.admin_call("explain_permission", request)["allowed"]
 
     return "".join(filter(may, "vcp" if channel["type"] in (2, 13) else "vhsram")) or "-"
 

@@ -89,8 +89,8 @@ async def test_another_process_reads_an_export_as_this_one_does(tmp_path: Path) 
         )
         pages = [page async for page in local.iter_messages(second, 0)]
         assert [page async for page in apart.iter_messages(second, 0)] == pages
-        for each in tmp_path.glob("*.json"):  # noqa: ASYNC240
-            each.write_bytes(each.read_bytes()[:5000])
+        for path in tmp_path.glob("*.json"):  # noqa: ASYNC240
+            path.write_bytes(path.read_bytes()[:5000])
         with pytest.raises(ImportSourceError, match="export_changed"):
             _ = [page async for page in apart.iter_messages(first, 0)]
 
@@ -205,7 +205,7 @@ async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path
             await ann.close()
             await asyncio.to_thread(server.stop)
     log = server.log.read_text()
-    assert not any(each in log for each in (first_token, token, "Traceback"))
+    assert not any(item in log for item in (first_token, token, "Traceback"))
 
 
 @pytest.mark.slow
@@ -225,7 +225,7 @@ async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server)
         rest = [node for node in nodes if node is not first]
         second = await wait_for_leader(rest)
         await wait_connected(rest)
-        (ann.server,) = (each for each in rest if each is not second)
+        (ann.server,) = (item for item in rest if item is not second)
         await ann.connect()
         await asyncio.to_thread(assert_whole, second, import_id, 8_000)
         await ann.close()
@@ -244,7 +244,7 @@ async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server)
 
 @pytest.mark.slow
 def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> None:
-    words = "admin", "--data", server.data, "author", "object", "--yes"
+    args = "admin", "--data", server.data, "author", "object", "--yes"
     for id in ("123", "U012AB3CD"):
-        assert "leave this person out" in hearth(*words, id).stdout
-    assert "not a user ID" in hearth(*words, "ursula").stderr
+        assert "leave this person out" in hearth(*args, id).stdout
+    assert "not a user ID" in hearth(*args, "ursula").stderr

@@ -37,8 +37,8 @@ def packed(folder: Path) -> bytes:
 async def in_console(ann: Client, name: str, /, **arguments: Any) -> Any:
     proof = (await ann.post("/console/proof", {"password": PASSWORD})).body["proof"]
     headers = {"X-Hearth-Proof": proof}
-    answer = await ann.post(f"/console/calls/{name}", {"arguments": arguments}, headers=headers)
-    return answer.body["value"]
+    response = await ann.post(f"/console/calls/{name}", {"arguments": arguments}, headers=headers)
+    return response.body["value"]
 
 
 async def upload(ann: Client, data: bytes, end: int) -> int:
@@ -47,8 +47,8 @@ async def upload(ann: Client, data: bytes, end: int) -> int:
     for at in range(begun["received"], end, 200):
         await ann.close()
         path, piece = f"/console/import-uploads/{begun['upload']}?offset={at}", data[at : at + 200]
-        answer = await ann.call("PUT", path, data=piece, headers=RAW)
-        assert answer.body["received"] == at + len(piece)
+        response = await ann.call("PUT", path, data=piece, headers=RAW)
+        assert response.body["received"] == at + len(piece)
     return begun["received"]
 
 

@@ -6,10 +6,10 @@ from tests.integration.conftest import GuildEnv
 async def test_a_message_reaches_the_other_user(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
     sent = await guild_env.say(guild_env.ann, "hello")
-    told = await guild_env.bob.event("MESSAGE_CREATE")
-    assert told["id"] == sent["id"]
-    assert told["content"] == "hello"
-    assert told["member"]["roles"] == []
+    event = await guild_env.bob.event("MESSAGE_CREATE")
+    assert event["id"] == sent["id"]
+    assert event["content"] == "hello"
+    assert event["member"]["roles"] == []
 
 
 async def test_a_resumed_session_misses_no_message(guild_env: GuildEnv) -> None:
@@ -23,8 +23,8 @@ async def test_a_resumed_session_misses_no_message(guild_env: GuildEnv) -> None:
     again = await type(gateway).open(guild_env.server)
     await again.send(6, {"token": guild_env.bob.token, "session_id": session, "seq": seq})
     await again.event("RESUMED")
-    said = [d["content"] for _, t, d in again.dispatches if t == "MESSAGE_CREATE"]
-    assert said == ["two", "three"]
+    reported = [d["content"] for _, t, d in again.dispatches if t == "MESSAGE_CREATE"]
+    assert reported == ["two", "three"]
     assert [s for s, _, _ in again.dispatches] == list(
         range(seq + 1, seq + 1 + len(again.dispatches))
     )

@@ -23,9 +23,9 @@ from tests.support.samples.images import data_uri, still
 
 
 async def dm(gateway_env: GatewayEnv, one: int, other: int) -> int:
-    made = await gateway_env.call("create_dm", one, {"recipient_id": str(other)})
+    created = await gateway_env.call("create_dm", one, {"recipient_id": str(other)})
     await gateway_env.settle()
-    value = msgspec.json.decode(made) if isinstance(made, msgspec.Raw) else made
+    value = msgspec.json.decode(created) if isinstance(created, msgspec.Raw) else created
     return int(value["id"] if isinstance(value, dict) else value.id)
 
 
@@ -43,8 +43,8 @@ def private(told: list[tuple[str, object]]) -> list[str]:
 @pytest.fixture
 async def guild_env(gateway_env: GatewayEnv) -> GatewayEnv:
     """Return the test gateway, with cat in the guild too."""
-    home = await gateway_env.runtime.load_aggregate(GUILD_ID)
-    gateway_env.runtime.publish(home, [Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
+    aggregate = await gateway_env.runtime.load_aggregate(GUILD_ID)
+    gateway_env.runtime.publish(aggregate, [Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
     await gateway_env.runtime.write([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1)])
     return gateway_env
 
@@ -113,8 +113,8 @@ async def test_bots_get_dm_events_by_intent_on_their_first_shard(guild_env: Gate
         assert ready["private_channels"] == []
     await guild_env.call("trigger_typing_indicator", ANN, channel_id=channel)
     await say(guild_env, ANN, channel)
-    told = {name: client.take() for name, client in clients.items()}
-    assert {name: private(each) for name, each in told.items()} == {
+    received = {name: client.take() for name, client in clients.items()}
+    assert {name: private(item) for name, item in received.items()} == {
         "messages": ["MESSAGE_CREATE"],
         "typing": ["TYPING_START"],
         "guilds": [],
@@ -122,7 +122,7 @@ async def test_bots_get_dm_events_by_intent_on_their_first_shard(guild_env: Gate
         "second": [],
     }
     # In a DM, a bot can read all content without the message content intent.
-    assert told["messages"][-1][1]["content"] == "hi"
+    assert received["messages"][-1][1]["content"] == "hi"
 
 
 async def test_a_dm_opened_while_ready_is_built_is_included(guild_env: GatewayEnv) -> None:
@@ -139,15 +139,15 @@ async def test_a_dm_opened_while_ready_is_built_is_included(guild_env: GatewayEn
     guild_env.directory.ready_data = late
     client.say((2, {"token": f"token{BOB}", "properties": {}}))
     await guild_env.settle()
-    told = client.take()
-    ready = next(d for t, d in told if t == "READY")
+    events = client.take()
+    ready = next(d for t, d in events if t == "READY")
     assert [channel["id"] for channel in ready["private_channels"]] == [str(channel)]
-    assert private(told) == []
+    assert private(events) == []
 
 
 async def test_dm_changes_while_ready_is_built_are_included(guild_env: GatewayEnv) -> None:
-    made = await guild_env.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
-    channel = int(made.id)
+    created = await guild_env.call("create_dm", ANN, {"recipients": [str(BOB), str(CAT)]})
+    channel = int(created.id)
     real = guild_env.directory.ready_data
     happenings = [
         ("create_message", {"content": "hi"}, {}),
@@ -171,9 +171,9 @@ async def test_dm_changes_while_ready_is_built_are_included(guild_env: GatewayEn
     assert shown["last_message_id"] == str(guild_env.log.last_id(channel))
     bob = await guild_env.connect(f"token{BOB}")
     assert happenings == []
-    told = bob.take()
-    (shown,) = next(d for t, d in told if t == "READY")["private_channels"]
-    assert private(told) == []
+    events = bob.take()
+    (shown,) = next(d for t, d in events if t == "READY")["private_channels"]
+    assert private(events) == []
     assert shown["name"] == "Renamed"
     assert len(shown["icon"]) == 32
     assert [user["id"] for user in shown["recipients"]] == [str(ANN)]
@@ -186,12 +186,12 @@ async def test_dm_changes_while_ready_is_built_are_included(guild_env: GatewayEn
 @pytest.fixture
 async def apart() -> object:
     """Return two runtimes, where the second follows the first."""
-    made = await GatewayEnv.build(2)
+    env = await GatewayEnv.build(2)
     for user_id in (ANN, BOB, CAT):
-        await made.create_user(user_id)
-    await made.guild(GUILD_ID, ANN, [BOB, CAT])
-    yield made
-    await made.close()
+        await env.create_user(user_id)
+    await env.guild(GUILD_ID, ANN, [BOB, CAT])
+    yield env
+    await env.close()
 
 
 async def test_a_second_process_sends_events_of_old_and_new_dms(apart: GatewayEnv) -> None:
@@ -265,8 +265,8 @@ async def test_a_dm_works_across_a_restart(server: Server) -> None:
     assert [message["content"] for message in page.body] == ["later"]
     stranger = guild_env.create_user("cat")
     for method, where in (("GET", path), ("GET", f"/channels/{made.body['id']}"), ("POST", path)):
-        answer = await stranger.call(method, where, json={"content": "x"})
-        assert (answer.status, answer.code) == (404, 10003)
+        response = await stranger.call(method, where, json={"content": "x"})
+        assert (response.status, response.code) == (404, 10003)
     await again.close()
     for client in guild_env.clients:
         await client.close()

@@ -14,9 +14,9 @@ IMAGE = data_uri(GIF)
 async def make(guild_env: GuildEnv) -> Any:
     body = {"name": "wave", "image": IMAGE}
     headers = {"X-Audit-Log-Reason": "why"}
-    answer = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", body, headers=headers)
-    assert answer.status == 201, answer.body
-    return answer.body
+    response = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", body, headers=headers)
+    assert response.status == 201, response.body
+    return response.body
 
 
 async def test_emoji_events_need_their_intent(guild_env: GuildEnv) -> None:
@@ -25,13 +25,13 @@ async def test_emoji_events_need_their_intent(guild_env: GuildEnv) -> None:
     await bot.connect(intents=1 << 3)
     await other.connect(intents=1 | 1 << 9)
     await guild_env.ann.connect()
-    made = await make(guild_env)
-    plain = {key: value for key, value in made.items() if key != "user"}
+    created = await make(guild_env)
+    plain = {key: value for key, value in created.items() if key != "user"}
     for client in (guild_env.bob, bot, guild_env.ann):
-        told = await client.event("GUILD_EMOJIS_UPDATE")
-        assert told == {"guild_id": str(guild_env.guild), "emojis": [plain]}
+        event = await client.event("GUILD_EMOJIS_UPDATE")
+        assert event == {"guild_id": str(guild_env.guild), "emojis": [plain]}
     entry = await guild_env.ann.event("GUILD_AUDIT_LOG_ENTRY_CREATE")
-    assert (entry["action_type"], entry["target_id"], entry["reason"]) == (60, made["id"], "why")
+    assert (entry["action_type"], entry["target_id"], entry["reason"]) == (60, created["id"], "why")
     await guild_env.say(guild_env.ann, "marker")
     await other.event("MESSAGE_CREATE")
     assert other.gateway is not None
@@ -42,9 +42,9 @@ async def test_emoji_events_need_their_intent(guild_env: GuildEnv) -> None:
 
 
 async def test_emoji_images_are_public_and_cached_forever(guild_env: GuildEnv) -> None:
-    made = await make(guild_env)
+    created = await make(guild_env)
     async with aiohttp.ClientSession() as http:
-        url = f"{guild_env.server.url}/cdn/emojis/{made['id']}.gif"
+        url = f"{guild_env.server.url}/cdn/emojis/{created['id']}.gif"
         async with http.get(url) as answer:
             assert answer.status == 200
             assert await answer.read() == GIF
@@ -62,7 +62,7 @@ async def test_emoji_images_are_public_and_cached_forever(guild_env: GuildEnv) -
             ("gif?size=16", "gif", 3),
         ):
             async with http.get(
-                f"{guild_env.server.url}/cdn/emojis/{made['id']}.{ending}"
+                f"{guild_env.server.url}/cdn/emojis/{created['id']}.{ending}"
             ) as answer:
                 assert answer.headers["Content-Type"] == f"image/{kind}"
                 image = decode_image(await answer.read())
@@ -94,15 +94,15 @@ async def test_emoji_images_are_public_and_cached_forever(guild_env: GuildEnv) -
                 assert answer.headers.get("Content-Range") == span
         async with http.head(url) as answer:
             assert (answer.status, answer.headers["Content-Length"]) == (200, str(len(GIF)))
-        for wrong in ("5.png", f"{made['id']}.svg", f"{10**19 - 1}.png", "x.png"):
+        for wrong in ("5.png", f"{created['id']}.svg", f"{10**19 - 1}.png", "x.png"):
             async with http.get(f"{guild_env.server.url}/cdn/emojis/{wrong}") as answer:
                 assert answer.status == 404
 
 
 async def test_invalid_images_name_the_field(guild_env: GuildEnv) -> None:
     body = {"name": "x", "image": "data:text/html;base64,PGI+"}
-    answer = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", body)
-    assert (answer.status, answer.code) == (400, 50035)
-    assert list(answer.body["errors"]) == ["name"]
-    answer = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", {**body, "name": "xy"})
-    assert list(answer.body["errors"]) == ["image"]
+    response = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", body)
+    assert (response.status, response.code) == (400, 50035)
+    assert list(response.body["errors"]) == ["name"]
+    response = await guild_env.ann.post(f"/guilds/{guild_env.guild}/emojis", {**body, "name": "xy"})
+    assert list(response.body["errors"]) == ["image"]

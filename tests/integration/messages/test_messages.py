@@ -18,8 +18,8 @@ async def send(guild_env: GuildEnv, **body: Any) -> ApiResponse:
 async def allow(guild_env: GuildEnv, **bits: int) -> None:
     """Set the overwrite of @everyone in the channel."""
     path = f"/channels/{guild_env.channel}/permissions/{guild_env.guild}"
-    answer = await guild_env.ann.put(path, {"type": 0, **bits})
-    assert answer.status == 204, answer.body
+    response = await guild_env.ann.put(path, {"type": 0, **bits})
+    assert response.status == 204, response.body
 
 
 async def marker(guild_env: GuildEnv) -> str:
@@ -29,8 +29,8 @@ async def marker(guild_env: GuildEnv) -> str:
 
 async def test_every_field_of_a_message_can_be_set(guild_env: GuildEnv) -> None:
     gateway = await guild_env.bob.connect()
-    answer = await send(guild_env, content="hello", nonce="n1", tts=False, flags=1 << 12)
-    body = answer.body
+    response = await send(guild_env, content="hello", nonce="n1", tts=False, flags=1 << 12)
+    body = response.body
     author = {"id": str(guild_env.ann.id), "username": guild_env.ann.name}
     assert author.items() <= body.pop("author").items()
     assert body.pop("timestamp").endswith("+00:00")
@@ -51,12 +51,12 @@ async def test_every_field_of_a_message_can_be_set(guild_env: GuildEnv) -> None:
         "flags": 1 << 12,
         "nonce": "n1",
     }
-    told = await gateway.event("MESSAGE_CREATE")
-    assert told["id"] == message_id
-    assert told["guild_id"] == str(guild_env.guild)
-    assert told["member"]["roles"] == []
-    assert "user" not in told["member"]
-    assert body.items() <= told.items()
+    event = await gateway.event("MESSAGE_CREATE")
+    assert event["id"] == message_id
+    assert event["guild_id"] == str(guild_env.guild)
+    assert event["member"]["roles"] == []
+    assert "user" not in event["member"]
+    assert body.items() <= event.items()
     read = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages/{message_id}")).body
     assert read.keys() == {*body, "id", "author", "timestamp"} - {"nonce"}
 
@@ -67,8 +67,8 @@ async def test_content_is_trimmed(guild_env: GuildEnv) -> None:
 
 @pytest.mark.parametrize("body", [{}, {"content": ""}, {"content": " \n\t"}, {"embeds": []}])
 async def test_empty_messages_are_rejected(guild_env: GuildEnv, body: dict[str, Any]) -> None:
-    answer = await send(guild_env, **body)
-    assert (answer.status, answer.code) == (400, 50006)
+    response = await send(guild_env, **body)
+    assert (response.status, response.code) == (400, 50006)
 
 
 async def test_content_has_up_to_2000_characters(guild_env: GuildEnv) -> None:
@@ -152,26 +152,26 @@ async def test_messages_can_contain_embeds(guild_env: GuildEnv) -> None:
 async def test_embeds_outside_the_limits_are_rejected(
     guild_env: GuildEnv, embeds: list[Any], where: str
 ) -> None:
-    answer = await send(guild_env, embeds=embeds)
-    assert (answer.status, answer.code) == (400, 50035)
-    assert where in str(answer.body["errors"])
+    response = await send(guild_env, embeds=embeds)
+    assert (response.status, response.code) == (400, 50035)
+    assert where in str(response.body["errors"])
 
 
 async def test_categories_accept_no_messages(guild_env: GuildEnv) -> None:
-    made = (
+    created = (
         await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "c", "type": 4})
     ).body
     for path, body in (("messages", {"content": "x"}), ("typing", None)):
-        answer = await guild_env.ann.post(f"/channels/{made['id']}/{path}", body)
-        assert (answer.status, answer.code) == (400, 50008)
+        response = await guild_env.ann.post(f"/channels/{created['id']}/{path}", body)
+        assert (response.status, response.code) == (400, 50008)
 
 
 async def test_voice_channels_accept_messages(guild_env: GuildEnv) -> None:
-    made = (
+    created = (
         await guild_env.ann.post(f"/guilds/{guild_env.guild}/channels", {"name": "v", "type": 2})
     ).body
-    answer = await guild_env.ann.post(f"/channels/{made['id']}/messages", {"content": "x"})
-    assert answer.status == 200
+    response = await guild_env.ann.post(f"/channels/{created['id']}/messages", {"content": "x"})
+    assert response.status == 200
 
 
 # Replies and mentions
@@ -191,9 +191,9 @@ async def test_a_reply_contains_the_original_message(guild_env: GuildEnv) -> Non
     assert reply["referenced_message"]["content"] == "first"
     assert "referenced_message" not in reply["referenced_message"]
     assert [mention["id"] for mention in reply["mentions"]] == [str(guild_env.bob.id)]
-    told = await guild_env.bob.event("MESSAGE_CREATE")
-    assert told["referenced_message"]["id"] == first["id"]
-    assert told["mentions"][0]["member"]["roles"] == []
+    event = await guild_env.bob.event("MESSAGE_CREATE")
+    assert event["referenced_message"]["id"] == first["id"]
+    assert event["mentions"][0]["member"]["roles"] == []
     # The field is null for a deleted message, and missing if there never was one.
     await guild_env.bob.delete(f"/channels/{guild_env.channel}/messages/{first['id']}")
     read = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages/{reply['id']}")).body
@@ -203,9 +203,9 @@ async def test_a_reply_contains_the_original_message(guild_env: GuildEnv) -> Non
 
 async def test_invalid_replies_are_rejected(guild_env: GuildEnv) -> None:
     gone = {"message_id": "5"}
-    answer = await send(guild_env, content="x", message_reference=gone)
-    assert (answer.status, answer.code) == (400, 50035)
-    assert answer.body["errors"]["message_reference"]["_errors"]
+    response = await send(guild_env, content="x", message_reference=gone)
+    assert (response.status, response.code) == (400, 50035)
+    assert response.body["errors"]["message_reference"]["_errors"]
     plain = await send(
         guild_env, content="x", message_reference={**gone, "fail_if_not_exists": False}
     )
@@ -215,24 +215,24 @@ async def test_invalid_replies_are_rejected(guild_env: GuildEnv) -> None:
         "id"
     ]
     first = await guild_env.say(guild_env.ann, "x")
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         f"/channels/{other}/messages",
         {"content": "x", "message_reference": {"message_id": first["id"], "channel_id": "5"}},
     )
-    assert answer.code == 50035
+    assert response.code == 50035
     await guild_env.ann.put(f"/channels/{guild_env.channel}/messages/pins/{first['id']}")
     pinned = (await guild_env.ann.get(f"/channels/{guild_env.channel}/messages?limit=1")).body[0]
     assert pinned["type"] == 6
-    answer = await send(guild_env, content="x", message_reference={"message_id": pinned["id"]})
-    assert answer.body["errors"]["message_reference"]["_errors"][0]["code"] == (
+    response = await send(guild_env, content="x", message_reference={"message_id": pinned["id"]})
+    assert response.body["errors"]["message_reference"]["_errors"][0]["code"] == (
         "REPLIES_CANNOT_REFERENCE_SYSTEM_MESSAGE"
     )
     await allow(guild_env, deny=P.READ_MESSAGE_HISTORY)
-    answer = await guild_env.bob.post(
+    response = await guild_env.bob.post(
         f"/channels/{guild_env.channel}/messages",
         {"content": "x", "message_reference": {"message_id": first["id"]}},
     )
-    assert (answer.status, answer.code) == (400, 160002)
+    assert (response.status, response.code) == (400, 160002)
 
 
 async def test_mentions_are_listed_in_the_message(guild_env: GuildEnv) -> None:
@@ -297,9 +297,9 @@ async def test_allowed_mentions_apply_to_replies(guild_env: GuildEnv) -> None:
 async def test_unsupported_fields_are_rejected_by_name(
     guild_env: GuildEnv, name: str, value: Any
 ) -> None:
-    answer = await send(guild_env, content="x", **{name: value})
-    assert (answer.status, answer.code) == (403, 40006)
-    assert list(answer.body["errors"]) == [name]
+    response = await send(guild_env, content="x", **{name: value})
+    assert (response.status, response.code) == (403, 40006)
+    assert list(response.body["errors"]) == [name]
     empty = await send(
         guild_env, content="x", attachments=[], components=[], sticker_ids=[], poll=None
     )
@@ -314,7 +314,7 @@ async def test_messages_are_read_in_pages(guild_env: GuildEnv) -> None:
     path = f"/channels/{guild_env.channel}/messages"
 
     async def page(query: str) -> list[str]:
-        return [str(ids.index(each["id"])) for each in (await guild_env.ann.get(path + query)).body]
+        return [str(ids.index(item["id"])) for item in (await guild_env.ann.get(path + query)).body]
 
     assert await page("") == list("6543210")
     assert await page("?limit=2") == list("65")
@@ -351,10 +351,10 @@ async def test_editing_a_message(guild_env: GuildEnv) -> None:
     assert edited["mentions"] == []
     assert edited["timestamp"] == first["timestamp"]
     assert edited["edited_timestamp"] > edited["timestamp"]
-    told = await guild_env.ann.event("MESSAGE_UPDATE")
-    assert told["guild_id"] == str(guild_env.guild)
-    assert "member" in told
-    assert edited.items() <= told.items()
+    event = await guild_env.ann.event("MESSAGE_UPDATE")
+    assert event["guild_id"] == str(guild_env.guild)
+    assert "member" in event
+    assert edited.items() <= event.items()
     embeds = (await guild_env.bob.patch(path, {"embeds": [{"title": "x"}]})).body
     assert (embeds["content"], len(embeds["embeds"])) == ("new", 1)
     only = (await guild_env.bob.patch(path, {"content": None})).body
@@ -397,8 +397,8 @@ async def test_deleting_a_message(guild_env: GuildEnv) -> None:
     gateway = await guild_env.ann.connect()
     path = f"/channels/{guild_env.channel}/messages/"
     assert (await guild_env.bob.delete(path + mine["id"])).status == 204
-    told = await gateway.event("MESSAGE_DELETE")
-    assert told == {
+    event = await gateway.event("MESSAGE_DELETE")
+    assert event == {
         "id": mine["id"],
         "channel_id": str(guild_env.channel),
         "guild_id": str(guild_env.guild),
@@ -427,11 +427,11 @@ async def test_slow_mode_does_not_apply_to_bots_and_members_who_bypass_it(
     bot = guild_env.bot()
     for who in (guild_env.ann, guild_env.ann, bot, bot, guild_env.bob):
         await guild_env.say(who, "x")
-    answer = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
-    assert answer.code == 20016
+    response = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
+    assert response.code == 20016
     await allow(guild_env, allow=P.MANAGE_MESSAGES | P.MANAGE_CHANNELS)
-    answer = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
-    assert answer.code == 20016
+    response = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "x"})
+    assert response.code == 20016
     await allow(guild_env, allow=P.BYPASS_SLOWMODE)
     await guild_env.say(guild_env.bob, "x")
 
@@ -441,8 +441,8 @@ async def test_bots_without_the_intent_get_no_message_content(guild_env: GuildEn
     gateway = await bot.connect(intents=ALL_INTENTS & ~Intent.MESSAGE_CONTENT)
     embeds = [{"title": "secret"}]
     first = (await send(guild_env, content="secret", embeds=embeds)).body
-    told = await gateway.event("MESSAGE_CREATE")
-    assert (told["content"], told["embeds"], told["author"]["id"]) == (
+    event = await gateway.event("MESSAGE_CREATE")
+    assert (event["content"], event["embeds"], event["author"]["id"]) == (
         "",
         [],
         str(guild_env.ann.id),
@@ -454,28 +454,28 @@ async def test_bots_without_the_intent_get_no_message_content(guild_env: GuildEn
     # A reply that mentions the bot does not reveal the original message.
     reference = {"message_id": first["id"]}
     await send(guild_env, content=f"<@{bot.id}> this", message_reference=reference)
-    told = await gateway.event("MESSAGE_CREATE")
-    assert told["content"] == f"<@{bot.id}> this"
-    assert told["referenced_message"]["content"] == ""
+    event = await gateway.event("MESSAGE_CREATE")
+    assert event["content"] == f"<@{bot.id}> this"
+    assert event["referenced_message"]["content"] == ""
 
 
 async def test_messages_can_be_acknowledged(guild_env: GuildEnv) -> None:
     message = await guild_env.say(guild_env.ann, f"<@{guild_env.bob.id}>")
     own_session = await guild_env.bob.connect()
-    answer = await guild_env.bob.post(
+    response = await guild_env.bob.post(
         f"/channels/{guild_env.channel}/messages/{message['id']}/ack", {}
     )
-    assert (answer.status, answer.body) == (200, {"token": None})
-    told = await own_session.event("MESSAGE_ACK")
-    assert (told["channel_id"], told["message_id"]) == (str(guild_env.channel), message["id"])
+    assert (response.status, response.body) == (200, {"token": None})
+    event = await own_session.event("MESSAGE_ACK")
+    assert (event["channel_id"], event["message_id"]) == (str(guild_env.channel), message["id"])
     bot = guild_env.bot()
-    answer = await bot.post(f"/channels/{guild_env.channel}/messages/{message['id']}/ack", {})
-    assert answer.code == 20001
+    response = await bot.post(f"/channels/{guild_env.channel}/messages/{message['id']}/ack", {})
+    assert response.code == 20001
 
 
 async def test_typing_is_announced(guild_env: GuildEnv) -> None:
     await guild_env.bob.connect()
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")
-    assert answer.status == 204
-    told = await guild_env.bob.event("TYPING_START")
-    assert told["user_id"] == str(guild_env.ann.id)
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")
+    assert response.status == 204
+    event = await guild_env.bob.event("TYPING_START")
+    assert event["user_id"] == str(guild_env.ann.id)

@@ -14,13 +14,13 @@ from tests.support.samples.images import still
 @pytest.fixture
 async def site():
     """Yield the HOST:PORT of a web server with the page `/a`, and `/slow`, which never answers."""
-    asked, stop = asyncio.Event(), asyncio.Event()
+    requested, stop = asyncio.Event(), asyncio.Event()
 
     async def answer(request: web.Request) -> web.Response:
         if request.path == "/cat.png":
             return web.Response(body=still(), content_type="image/png")
         if request.path == "/slow":
-            asked.set()
+            requested.set()
             await stop.wait()
         tags = "<title>Cats</title><meta property=og:image content=cat.png>"
         return web.Response(text=tags, content_type="text/html")
@@ -30,7 +30,7 @@ async def site():
     runner = web.AppRunner(app)
     await runner.setup()
     await web.TCPSite(runner, "127.0.0.1", 0).start()
-    yield f"127.0.0.1:{runner.addresses[0][1]}", asked
+    yield f"127.0.0.1:{runner.addresses[0][1]}", requested
     stop.set()
     await runner.cleanup()
 
@@ -38,7 +38,7 @@ async def site():
 async def test_previews_arrive_later_and_a_crash_loses_only_them(
     tmp_path: Path, site: tuple[str, asyncio.Event]
 ):
-    host, asked = site
+    host, requested = site
     server = Server(
         tmp_path / "data", HEARTH_PREVIEWS_ENABLED="true", HEARTH_OUTSIDE_ALLOWED_HOSTS=host
     ).start()
@@ -57,14 +57,14 @@ async def test_previews_arrive_later_and_a_crash_loses_only_them(
         assert (image.status, image.content_type) == (200, "image/webp")
 
     slow = await ann.post(path, {"content": f"http://{host}/slow"})
-    await asked.wait()
+    await requested.wait()
     assert (await ann.post(path, {"content": "Chat goes on."})).status == 200
     await ann.close()
     server.kill()
     server.start()
     found = (await ann.get(path)).body
-    assert [each["id"] for each in found][1:] == [slow.body["id"], sent.body["id"]]
-    assert [len(each["embeds"]) for each in found] == [0, 0, 1]
+    assert [item["id"] for item in found][1:] == [slow.body["id"], sent.body["id"]]
+    assert [len(item["embeds"]) for item in found] == [0, 0, 1]
     assert server.admin_call("check_storage")["faults"] == []
     await ann.close()
     assert server.stop() == 0

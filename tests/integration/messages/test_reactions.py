@@ -25,8 +25,8 @@ def reaction(channel: int, message: str | int, emoji: str, who: str | int = "@me
 
 
 async def react(who: Client, channel: int, message: str | int, emoji: str) -> None:
-    answer = await who.put(reaction(channel, message, emoji))
-    assert (answer.status, answer.body) == (204, None), answer.body
+    response = await who.put(reaction(channel, message, emoji))
+    assert (response.status, response.body) == (204, None), response.body
 
 
 async def test_reactions_are_added_listed_and_removed(guild_env: GuildEnv) -> None:
@@ -34,10 +34,10 @@ async def test_reactions_are_added_listed_and_removed(guild_env: GuildEnv) -> No
     sent = await guild_env.say(guild_env.ann, "hi")
     for emoji in (UP, HEART, FAMILY, "1️⃣", "🇩🇪"):
         await react(guild_env.ann, guild_env.channel, sent["id"], emoji)
-        told = await gateway.event("MESSAGE_REACTION_ADD")
-        member = told.pop("member")
+        event = await gateway.event("MESSAGE_REACTION_ADD")
+        member = event.pop("member")
         assert (member["user"]["id"], member["roles"]) == (str(guild_env.ann.id), [])
-        assert told == {
+        assert event == {
             "user_id": str(guild_env.ann.id),
             "channel_id": str(guild_env.channel),
             "message_id": sent["id"],
@@ -52,16 +52,16 @@ async def test_reactions_are_added_listed_and_removed(guild_env: GuildEnv) -> No
     path = reaction(guild_env.channel, sent["id"], HEART, "").rstrip("/")
     assert [user["id"] for user in (await guild_env.bob.get(path)).body] == [str(guild_env.ann.id)]
     await guild_env.ann.delete(reaction(guild_env.channel, sent["id"], HEART))
-    told = await gateway.event("MESSAGE_REACTION_REMOVE")
-    assert (told["emoji"]["name"], told["user_id"]) == (HEART, str(guild_env.ann.id))
+    event = await gateway.event("MESSAGE_REACTION_REMOVE")
+    assert (event["emoji"]["name"], event["user_id"]) == (HEART, str(guild_env.ann.id))
     assert (await guild_env.bob.get(path)).body == []
     assert (await guild_env.ann.delete(path)).status == 204
     assert (
         await guild_env.ann.delete(reaction(guild_env.channel, sent["id"], UP, guild_env.ann.id))
     ).status == 204
     await guild_env.ann.delete(f"/channels/{guild_env.channel}/messages/{sent['id']}/reactions")
-    told = await gateway.event("MESSAGE_REACTION_REMOVE_ALL")
-    assert told == {
+    event = await gateway.event("MESSAGE_REACTION_REMOVE_ALL")
+    assert event == {
         "channel_id": str(guild_env.channel),
         "message_id": sent["id"],
         "guild_id": str(guild_env.guild),
@@ -72,9 +72,9 @@ async def test_reactions_are_added_listed_and_removed(guild_env: GuildEnv) -> No
 @pytest.mark.parametrize("emoji", ["hello", "a", "name:", "%", "👍👍", "/"])
 async def test_invalid_emojis_are_rejected(guild_env: GuildEnv, emoji: str) -> None:
     sent = await guild_env.say(guild_env.ann, "hi")
-    answer = await guild_env.ann.put(reaction(guild_env.channel, sent["id"], emoji))
-    assert answer.status == 404
-    assert answer.code in (10014, 0)
+    response = await guild_env.ann.put(reaction(guild_env.channel, sent["id"], emoji))
+    assert response.status == 404
+    assert response.code in (10014, 0)
 
 
 async def test_reaction_events_need_their_intent(guild_env: GuildEnv) -> None:
@@ -90,8 +90,8 @@ async def test_reaction_events_need_their_intent(guild_env: GuildEnv) -> None:
     assert (await bot.put(f"{path}/pins/{first['id']}")).status == 204
     ids = [first["id"], second["id"]]
     assert (await bot.post(f"{path}/bulk-delete", {"messages": ids})).status == 204
-    told = await gateway.event("MESSAGE_REACTION_ADD")
-    assert told["emoji"]["name"] == UP
+    event = await gateway.event("MESSAGE_REACTION_ADD")
+    assert event["emoji"]["name"] == UP
     for one in (gateway, without):
         update = await one.event("MESSAGE_UPDATE")
         assert (update["pinned"], update["content"]) == (True, "")
@@ -123,31 +123,31 @@ async def test_events_go_only_to_readers_of_the_channel(guild_env: GuildEnv) -> 
 async def test_reactions_and_pins_in_a_dm(guild_env: GuildEnv) -> None:
     bot = guild_env.bot()
     gateway = await bot.connect(intents=int(DIRECT))
-    person = await guild_env.bob.connect()
+    user = await guild_env.bob.connect()
     deaf = await guild_env.bot().connect(intents=int(GUILD))
     dm = (await bot.post("/users/@me/channels", {"recipient_id": str(guild_env.bob.id)})).body
     channel = int(dm["id"])
     sent = (await guild_env.bob.post(f"/channels/{channel}/messages", {"content": "hi"})).body
     await react(guild_env.bob, channel, sent["id"], UP)
-    for one in (gateway, person):
-        told = await one.event("MESSAGE_REACTION_ADD")
-        assert told["message_id"] == sent["id"]
-        assert not {"guild_id", "member"} & told.keys()
+    for one in (gateway, user):
+        event = await one.event("MESSAGE_REACTION_ADD")
+        assert event["message_id"] == sent["id"]
+        assert not {"guild_id", "member"} & event.keys()
     # Both participants can pin messages. Neither can remove the other's reactions or delete in
     # bulk.
     assert (await bot.put(f"/channels/{channel}/messages/pins/{sent['id']}")).status == 204
-    for one in (gateway, person):
+    for one in (gateway, user):
         assert (await one.event("MESSAGE_UPDATE"))["pinned"] is True
-        told = await one.event("CHANNEL_PINS_UPDATE")
-        assert "guild_id" not in told
-    shown = (await guild_env.bob.get(f"/channels/{channel}")).body
-    assert shown["last_pin_timestamp"] == told["last_pin_timestamp"]
+        event = await one.event("CHANNEL_PINS_UPDATE")
+        assert "guild_id" not in event
+    result = (await guild_env.bob.get(f"/channels/{channel}")).body
+    assert result["last_pin_timestamp"] == event["last_pin_timestamp"]
     page = (await guild_env.bob.get(f"/channels/{channel}/messages")).body
-    assert [each["type"] for each in page] == [6, 0]
+    assert [item["type"] for item in page] == [6, 0]
     assert "guild_id" not in page[0]["message_reference"]
     theirs = reaction(channel, sent["id"], UP, guild_env.bob.id)
     assert (await bot.delete(theirs)).code == 50003
-    ids = [each["id"] for each in page]
+    ids = [item["id"] for item in page]
     path = f"/channels/{channel}/messages/bulk-delete"
     assert (await guild_env.bob.post(path, {"messages": ids})).code == 50003
     await guild_env.bob.delete(reaction(channel, sent["id"], UP))
@@ -167,7 +167,7 @@ async def test_pins_are_added_listed_and_removed(guild_env: GuildEnv) -> None:
     assert (await guild_env.bob.get(f"{path}?before={before}&limit=1")).body["items"] == []
     assert (await guild_env.bob.get(f"{path}?before=x")).code == 50035
     old = (await guild_env.bob.get(f"/channels/{guild_env.channel}/pins")).body
-    assert [each["id"] for each in old] == [sent["id"]]
+    assert [item["id"] for item in old] == [sent["id"]]
     assert (
         await guild_env.ann.delete(f"/channels/{guild_env.channel}/pins/{sent['id']}")
     ).status == 204
@@ -179,10 +179,10 @@ async def test_reactions_have_their_own_rate_limit(tmp_path: Path) -> None:
     ann = server.create_user("ann")
     _, channel = server.guild("Den", "ann")
     sent = (await ann.post(f"/channels/{channel}/messages", {"content": "hi"})).body
-    answers: list[ApiResponse] = await asyncio.gather(
+    responses: list[ApiResponse] = await asyncio.gather(
         *(ann.put(reaction(channel, sent["id"], emoji)) for emoji in (UP, HEART, FAMILY))
     )
-    limited = [answer for answer in answers if answer.status == 429]
+    limited = [answer for answer in responses if answer.status == 429]
     assert limited
     assert 0 < limited[0].body["retry_after"] <= 0.25
     await ann.close()
@@ -193,12 +193,12 @@ async def test_confirmed_reactions_survive_crashes(tmp_path: Path) -> None:
     """After each kill -9, all confirmed reactions exist, and their counts are correct."""
     chance = random.Random(SEED)
     server = Server(tmp_path / "data").start()
-    people = [server.create_user(f"person{i}") for i in range(3)]
-    guild, channel = server.guild("Den", people[0].name)
-    for person in people[1:]:
-        server.join(guild, person.name)
+    users = [server.create_user(f"person{i}") for i in range(3)]
+    guild, channel = server.guild("Den", users[0].name)
+    for user in users[1:]:
+        server.join(guild, user.name)
     path = f"/channels/{channel}/messages"
-    ids = [(await people[0].post(path, {"content": "hi"})).body["id"] for _ in range(3)]
+    ids = [(await users[0].post(path, {"content": "hi"})).body["id"] for _ in range(3)]
     emojis = [chr(0x1F600 + number) for number in range(4)]
     acked: dict[tuple[Client, str, str], bool | None] = {}
 
@@ -223,7 +223,7 @@ async def test_confirmed_reactions_survive_crashes(tmp_path: Path) -> None:
     for _ in range(5):
         enough = asyncio.Event()
         work_of = [
-            asyncio.create_task(work(person, chance.randint(10, 60), enough)) for person in people
+            asyncio.create_task(work(user, chance.randint(10, 60), enough)) for user in users
         ]
         await asyncio.wait_for(enough.wait(), 20)
         await asyncio.to_thread(server.kill)
@@ -231,18 +231,18 @@ async def test_confirmed_reactions_survive_crashes(tmp_path: Path) -> None:
         await asyncio.to_thread(server.start)
         checked = await asyncio.to_thread(server.admin_call, "check_storage")
         assert checked["faults"] == [], f"seed {SEED}"
-        for person in people:
-            page = (await person.get(path)).body
+        for user in users:
+            page = (await user.get(path)).body
             shown = {
-                (person, message["id"], each["emoji"]["name"])
+                (user, message["id"], item["emoji"]["name"])
                 for message in page
-                for each in message.get("reactions", [])
-                if each["me"]
+                for item in message.get("reactions", [])
+                if item["me"]
             }
             for key, there in acked.items():
-                if key[0] is person and there is not None:
+                if key[0] is user and there is not None:
                     assert (key in shown) is there, f"seed {SEED}"
-    for person in people:
-        await person.close()
+    for user in users:
+        await user.close()
     assert server.stop() == 0
     assert "Traceback" not in server.log.read_text()

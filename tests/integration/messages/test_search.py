@@ -17,16 +17,16 @@ from tests.support.harness import POLL_INTERVAL_S, Client, Server, poll_until
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Server]:
     """Start a server that tests can kill and restart."""
-    made = Server(tmp_path / "data").start()
-    yield made
-    made.stop()
+    created = Server(tmp_path / "data").start()
+    yield created
+    created.stop()
 
 
 @pytest.fixture
 async def guild_env(server: Server) -> AsyncIterator[GuildEnv]:
-    made = GuildEnv(server)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(server)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -37,27 +37,27 @@ async def contents(who: Client, guild: int, query: str, count: int) -> list[str]
     path = f"/guilds/{guild}/messages/search?{query}"
     async with asyncio.timeout(30):
         while True:
-            answer = await who.get(path)
-            if answer.status == 202:
-                assert answer.body["code"] == 110000
-                assert answer.body["retry_after"] > 0
+            response = await who.get(path)
+            if response.status == 202:
+                assert response.body["code"] == 110000
+                assert response.body["retry_after"] > 0
             else:
-                assert answer.status == 200, answer.body
-                if answer.body["total_results"] == count:
-                    return [message["content"] for (message,) in answer.body["messages"]]
+                assert response.status == 200, response.body
+                if response.body["total_results"] == count:
+                    return [message["content"] for (message,) in response.body["messages"]]
             await asyncio.sleep(POLL_INTERVAL_S)
 
 
 async def say(guild_env: GuildEnv, *texts: str) -> list[dict[str, Any]]:
     """Send messages as ann."""
-    said: list[dict[str, Any]] = []
+    reported: list[dict[str, Any]] = []
     for text in texts:
-        answer = await guild_env.ann.post(
+        response = await guild_env.ann.post(
             f"/channels/{guild_env.channel}/messages", {"content": text}
         )
-        assert answer.status == 200, answer.body
-        said.append(answer.body)
-    return said
+        assert response.status == 200, response.body
+        reported.append(response.body)
+    return reported
 
 
 HOSTILE = [
@@ -76,11 +76,11 @@ async def test_special_characters_in_queries_cause_no_errors(guild_env: GuildEnv
         for field in fields:
             query = urlencode({field: text})
             for place in (f"/guilds/{guild_env.guild}", f"/channels/{guild_env.channel}"):
-                answer = await guild_env.bob.get(f"{place}/messages/search?{query}")
-                assert answer.status in (200, 400), (field, text, answer.status, answer.body)
-                if answer.status == 400:
-                    assert answer.code == 50035
-                    assert list(answer.body["errors"]) == [field]
+                response = await guild_env.bob.get(f"{place}/messages/search?{query}")
+                assert response.status in (200, 400), (field, text, response.status, response.body)
+                if response.status == 400:
+                    assert response.code == 50035
+                    assert list(response.body["errors"]) == [field]
     # Test invalid UTF-8 and invalid queries.
     for query in (
         "content=%ff%fe",
@@ -92,8 +92,8 @@ async def test_special_characters_in_queries_cause_no_errors(guild_env: GuildEnv
         "content=%",
         "has=%22",
     ):
-        answer = await guild_env.bob.get(f"/guilds/{guild_env.guild}/messages/search?{query}")
-        assert answer.status in (200, 400), (query, answer.body)
+        response = await guild_env.bob.get(f"/guilds/{guild_env.guild}/messages/search?{query}")
+        assert response.status in (200, 400), (query, response.body)
     async with aiohttp.ClientSession() as http, http.get(f"{guild_env.server.url}/metrics") as got:
         assert "hearth_errors_total 0" in await got.text()
     assert await contents(guild_env.bob, guild_env.guild, "content=hello", 1) == ["hello"]
@@ -110,13 +110,13 @@ async def test_a_parameter_can_have_several_values(guild_env: GuildEnv) -> None:
 async def test_search_results_are_correct_after_a_crash(
     server: Server, guild_env: GuildEnv
 ) -> None:
-    said = await say(guild_env, *(f"word {i}" for i in range(20)))
+    message = await say(guild_env, *(f"word {i}" for i in range(20)))
     server.kill()
     server.start()
     assert len(await contents(guild_env.ann, guild_env.guild, "content=word", 20)) == 20
     path = f"/channels/{guild_env.channel}/messages"
-    await guild_env.ann.delete(f"{path}/{said[0]['id']}")
-    await guild_env.ann.patch(f"{path}/{said[1]['id']}", {"content": "other"})
+    await guild_env.ann.delete(f"{path}/{message[0]['id']}")
+    await guild_env.ann.patch(f"{path}/{message[1]['id']}", {"content": "other"})
     server.kill()
     server.start()
     assert len(await contents(guild_env.ann, guild_env.guild, "content=word", 18)) == 18
@@ -163,7 +163,7 @@ async def test_metrics_report_the_delay_of_the_index(server: Server, guild_env: 
     async with aiohttp.ClientSession() as session:
 
         async def even() -> bool:
-            async with session.get(f"{server.url}/metrics") as answer:
-                return "\nhearth_search_lag 0\n" in await answer.text()
+            async with session.get(f"{server.url}/metrics") as response:
+                return "\nhearth_search_lag 0\n" in await response.text()
 
         await poll_until(even)

@@ -23,11 +23,11 @@ HOUR_MS = 3_600_000
 @pytest.fixture
 async def app() -> AsyncIterator[GatewayEnv]:
     """Create a guild where bob has a role, with a channel in a category."""
-    made = await GatewayEnv.build()
+    env = await GatewayEnv.build()
     for user_id in (ANN, BOB, CAT):
-        await made.create_user(user_id)
+        await env.create_user(user_id)
     nested = {"guild_id": GUILD, "name": "nested", "parent_id": CATEGORY}
-    await made.guild(
+    await env.guild(
         GUILD,
         ANN,
         entities=[
@@ -38,9 +38,9 @@ async def app() -> AsyncIterator[GatewayEnv]:
             Channel(id=NESTED, type=ChannelType.GUILD_TEXT, **nested),
         ],
     )
-    made.clock.seconds += 10
-    yield made
-    await made.close()
+    env.clock.seconds += 10
+    yield env
+    await env.close()
 
 
 async def badges(gateway_env: GatewayEnv, who: int) -> dict[int, int]:
@@ -196,9 +196,9 @@ async def test_all_sessions_of_a_user_get_the_same_counts(guild_env: GuildEnv) -
 
     async def both(name: str) -> Any:
         """Return the next event `name`, which must be equal in both sessions."""
-        told = [await gateway.event(name) for gateway in (one, other)]
-        assert told[0] == told[1]
-        return told[0]
+        received = [await gateway.event(name) for gateway in (one, other)]
+        assert received[0] == received[1]
+        return received[0]
 
     path = f"/channels/{guild_env.channel}/messages"
     assert (await guild_env.bob.post(f"{path}/{first['id']}/ack", {})).status == 200
@@ -221,12 +221,12 @@ async def test_all_sessions_of_a_user_get_the_same_counts(guild_env: GuildEnv) -
     last = await guild_env.say(guild_env.ann, f"<@{guild_env.bob.id}>")
     assert await counted(guild_env.bob, guild_env.channel, 3) == [3, 3]
     listed = await guild_env.bob.get("/users/@me/mentions")
-    assert [each["id"] for each in listed.body][::3] == [last["id"], first["id"]]
+    assert [item["id"] for item in listed.body][::3] == [last["id"], first["id"]]
     gone = await guild_env.bob.delete(f"/users/@me/mentions/{second['id']}")
     assert gone.status == 204
     assert await both("RECENT_MENTION_DELETE") == {"message_id": second["id"]}
     listed = await guild_env.bob.get("/users/@me/mentions")
-    assert second["id"] not in [each["id"] for each in listed.body]
+    assert second["id"] not in [item["id"] for item in listed.body]
     assert (await guild_env.bob.post(f"/guilds/{guild_env.guild}/ack", {})).status == 204
     assert (await both("MESSAGE_ACK"))["message_id"] == last["id"]
     assert await counted(guild_env.bob, guild_env.channel, 0) == [0, 0]

@@ -45,13 +45,13 @@ class DeletionEnv:
     async def seen(self) -> list[Any]:
         """Return what ann sees. A restored role or channel is at the end of its list."""
         *found, roles, members, channels = await shown(self.ann, self.guild, self.channel)
-        found[1] = [each["id"] for each in found[1]]
-        return [*found, members, sorted([*roles, *channels], key=lambda each: each["id"])]
+        found[1] = [item["id"] for item in found[1]]
+        return [*found, members, sorted([*roles, *channels], key=lambda item: item["id"])]
 
     async def delete_messages(self) -> None:
         """Delete ann's last hour."""
-        answer = await self.bob.post(f"{self.at}/messages/bulk-delete", {"user_id": self.ann.id})
-        assert answer.status == 200, answer.body
+        response = await self.bob.post(f"{self.at}/messages/bulk-delete", {"user_id": self.ann.id})
+        assert response.status == 200, response.body
 
     async def delete_all(self) -> None:
         """Delete the messages, the role and the channel."""
@@ -61,8 +61,8 @@ class DeletionEnv:
 
     async def undo(self, *, after_crash: bool = False) -> None:
         """Take back all that bob did, and compare with the beginning."""
-        answer = await self.ann.post(f"{self.at}/actions/undo", {"user_id": self.bob.id})
-        assert (answer.status, answer.body["left"]) == (200, [])
+        response = await self.ann.post(f"{self.at}/actions/undo", {"user_id": self.bob.id})
+        assert (response.status, response.body["left"]) == (200, [])
         if after_crash:  # A start finishes an interrupted undo in the background.
             await poll_until(self._is_restored)
         assert await self.seen() == self.before
@@ -83,20 +83,20 @@ async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> No
     try:
         await wreck.fill()
         await wreck.delete_all()
-        async with aiohttp.ClientSession() as http, http.get(wreck.file) as answer:
-            assert answer.status == 404
+        async with aiohttp.ClientSession() as http, http.get(wreck.file) as response:
+            assert response.status == 404
         await wreck.close()
         server.kill()
-        for words in (("data", "backup"), ("again", "restore")):
-            done = hearth("admin", "--data", tmp_path / words[0], words[1], tmp_path / "backup")
+        for args in (("data", "backup"), ("again", "restore")):
+            done = hearth("admin", "--data", tmp_path / args[0], args[1], tmp_path / "backup")
             assert done.returncode == 0, done
         server.data = tmp_path / "again"
         server.start()
         await wreck.undo()
 
         await wreck.bob.delete(f"/channels/{wreck.channel}")
-        words = "admin", "--data", server.data, "guild", "erase-deleted", "Den", "--yes"
-        assert (await asyncio.to_thread(hearth, *words)).returncode == 0
+        args = "admin", "--data", server.data, "guild", "erase-deleted", "Den", "--yes"
+        assert (await asyncio.to_thread(hearth, *args)).returncode == 0
         assert (await wreck.ann.get(f"{wreck.at}/actions?deleted=true")).body["actions"] == []
         assert server.admin_call("check_storage")["faults"] == []
     finally:

@@ -40,8 +40,8 @@ async def test_a_crash_loses_no_notification(tmp_path: Path) -> None:
 
         async def explained() -> bool:
             """The server hears a moment after the push service that a notification was sent."""
-            shown = (await bob.get("/users/@me/notification-decisions")).body
-            return {each["rule"] for each in shown} == {"dm"}
+            result = (await bob.get("/users/@me/notification-decisions")).body
+            return {item["rule"] for item in result} == {"dm"}
 
         await poll_until(explained)
         for client in (ann, bob):
@@ -54,9 +54,9 @@ def push_process(server: Server) -> list[int]:
     """Return the process that sends notifications, or nothing."""
     assert server.process is not None
     own = server.process.pid
-    found = [int(each) for each in Path(f"/proc/{own}/task/{own}/children").read_text().split()]
+    found = [int(item) for item in Path(f"/proc/{own}/task/{own}/children").read_text().split()]
     return [
-        each for each in found if b"sender_process" in Path(f"/proc/{each}/cmdline").read_bytes()
+        item for item in found if b"sender_process" in Path(f"/proc/{item}/cmdline").read_bytes()
     ]
 
 

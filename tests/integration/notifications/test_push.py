@@ -43,7 +43,7 @@ class Rig:
         self.service = service
         self.other = other
         # The test's own services listen on loopback.
-        hosts = [each.url.removeprefix("http://") for each in (service, other)]
+        hosts = [item.url.removeprefix("http://") for item in (service, other)]
         self.services = PushHttpClient(OutboundPolicy(hosts), app.clock)
         self.browser = SubscriptionKeys()
 
@@ -77,9 +77,9 @@ class Rig:
 async def rig() -> AsyncIterator[Rig]:
     app, service, other = await AppHarness.build(1), PushService(), PushService()
     async with serve_app(service.app, 0) as service.url, serve_app(other.app, 0) as other.url:
-        made = Rig(app, service, other)
-        yield made
-        await made.services.close()
+        created = Rig(app, service, other)
+        yield created
+        await created.services.close()
     await app.close()
 
 
@@ -114,9 +114,9 @@ async def test_length_and_topic_tell_nothing(rig: Rig) -> None:
         assert (await way.send(device, notice)).result == "sent"
         _, headers, body = rig.service.posted.get_nowait()
         seen.append((len(body), headers["Topic"]))
-        told = rig.browser.read(body)["notification"]["body"]
-        assert told == text or (told[-1] == "…" and text.startswith(told[:-1]))
-        assert len(told) > 200 or not text
+        received = rig.browser.read(body)["notification"]["body"]
+        assert received == text or (received[-1] == "…" and text.startswith(received[:-1]))
+        assert len(received) > 200 or not text
     assert len({*seen}) == 1
     await way.send(device, msgspec.structs.replace(NOTICE, tag="c3"))
     assert rig.service.posted.get_nowait()[1]["Topic"] != seen[0][1]
@@ -126,9 +126,9 @@ async def test_names_and_text_follow_the_operators_rule(rig: Rig) -> None:
     async def title(text: TextPolicy, *, keys: bool) -> str:
         await rig.way(text).send(rig.device(keys=keys), NOTICE)
         _, _, body = rig.service.posted.get_nowait()
-        told = rig.browser.read(body) if keys else msgspec.json.decode(body)
-        assert ("icon" in told["notification"]) == bool(told["notification"]["body"])
-        return told["notification"]["title"]
+        received = rig.browser.read(body) if keys else msgspec.json.decode(body)
+        assert ("icon" in received["notification"]) == bool(received["notification"]["body"])
+        return received["notification"]["title"]
 
     plain = "New mention"
     rules: tuple[TextPolicy, ...] = ("always", "encrypted", "never")
@@ -240,7 +240,7 @@ async def test_a_service_that_accepts_no_connection_is_left_alone_at_once(rig: R
 
 async def test_failures_at_the_same_time_count_once(rig: Rig) -> None:
     failed = await asyncio.gather(*(rig.answered(web.Response(status=502)) for _ in range(10)))
-    assert {each.wait_s for each in failed} == {INITIAL_BACKOFF_S}
+    assert {item.wait_s for item in failed} == {INITIAL_BACKOFF_S}
 
 
 async def test_a_closed_connection_is_replaced_at_once(rig: Rig) -> None:
@@ -251,14 +251,14 @@ async def test_a_closed_connection_is_replaced_at_once(rig: Rig) -> None:
 
 async def test_a_silent_service_delays_only_its_own_devices(rig: Rig) -> None:
     way, slow = rig.way(), [rig.device() for _ in range(40)]
-    rig.service.silent |= {each.address.rpartition("/")[2] for each in slow}
-    stuck = [asyncio.create_task(way.send(each, NOTICE)) for each in slow]
+    rig.service.silent |= {item.address.rpartition("/")[2] for item in slow}
+    stuck = [asyncio.create_task(way.send(item, NOTICE)) for item in slow]
     for _ in range(10):
         sent = await way.send(rig.device(address=rig.other.subscribe()), NOTICE)
         assert sent.result == "sent"
-    assert not any(each.done() for each in stuck)
-    for each in stuck:
-        each.cancel()
+    assert not any(item.done() for item in stuck)
+    for item in stuck:
+        item.cancel()
     await asyncio.gather(*stuck, return_exceptions=True)
 
 
@@ -306,8 +306,8 @@ async def test_the_doctor_sends_a_test_and_explains_faults(tmp_path: Path) -> No
         ann = server.create_user("ann")
 
         async def doctor() -> dict[str, Any]:
-            words = ("doctor", "push", "ann", "--data", server.data, "--json")
-            done = await asyncio.to_thread(hearth, *words)
+            args = ("doctor", "push", "ann", "--data", server.data, "--json")
+            done = await asyncio.to_thread(hearth, *args)
             return {
                 finding["text"]: finding["state"] for finding in json.loads(done.stdout)["findings"]
             }
@@ -326,8 +326,8 @@ async def test_the_doctor_sends_a_test_and_explains_faults(tmp_path: Path) -> No
         assert browser.read(pushed)["notification"]["title"] == "Notifications work"
 
         async def listed() -> list[Any]:
-            told = (await ann.call("GET", "/users/@me/devices")).body["devices"]
-            return [(each["name"], each["last_sent_at"] is not None) for each in told]
+            received = (await ann.call("GET", "/users/@me/devices")).body["devices"]
+            return [(event["name"], event["last_sent_at"] is not None) for event in received]
 
         async with asyncio.timeout(10):
             while True:

@@ -27,8 +27,8 @@ HELLO = OutgoingEmail(to="dan@mail.test", subject="Hello", text="Hello\n")
 
 @pytest.fixture
 async def box() -> AsyncGenerator[Mailbox]:
-    async with mailbox() as made:
-        yield made
+    async with mailbox() as created:
+        yield created
 
 
 def smtp_at(port: int, **more: Any) -> SmtpMailer:
@@ -42,8 +42,8 @@ async def test_names_cannot_add_headers_or_html(box: Mailbox) -> None:
         truncate_line(evil), "<b>bold</b>\r\n.\r\nQUIT", "https://den.test/channels/1/2/3"
     )
     link = "https://den.test/unsubscribe/" + "Ab0-_" * 30
-    letter = render_email("dan@mail.test", f"Missed: {evil}", [quote], unsubscribe=link)
-    assert (await smtp_at(box.port, name=evil).send(letter)).result == "sent"
+    email = render_email("dan@mail.test", f"Missed: {evil}", [quote], unsubscribe=link)
+    assert (await smtp_at(box.port, name=evil).send(email)).result == "sent"
     (found,) = box.letters
     assert box.recipients == ["dan@mail.test"]
     assert found["Bcc"] is None
@@ -92,11 +92,11 @@ async def test_a_server_that_hangs_is_left_alone_for_a_while(
 
 async def test_hearth_logs_in_after_starttls(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    made = await asyncio.to_thread(
+    created = await asyncio.to_thread(
         hearth, "admin", "--json", "--data", data, "cert", "--name", "localhost"
     )
     (data / "metadata.db").touch()  # The command wants the data of a server.
-    files = json.loads(made.stdout)
+    files = json.loads(created.stdout)
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(files["certificate"], files["key"])
     async with mailbox(tls_context=tls, auth_required=True) as box:
@@ -109,10 +109,10 @@ async def test_hearth_logs_in_after_starttls(tmp_path: Path) -> None:
             "HEARTH_MAIL_USER": "hearth",
             "HEARTH_MAIL_PASSWORD": "correct horse",
         }
-        words = ("doctor", "mail", "dan@mail.test", "--data", data)
-        done = await asyncio.to_thread(hearth, *words, **env)
+        args = ("doctor", "mail", "dan@mail.test", "--data", data)
+        done = await asyncio.to_thread(hearth, *args, **env)
         assert (done.returncode, done.stderr) == (0, "")
-        plain = await asyncio.to_thread(hearth, *words, **env, HEARTH_MAIL_TLS="none")
+        plain = await asyncio.to_thread(hearth, *args, **env, HEARTH_MAIL_TLS="none")
         assert plain.returncode == 1
         assert len(box.letters) == 1
 
@@ -122,10 +122,10 @@ async def test_each_failure_is_explained(box: Mailbox, tmp_path: Path) -> None:
     closed = socket()
     closed.bind(("127.0.0.1", 0))
     port = closed.getsockname()[1]
-    made = await asyncio.to_thread(
+    created = await asyncio.to_thread(
         hearth, "admin", "--json", "--data", tmp_path, "cert", "--name", "other.test"
     )
-    files = json.loads(made.stdout)
+    files = json.loads(created.stdout)
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(files["certificate"], files["key"])
     async with mailbox(tls_context=tls) as secure, mailbox(auth_require_tls=False) as guarded:
@@ -188,8 +188,8 @@ async def test_emails_survive_a_kill(box: Mailbox, tmp_path: Path) -> None:
     box.hangs = False
     await asyncio.to_thread(server.start)
     link = link_in(await box.next("Confirm"))
-    answer = await dan.post("/auth/verify", {"token": link.partition("#verify=")[2]})
-    assert answer.body == {"user_id": str(dan.id)}
+    response = await dan.post("/auth/verify", {"token": link.partition("#verify=")[2]})
+    assert response.body == {"user_id": str(dan.id)}
     shown = await asyncio.to_thread(server.admin_call, "show_account", {"user": "dan"})
     assert (shown["email"], shown["verified"]) == ("dan@mail.test", True)
     assert "mail.test" not in server.log.read_text()
@@ -199,31 +199,31 @@ async def test_emails_survive_a_kill(box: Mailbox, tmp_path: Path) -> None:
 
 async def test_the_command_sends_a_test_mail_or_says_why_not(box: Mailbox, tmp_path: Path) -> None:
     (tmp_path / "metadata.db").touch()
-    words = ("doctor", "mail", "dan@mail.test", "--data", tmp_path)
-    off = await asyncio.to_thread(hearth, *words)
+    args = ("doctor", "mail", "dan@mail.test", "--data", tmp_path)
+    off = await asyncio.to_thread(hearth, *args)
     assert (off.returncode, "Email is off" in off.stderr) == (1, True)
     env = {
         "HEARTH_MAIL_SERVER": "127.0.0.1",
         "HEARTH_MAIL_PORT": str(box.port),
         "HEARTH_MAIL_SENDER": "hearth@mail.test",
     }
-    wrong = await asyncio.to_thread(hearth, *words, **env)
+    wrong = await asyncio.to_thread(hearth, *args, **env)
     assert (wrong.returncode, "offers no encryption" in wrong.stderr) == (1, True)
     assert wrong.stderr.count("\n") == 1
-    done = await asyncio.to_thread(hearth, *words, **env, HEARTH_MAIL_TLS="none")
+    done = await asyncio.to_thread(hearth, *args, **env, HEARTH_MAIL_TLS="none")
     assert (done.returncode, done.stderr) == (0, "")
     assert "Set public_url in [http]" in done.stdout
     assert (await box.next("Test email"))["To"] == "dan@mail.test"
 
 
 async def test_a_non_ascii_mailbox_needs_smtputf8(box: Mailbox) -> None:
-    letter = OutgoingEmail(to="डाक@bücher.test", subject="Grüße", text="Grüße\n")
-    assert email_address_problem(letter.to) is None
+    email = OutgoingEmail(to="डाक@bücher.test", subject="Grüße", text="Grüße\n")
+    assert email_address_problem(email.to) is None
     smtp = smtp_at(box.port)
-    sent = await smtp.send(letter)
+    sent = await smtp.send(email)
     assert sent.result == "refused"
     assert "SMTPUTF8" in sent.reason
     assert (await smtp.send(HELLO)).result == "sent"
     async with mailbox(enable_SMTPUTF8=True) as modern:
-        assert (await smtp_at(modern.port).send(letter)).result == "sent"
+        assert (await smtp_at(modern.port).send(email)).result == "sent"
         assert modern.recipients == [modern.letters[0]["To"]] == ["डाक@xn--bcher-kva.test"]

@@ -41,8 +41,8 @@ def password() -> str:
 async def new_bot(guild_env: GuildEnv) -> Client:
     """Return a public bot of Ann that is in no guild."""
     wish = {"username": f"dash{guild_env.ann.id}", "owner": guild_env.ann.name}
-    made = guild_env.server.admin_call("create_bot", wish)
-    bot = Client(guild_env.server, int(made["user_id"]), made["token"], name="dash", bot=True)
+    created = guild_env.server.admin_call("create_bot", wish)
+    bot = Client(guild_env.server, int(created["user_id"]), created["token"], name="dash", bot=True)
     guild_env.clients.append(bot)
     settings = {"bot_public": True, "redirect_uris": [BACK]}
     assert (await guild_env.ann.patch(f"/applications/{bot.id}", settings)).status == 200
@@ -51,16 +51,18 @@ async def new_bot(guild_env: GuildEnv) -> Client:
 
 async def agree(who: Client, url: str, **body: Any) -> str:
     """Answer a link as the page does, and return the next address."""
-    answer = await who.post(f"/oauth2/authorize?{urlsplit(url).query}", {"authorize": True, **body})
-    assert answer.status == 200, answer.body
-    return answer.body["location"]
+    response = await who.post(
+        f"/oauth2/authorize?{urlsplit(url).query}", {"authorize": True, **body}
+    )
+    assert response.status == 200, response.body
+    return response.body["location"]
 
 
 @pytest.mark.parametrize("method", ["client_secret_basic", "client_secret_post"])
 async def test_authlib_logs_a_user_in(guild_env: GuildEnv, method: str) -> None:
     bot = await new_bot(guild_env)
-    made = await guild_env.ann.post(f"/applications/{bot.id}/reset", {"password": PASSWORD})
-    secret, api = made.body["secret"], f"{guild_env.server.url}/api/v10"
+    created = await guild_env.ann.post(f"/applications/{bot.id}/reset", {"password": PASSWORD})
+    secret, api = created.body["secret"], f"{guild_env.server.url}/api/v10"
     with OAuth2Session(
         str(bot.id),
         secret,
@@ -96,7 +98,7 @@ async def test_authlib_logs_a_user_in(guild_env: GuildEnv, method: str) -> None:
         assert claims.items() >= {**expected, "sub": str(guild_env.bob.id)}.items()
         assert (await get(known["userinfo_endpoint"]))["preferred_username"] == guild_env.bob.name
         assert (await get(f"{api}/users/@me"))["id"] == str(guild_env.bob.id)
-        assert [each["id"] for each in await get(f"{api}/users/@me/guilds")] == [
+        assert [item["id"] for item in await get(f"{api}/users/@me/guilds")] == [
             str(guild_env.guild)
         ]
         assert (await get(f"{api}/channels/{guild_env.channel}/messages"))["code"] == 0
@@ -119,7 +121,7 @@ async def test_authlib_logs_a_user_in(guild_env: GuildEnv, method: str) -> None:
         assert await get(f"{api}/applications/{bot.id}/commands") == []
     log = guild_env.server.log.read_text()
     assert not [
-        each for each in (secret, second["access_token"], second["refresh_token"]) if each in log
+        item for item in (secret, second["access_token"], second["refresh_token"]) if item in log
     ]
 
 
@@ -134,8 +136,8 @@ async def test_a_browser_at_the_route_of_the_api_reaches_the_page(server: Server
 
 async def test_other_sites_reach_the_routes_of_oauth2_only(server: Server) -> None:
     async def ask(method: str, path: str, **headers: str) -> tuple[int, str | None]:
-        async with browser.request(method, server.url + path, headers=headers) as answer:
-            return answer.status, answer.headers.get("Access-Control-Allow-Origin")
+        async with browser.request(method, server.url + path, headers=headers) as response:
+            return response.status, response.headers.get("Access-Control-Allow-Origin")
 
     async with aiohttp.ClientSession(headers={"Origin": "https://dashboard.example"}) as browser:
         assert await ask("GET", "/.well-known/openid-configuration") == (200, "*")

@@ -40,8 +40,8 @@ async def http() -> AsyncIterator[aiohttp.ClientSession]:
 
 async def get(http: aiohttp.ClientSession, url: str, **headers: str) -> tuple[int, str]:
     """Return the status and text of a page."""
-    async with http.get(url, headers=headers) as answer:
-        return answer.status, await answer.text()
+    async with http.get(url, headers=headers) as response:
+        return response.status, await response.text()
 
 
 async def test_a_running_server_is_healthy_and_ready(
@@ -54,9 +54,9 @@ async def test_a_running_server_is_healthy_and_ready(
 async def test_readiness_names_an_unknown_role(server: Server, http: aiohttp.ClientSession) -> None:
     for role in ClusterConfig().roles:
         assert await get(http, f"{server.url}/readyz?role={role}") == (200, '{"status":"ready"}')
-    said = '{"status":"unknown role","roles":["gateway","rest","voice","jobs"]}'
+    text = '{"status":"unknown role","roles":["gateway","rest","voice","jobs"]}'
     for role in ("api", "", "REST"):
-        assert await get(http, f"{server.url}/readyz?role={role}") == (400, said)
+        assert await get(http, f"{server.url}/readyz?role={role}") == (400, text)
 
 
 async def test_a_full_disk_is_not_ready(tmp_path: Path, http: aiohttp.ClientSession) -> None:
@@ -89,8 +89,8 @@ async def test_running_requests_are_answered_during_a_stop(
     stopping = asyncio.create_task(asyncio.to_thread(server.stop))
     await wait_until(lambda: "draining" in server.log.read_text())
     writer.write(body)
-    told = await asyncio.wait_for(reader.read(), 20)
-    assert told.startswith((b"HTTP/1.1 400", b"HTTP/1.1 503"))
+    received = await asyncio.wait_for(reader.read(), 20)
+    assert received.startswith((b"HTTP/1.1 400", b"HTTP/1.1 503"))
     assert await stopping == 0
     writer.close()
 
@@ -139,14 +139,15 @@ async def test_metrics_need_a_token_from_other_machines(
 async def test_the_public_address_comes_from_the_proxy(
     server: Server, behind: Server, http: aiohttp.ClientSession
 ) -> None:
-    said = {PROTO: "https", HOST: "chat.example.org", FOR: "192.0.2.1"}
+    reported = {PROTO: "https", HOST: "chat.example.org", FOR: "192.0.2.1"}
     path = "/api/v10/gateway"
-    assert "wss://chat.example.org/gateway" in (await get(http, behind.url + path, **said))[1]
+    assert "wss://chat.example.org/gateway" in (await get(http, behind.url + path, **reported))[1]
     assert (
-        f"ws://127.0.0.1:{server.port}/gateway" in (await get(http, server.url + path, **said))[1]
+        f"ws://127.0.0.1:{server.port}/gateway"
+        in (await get(http, server.url + path, **reported))[1]
     )
     # The gateway address in HELLO and READY comes from the proxy too.
-    gateway = await http.ws_connect(f"{behind.url}/gateway?v=10&encoding=json", headers=said)
+    gateway = await http.ws_connect(f"{behind.url}/gateway?v=10&encoding=json", headers=reported)
     ann = behind.create_user("ann")
     await gateway.receive_json()
     await gateway.send_json({"op": 2, "d": {"token": ann.token, "properties": {}}})
@@ -163,8 +164,8 @@ async def test_the_public_url_setting_overrides_the_proxy(
         HEARTH_HTTP_PUBLIC_URL="https://public.example.org",
         HEARTH_HTTP_TRUSTED_PROXIES="127.0.0.1",
     ).start()
-    told = await get(http, f"{server.url}/api/v10/gateway", **{HOST: "other.example.org"})
-    assert told == (200, '{"url":"wss://public.example.org/gateway"}')
+    received = await get(http, f"{server.url}/api/v10/gateway", **{HOST: "other.example.org"})
+    assert received == (200, '{"url":"wss://public.example.org/gateway"}')
     assert server.stop() == 0
 
 
@@ -172,8 +173,8 @@ async def log_in(http: aiohttp.ClientSession, server: Server, name: str, way: st
     """Log in through the proxy, and return the status. Only cat has an account."""
     body = {"login": name, "password": PASSWORD}
     url = f"{server.url}/api/v10/auth/login"
-    async with http.post(url, json=body, headers={FOR: way}) as answer:
-        return answer.status
+    async with http.post(url, json=body, headers={FOR: way}) as response:
+        return response.status
 
 
 async def test_failed_logins_count_for_the_client_and_not_the_proxy(
@@ -188,11 +189,11 @@ async def test_failed_logins_count_for_the_client_and_not_the_proxy(
         """
         many = range(FREE_ATTEMPTS_PER_IP // 10 + 6)
         names = [f"nobody{i}.{len(client)}" for i in many]
-        asked = [
+        requested = [
             log_in(http, behind, name, client.replace("*", f"{i:x}"))
             for i, name in enumerate(names)
         ]
-        return {*await asyncio.gather(*asked)}
+        return {*await asyncio.gather(*requested)}
 
     assert await together("198.51.100.1") == {400, 429}
     assert 429 in await together("203.0.113.*, 198.51.100.1")

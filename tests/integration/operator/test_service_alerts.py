@@ -50,7 +50,7 @@ async def test_postgres_valkey_and_a_login_provider(tmp_path: Path) -> None:
             database.run("REVOKE INSERT ON guilds FROM limited", name)
             assert (await ann.post("/guilds", {"name": "Den"})).status == 503
             assert "permission denied for table guilds" in await alert(server, "database")
-            assert any("such as guilds" in each.text for each in check_database(url))
+            assert any("such as guilds" in finding.text for finding in check_database(url))
             assert "maxmemory" in await alert(server, "valkey")
             assert "invalid_client" in await alert(server, "sso")
             database.run("GRANT INSERT ON guilds TO limited", name)
@@ -91,7 +91,7 @@ async def test_cassandra(tmp_path: Path) -> None:
             run("GRANT CREATE ON KEYSPACE {} TO hearth")
             ann = server.start().create_user("ann")
             _, channel = server.guild("Den", "ann")
-            assert any("future timestamps" in each.text for each in check_messages(url, ""))
+            assert any("future timestamps" in finding.text for finding in check_messages(url, ""))
             # Only the background writer uses this table.
             run("REVOKE MODIFY ON {}.messages FROM hearth")
             assert (await ann.post(f"/channels/{channel}/messages", {"content": "a"})).status == 200

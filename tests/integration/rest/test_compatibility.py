@@ -59,9 +59,9 @@ def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 async def busy(strict: Server) -> AsyncIterator[GuildEnv]:
     """Create a guild on the server with the default limits."""
-    made = GuildEnv(strict)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(strict)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -92,24 +92,24 @@ async def test_the_last_reply_of_a_connection_is_like_the_others(server: Server)
 
 
 async def test_empty_replies_have_no_content_type(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")
-    assert answer.status == 204
-    assert answer.body is None
-    assert "Content-Type" not in answer.headers
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/typing")
+    assert response.status == 204
+    assert response.body is None
+    assert "Content-Type" not in response.headers
 
 
 async def test_the_date_header_is_correct(guild_env: GuildEnv) -> None:
     # eris and JDA use it to compute the end of a rate limit.
-    answer = await guild_env.ann.get("/users/@me")
-    told = parsedate_to_datetime(answer.headers["Date"]).timestamp()
-    assert abs(told - time.time()) < 5
+    response = await guild_env.ann.get("/users/@me")
+    received = parsedate_to_datetime(response.headers["Date"]).timestamp()
+    assert abs(received - time.time()) < 5
 
 
 async def test_ids_are_strings_as_long_as_discords(guild_env: GuildEnv) -> None:
     # Some libraries parse message links and expect 17 to 20 digits.
     message = await guild_env.say(guild_env.ann, "x")
     ids = [message["id"], message["channel_id"], message["author"]["id"], str(guild_env.guild)]
-    assert all(SNOWFLAKE.fullmatch(each) for each in ids)
+    assert all(SNOWFLAKE.fullmatch(item) for item in ids)
     created = (int(message["id"]) >> 22) + 1_420_070_400_000
     assert abs(created / 1000 - time.time()) < 5
 
@@ -143,8 +143,8 @@ async def test_tokens_have_the_same_format_as_discords(guild_env: GuildEnv) -> N
 async def test_a_token_can_have_a_prefix(guild_env: GuildEnv, prefix: str) -> None:
     bot = guild_env.bot()
     headers = {"Authorization": prefix + bot.token}
-    answer = await ask(guild_env.server, "GET", "/api/v10/users/@me", headers=headers)
-    assert answer.body["id"] == str(bot.id)
+    response = await ask(guild_env.server, "GET", "/api/v10/users/@me", headers=headers)
+    assert response.body["id"] == str(bot.id)
 
 
 # Versions, routes, methods
@@ -153,35 +153,38 @@ async def test_a_token_can_have_a_prefix(guild_env: GuildEnv, prefix: str) -> No
 @pytest.mark.parametrize("base", ["/api", "/api/v9", "/api/v10"])
 async def test_the_api_has_several_base_paths(guild_env: GuildEnv, base: str) -> None:
     headers = {"Authorization": guild_env.ann.token}
-    answer = await ask(guild_env.server, "GET", f"{base}/users/@me", headers=headers)
-    assert (answer.status, answer.body["id"]) == (200, str(guild_env.ann.id))
+    response = await ask(guild_env.server, "GET", f"{base}/users/@me", headers=headers)
+    assert (response.status, response.body["id"]) == (200, str(guild_env.ann.id))
 
 
 @pytest.mark.parametrize("version", ["6", "8", "11"])
 async def test_other_versions_are_rejected(guild_env: GuildEnv, version: str) -> None:
-    answer = await ask(guild_env.server, "GET", f"/api/v{version}/gateway")
-    assert (answer.status, answer.code) == (400, 50041)
+    response = await ask(guild_env.server, "GET", f"/api/v{version}/gateway")
+    assert (response.status, response.code) == (400, 50041)
 
 
 async def test_requests_without_a_valid_token_are_rejected(guild_env: GuildEnv) -> None:
     wanted = {"message": "401: Unauthorized", "code": 0}
     for headers in ({}, {"Authorization": "Bot nonsense"}, {"Authorization": ""}):
-        answer = await ask(guild_env.server, "GET", "/api/v10/users/@me", headers=headers)
-        assert (answer.status, answer.body) == (401, wanted)
+        response = await ask(guild_env.server, "GET", "/api/v10/users/@me", headers=headers)
+        assert (response.status, response.body) == (401, wanted)
 
 
 @pytest.mark.parametrize("path", ["/api/v10/nothing", "/api", "/api/v10", "/else", "/api/v10/"])
 async def test_unknown_routes_are_not_found(guild_env: GuildEnv, path: str) -> None:
-    answer = await ask(
+    response = await ask(
         guild_env.server, "GET", path, headers={"Authorization": guild_env.ann.token}
     )
-    assert (answer.status, answer.body) == (404, {"message": "404: Not Found", "code": 0})
+    assert (response.status, response.body) == (404, {"message": "404: Not Found", "code": 0})
 
 
 async def test_unknown_methods_are_rejected(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.call("DELETE", "/users/@me")
-    assert (answer.status, answer.body) == (405, {"message": "405: Method Not Allowed", "code": 0})
-    assert answer.headers["Allow"] == "GET, PATCH"
+    response = await guild_env.ann.call("DELETE", "/users/@me")
+    assert (response.status, response.body) == (
+        405,
+        {"message": "405: Method Not Allowed", "code": 0},
+    )
+    assert response.headers["Allow"] == "GET, PATCH"
 
 
 async def test_a_trailing_slash_is_ignored(guild_env: GuildEnv) -> None:
@@ -189,8 +192,8 @@ async def test_a_trailing_slash_is_ignored(guild_env: GuildEnv) -> None:
 
 
 async def test_the_server_reports_its_health(server: Server) -> None:
-    answer = await ask(server, "GET", "/healthz")
-    assert (answer.status, answer.body) == (200, {"status": "ok"})
+    response = await ask(server, "GET", "/healthz")
+    assert (response.status, response.body) == (200, {"status": "ok"})
 
 
 # Requests of libraries at login
@@ -208,8 +211,8 @@ async def test_lists_of_missing_features_are_empty(
 ) -> None:
     # py-cord reads the sounds after READY, and crashes if the answer is 404.
     bot = guild_env.bot()
-    answer = await bot.get(path.format(guild=guild_env.guild, bot=bot.id))
-    assert (answer.status, answer.body) == (200, wanted)
+    response = await bot.get(path.format(guild=guild_env.guild, bot=bot.id))
+    assert (response.status, response.body) == (200, wanted)
 
 
 async def test_a_bot_can_read_its_user_and_application(guild_env: GuildEnv) -> None:
@@ -244,11 +247,11 @@ async def test_all_replies_contain_rate_limit_headers(busy: GuildEnv) -> None:
         await busy.ann.post(path, data=b"{", headers={"Content-Type": "application/json"}),
     ]
     assert [answer.status for answer in answers] == [200, 400, 400, 400]
-    told = [limit_headers(answer) for answer in answers]
-    assert [each["Remaining"] for each in told] == ["4", "3", "2", "1"]
-    assert {each["Limit"] for each in told} == {"5"}
-    assert len({each["Bucket"] for each in told}) == 1
-    first = told[0]
+    received = [limit_headers(answer) for answer in answers]
+    assert [event["Remaining"] for event in received] == ["4", "3", "2", "1"]
+    assert {event["Limit"] for event in received} == {"5"}
+    assert len({event["Bucket"] for event in received}) == 1
+    first = received[0]
     assert 0 < float(first["Reset-After"]) <= 5
     answered = float(first["Reset"]) - float(first["Reset-After"])
     assert start - 1 < answered < time.time() + 1
@@ -300,9 +303,9 @@ async def test_a_rate_limit_bucket_keeps_its_name(busy: GuildEnv) -> None:
     names: dict[str, set[str]] = {"post": set(), "delete": set(), "patch": set()}
     for channel in (busy.channel, other):
         path = f"/channels/{channel}/messages"
-        answer = await busy.ann.post(path, {"content": "x"})
-        names["post"].add(limit_headers(answer)["Bucket"])
-        path = f"{path}/{answer.body['id']}"
+        response = await busy.ann.post(path, {"content": "x"})
+        names["post"].add(limit_headers(response)["Bucket"])
+        path = f"{path}/{response.body['id']}"
         names["patch"].add(limit_headers(await busy.ann.patch(path, {"content": "y"}))["Bucket"])
         names["delete"].add(limit_headers(await busy.ann.delete(path))["Bucket"])
     names["post"].add(
@@ -317,20 +320,22 @@ async def test_a_rate_limit_bucket_keeps_its_name(busy: GuildEnv) -> None:
 async def test_slow_mode_errors_say_when_to_retry(guild_env: GuildEnv) -> None:
     await guild_env.ann.patch(f"/channels/{guild_env.channel}", {"rate_limit_per_user": 60})
     await guild_env.say(guild_env.bob, "one")
-    answer = await guild_env.bob.post(f"/channels/{guild_env.channel}/messages", {"content": "two"})
-    assert (answer.status, answer.code) == (429, 20016)
-    assert answer.headers["Via"]
-    assert 50 < answer.body["retry_after"] <= 60
+    response = await guild_env.bob.post(
+        f"/channels/{guild_env.channel}/messages", {"content": "two"}
+    )
+    assert (response.status, response.code) == (429, 20016)
+    assert response.headers["Via"]
+    assert 50 < response.body["retry_after"] <= 60
 
 
 async def test_failed_logins_are_limited_by_address(strict: Server) -> None:
     # Send the requests at once, because one by one they could take longer than the first wait.
     bodies = [{"login": f"nobody{i}", "password": "wrong password"} for i in range(20)]
-    asked = [ask(strict, "POST", "/api/v10/auth/login", json=body) for body in bodies]
-    answers = await asyncio.gather(*asked)
-    assert {answer.status for answer in answers} == {400, 429}
-    assert [answer.status for answer in answers].count(400) >= 10
-    refused = next(answer for answer in answers if answer.status == 429)
+    requested = [ask(strict, "POST", "/api/v10/auth/login", json=body) for body in bodies]
+    responses = await asyncio.gather(*requested)
+    assert {answer.status for answer in responses} == {400, 429}
+    assert [answer.status for answer in responses].count(400) >= 10
+    refused = next(answer for answer in responses if answer.status == 429)
     assert refused.headers["Via"]
     assert 0 < refused.body["retry_after"] <= 60
 
@@ -385,10 +390,10 @@ async def test_an_error_lists_all_invalid_fields(guild_env: GuildEnv) -> None:
         "message_reference": {"message_id": "abc"},
         "nonce": "x" * 26,
     }
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)
-    assert (answer.status, answer.code) == (400, 50035)
-    assert answer.body["message"] == "Invalid Form Body"
-    assert codes(answer.body["errors"]) == {
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)
+    assert (response.status, response.code) == (400, 50035)
+    assert response.body["message"] == "Invalid Form Body"
+    assert codes(response.body["errors"]) == {
         "content": ["BASE_TYPE_MAX_LENGTH"],
         "tts": ["BOOLEAN_TYPE_CONVERT"],
         "embeds.1.title": ["BASE_TYPE_MAX_LENGTH"],
@@ -399,11 +404,11 @@ async def test_an_error_lists_all_invalid_fields(guild_env: GuildEnv) -> None:
 
 
 async def test_paths_and_queries_are_validated_like_forms(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.get("/channels/abc")
-    assert codes(answer.body["errors"]) == {"channel_id": ["NUMBER_TYPE_COERCE"]}
-    answer = await guild_env.ann.get(f"/channels/{guild_env.channel}/messages?limit=101&before=x")
-    assert (answer.status, answer.code) == (400, 50035)
-    assert codes(answer.body["errors"]) == {
+    response = await guild_env.ann.get("/channels/abc")
+    assert codes(response.body["errors"]) == {"channel_id": ["NUMBER_TYPE_COERCE"]}
+    response = await guild_env.ann.get(f"/channels/{guild_env.channel}/messages?limit=101&before=x")
+    assert (response.status, response.code) == (400, 50035)
+    assert codes(response.body["errors"]) == {
         "limit": ["NUMBER_TYPE_MAX"],
         "before": ["NUMBER_TYPE_COERCE"],
     }
@@ -422,76 +427,76 @@ async def test_paths_and_queries_are_validated_like_forms(guild_env: GuildEnv) -
 )
 async def test_invalid_json_is_rejected(guild_env: GuildEnv, raw: bytes) -> None:
     path, headers = f"/channels/{guild_env.channel}/messages", {"Content-Type": "application/json"}
-    answer = await guild_env.ann.post(path, data=raw, headers=headers)
-    assert (answer.status, answer.code) == (400, 50109)
-    assert answer.body["message"] == "The request body contains invalid JSON."
+    response = await guild_env.ann.post(path, data=raw, headers=headers)
+    assert (response.status, response.code) == (400, 50109)
+    assert response.body["message"] == "The request body contains invalid JSON."
 
 
 async def test_json_can_have_a_byte_order_mark(guild_env: GuildEnv) -> None:
     path, headers = f"/channels/{guild_env.channel}/messages", {"Content-Type": "application/json"}
     data = '{"content": "saved by Windows"}'.encode("utf-8-sig")
-    answer = await guild_env.ann.post(path, data=data, headers=headers)
-    assert (answer.status, answer.body["content"]) == (200, "saved by Windows")
+    response = await guild_env.ann.post(path, data=data, headers=headers)
+    assert (response.status, response.body["content"]) == (200, "saved by Windows")
 
 
 async def test_json_must_be_an_object(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", [1])
-    assert (answer.status, answer.code) == (400, 50035)
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", [1])
+    assert (response.status, response.code) == (400, 50035)
 
 
 async def test_unknown_content_types_are_rejected(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         f"/channels/{guild_env.channel}/messages", data=b"x", headers={"Content-Type": "text/plain"}
     )
-    assert (answer.status, answer.code) == (400, 50035)
-    assert codes(answer.body["errors"]) == {"": ["CONTENT_TYPE_INVALID"]}
+    assert (response.status, response.code) == (400, 50035)
+    assert codes(response.body["errors"]) == {"": ["CONTENT_TYPE_INVALID"]}
 
 
 async def test_an_oversized_body_is_rejected(guild_env: GuildEnv) -> None:
     data = io.BytesIO(json.dumps({"content": "x" * 2_000_000}).encode())
     headers = {"Content-Type": "application/json"}
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         f"/channels/{guild_env.channel}/messages", data=data, headers=headers
     )
-    assert (answer.status, answer.code) == (413, 40005)
+    assert (response.status, response.code) == (413, 40005)
 
 
 async def test_multipart_bodies_can_contain_json(guild_env: GuildEnv) -> None:
     # discord.py and discord.js use multipart whenever a message could have files.
     form = aiohttp.FormData(default_to_multipart=True)
     form.add_field("payload_json", json.dumps({"content": "x", "tts": False}))
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
-    assert (answer.status, answer.body["content"]) == (200, "x")
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
+    assert (response.status, response.body["content"]) == (200, "x")
     form = aiohttp.FormData(default_to_multipart=True)
     form.add_field("payload_json", "{")
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
-    assert answer.code == 50109
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
+    assert response.code == 50109
 
 
 async def test_multipart_bodies_can_contain_single_fields(guild_env: GuildEnv) -> None:
     form = aiohttp.FormData(default_to_multipart=True)
     form.add_field("content", "from a form")
     form.add_field("tts", "false")
-    answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
-    assert (answer.status, answer.body["content"]) == (200, "from a form")
+    response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", data=form)
+    assert (response.status, response.body["content"]) == (200, "from a form")
 
 
 async def test_unexpected_files_are_rejected_by_name(guild_env: GuildEnv) -> None:
     form = aiohttp.FormData()
     form.add_field("payload_json", json.dumps({"name": "xy"}))
     form.add_field("files[3]", b"data", filename="a.txt")
-    answer = await guild_env.ann.call("PATCH", f"/guilds/{guild_env.guild}", data=form)
-    assert (answer.status, answer.code) == (400, 50035)
-    assert codes(answer.body["errors"]) == {"files[3]": ["FILES_NOT_ALLOWED"]}
+    response = await guild_env.ann.call("PATCH", f"/guilds/{guild_env.guild}", data=form)
+    assert (response.status, response.code) == (400, 50035)
+    assert codes(response.body["errors"]) == {"files[3]": ["FILES_NOT_ALLOWED"]}
 
 
 async def test_invalid_multipart_bodies_are_rejected(guild_env: GuildEnv) -> None:
     kind = "multipart/form-data; boundary=x"
     for raw in (b"--y\r\n", b"--x\r\nContent-Disposition: form-data"):
-        answer = await guild_env.ann.post(
+        response = await guild_env.ann.post(
             f"/channels/{guild_env.channel}/messages", data=raw, headers={"Content-Type": kind}
         )
-        assert answer.status == 400
+        assert response.status == 400
 
 
 async def test_expensive_multipart_bodies_are_rejected(guild_env: GuildEnv) -> None:
@@ -509,16 +514,16 @@ async def test_expensive_multipart_bodies_are_rejected(guild_env: GuildEnv) -> N
 
 
 async def test_urlencoded_forms_are_accepted(guild_env: GuildEnv) -> None:
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         f"/channels/{guild_env.channel}/messages", data={"content": "grüß dich", "tts": "false"}
     )
-    assert (answer.status, answer.body["content"]) == (200, "grüß dich")
+    assert (response.status, response.body["content"]) == (200, "grüß dich")
 
 
 async def test_urlencoded_forms_can_have_payload_json(guild_env: GuildEnv) -> None:
     path = f"/channels/{guild_env.channel}/messages"
-    answer = await guild_env.ann.post(path, data={"payload_json": '{"content": "grüß & dich"}'})
-    assert (answer.status, answer.body["content"]) == (200, "grüß & dich")
+    response = await guild_env.ann.post(path, data={"payload_json": '{"content": "grüß & dich"}'})
+    assert (response.status, response.body["content"]) == (200, "grüß & dich")
     assert (await guild_env.ann.post(path, data={"payload_json": "{"})).code == 50109
 
 
@@ -527,19 +532,19 @@ async def test_urlencoded_forms_can_have_payload_json(guild_env: GuildEnv) -> No
     [("True", True), ("true", True), ("1", True), ("False", False), ("false", False), ("0", False)],
 )
 async def test_query_parameters_can_be_booleans(guild_env: GuildEnv, text: str, told: bool) -> None:
-    answer = await guild_env.ann.get(f"/guilds/{guild_env.guild}?with_counts={text}")
-    assert answer.status == 200
-    assert ("approximate_member_count" in answer.body) == told
+    response = await guild_env.ann.get(f"/guilds/{guild_env.guild}?with_counts={text}")
+    assert response.status == 200
+    assert ("approximate_member_count" in response.body) == told
 
 
 # The audit log reason
 
 
 async def reason_of(guild_env: GuildEnv, gateway: Gateway, header: str) -> Any:
-    answer = await guild_env.ann.post(
+    response = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/roles", {"name": "r"}, headers={"X-Audit-Log-Reason": header}
     )
-    assert answer.status == 200, answer.body
+    assert response.status == 200, response.body
     return (await gateway.event("GUILD_AUDIT_LOG_ENTRY_CREATE")).get("reason")
 
 

@@ -24,9 +24,10 @@ Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]
 
 
 def request(method: str, path: str, body: bytes = b"", *lines: str) -> bytes:
-    more = ["Content-Type: application/json", f"Content-Length: {len(body)}"] if body else []
+    extra = ["Content-Type: application/json", f"Content-Length: {len(body)}"] if body else []
     return (
-        "\r\n".join([f"{method} {path} HTTP/1.1", "Host: x", *more, *lines, "", ""]).encode() + body
+        "\r\n".join([f"{method} {path} HTTP/1.1", "Host: x", *extra, *lines, "", ""]).encode()
+        + body
     )
 
 
@@ -82,13 +83,13 @@ def test_only_the_usual_form_is_ordinary() -> None:
 
 
 async def test_aiohttp_reads_every_ordinary_request_alike() -> None:
-    dice, loop, taken = random.Random(15), asyncio.get_running_loop(), 0
-    pieces = [*(bytes([each]) for each in b" \t\r\n\0\x7f\xff:;,.%?#/+-=&@~*_019aZ"), b"\r\n", b""]
+    rng, loop, taken = random.Random(15), asyncio.get_running_loop(), 0
+    pieces = [*(bytes([item]) for item in b" \t\r\n\0\x7f\xff:;,.%?#/+-=&@~*_019aZ"), b"\r\n", b""]
     for _ in range(size(10_000, 1_000_000)):
-        data = dice.choice(USUAL)
-        for _ in range(dice.randint(1, 3)):
-            at = dice.randrange(len(data))
-            data = data[:at] + dice.choice(pieces) + data[at + dice.randrange(2) :]
+        data = rng.choice(USUAL)
+        for _ in range(rng.randint(1, 3)):
+            at = rng.randrange(len(data))
+            data = data[:at] + rng.choice(pieces) + data[at + rng.randrange(2) :]
         if (ours := parse_fast_request(data, "", "http")) is None:
             continue
         taken += 1
@@ -122,7 +123,7 @@ async def test_both_ways_give_the_same_answers(guild_env: GuildEnv) -> None:
     id = (
         await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", {"content": "hi"})
     ).body["id"]
-    asked = [
+    requested = [
         (200, request("GET", f"{messages}?limit=1", b"", token)),
         (200, request("GET", "/api/v10/gateway")),
         (200, request("GET", "/api/v10/users/@me", b"", token)),
@@ -138,15 +139,15 @@ async def test_both_ways_give_the_same_answers(guild_env: GuildEnv) -> None:
     ordinary, other = [
         await asyncio.open_connection("127.0.0.1", guild_env.server.port) for _ in "ab"
     ]
-    for status, data in asked:
+    for status, data in requested:
         assert parse_fast_request(data, "", "http") is not None
         answers = []
         padded = data.replace(b"Host: ", b"Host:  ")
         assert parse_fast_request(padded, "", "http") is None
         for (reader, writer), sent in (ordinary, data), (other, padded):
             writer.write(sent)
-            said, headers, body = await response(reader)
-            answers.append((said, sorted(headers), body))
+            reported, headers, body = await response(reader)
+            answers.append((reported, sorted(headers), body))
         assert answers[0] == answers[1]
         assert answers[0][0] == status
     for _, writer in (ordinary, other):
@@ -205,14 +206,14 @@ class Door:
 
 @pytest.fixture
 async def parser_server() -> AsyncIterator[Door]:
-    made = Door()
-    await made.listener.open()
-    yield made
-    for writer in made.writers:
+    created = Door()
+    await created.listener.open()
+    yield created
+    for writer in created.writers:
         writer.transport.abort()
-    await wait_until(lambda: not made.http.clients())
-    assert made.http.limiter.by_key == {}
-    made.listener.close()
+    await wait_until(lambda: not created.http.clients())
+    assert created.http.limiter.by_key == {}
+    created.listener.close()
 
 
 async def said(reader: asyncio.StreamReader) -> list[str]:

@@ -164,12 +164,12 @@ async def test_invalid_requests_get_clear_errors(guild_env: GuildEnv, name: str)
     method, path, more, status, code = REQUESTS[name]
     if "data" in more:
         more = {**more, "data": io.BytesIO(more["data"])}
-    answer = await guild_env.ann.call(
+    response = await guild_env.ann.call(
         method, path.replace("CHANNEL", str(guild_env.channel)), **more
     )
-    assert (answer.status, answer.code) == (status, code), answer.body
-    assert answer.headers["Content-Type"] == "application/json"
-    assert "Traceback" not in json.dumps(answer.body)
+    assert (response.status, response.code) == (status, code), response.body
+    assert response.headers["Content-Type"] == "application/json"
+    assert "Traceback" not in json.dumps(response.body)
     # The server answers the next request, on the same connection or another one.
     assert (await guild_env.ann.get("/users/@me")).status == 200
 
@@ -197,8 +197,8 @@ NO_HTTP = {
 async def test_other_protocols_get_an_http_error(server: Server, name: str) -> None:
     reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
     writer.write(NO_HTTP[name])
-    told = await asyncio.wait_for(reader.read(), 20)
+    received = await asyncio.wait_for(reader.read(), 20)
     writer.close()
-    assert re.match(rb"HTTP/1\.[01] 400 ", told), told
-    assert b"Traceback" not in told
-    assert b"hearth/" not in told
+    assert re.match(rb"HTTP/1\.[01] 400 ", received), received
+    assert b"Traceback" not in received
+    assert b"hearth/" not in received

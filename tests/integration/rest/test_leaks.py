@@ -77,19 +77,19 @@ class HiddenContentEnv(GuildEnv):
 
     async def do(self, method: str, path: str, body: Any = None, who: Client | None = None) -> Any:
         """Send a request that must succeed, as the owner unless another user is given."""
-        answer = await (who or self.ann).call(method, path, json=body)
-        assert answer.status < 300, (path, answer.body)
-        return answer.body
+        response = await (who or self.ann).call(method, path, json=body)
+        assert response.status < 300, (path, response.body)
+        return response.body
 
     async def build(self) -> None:
         """Create all guilds, channels and users."""
         members = {self.bob.id, self.cat.id, self.keeper.id, self.auditor.id, self.robot.id}
         for who, bits in ((self.keeper, NEARLY_ALL), (self.auditor, P.VIEW_AUDIT_LOG)):
-            made = await self.do(
+            created = await self.do(
                 "POST", f"/guilds/{self.guild}/roles", {"name": "role", "permissions": str(bits)}
             )
-            self.roles.append(int(made["id"]))
-            await self.do("PUT", f"/guilds/{self.guild}/members/{who.id}/roles/{made['id']}")
+            self.roles.append(int(created["id"]))
+            await self.do("PUT", f"/guilds/{self.guild}/members/{who.id}/roles/{created['id']}")
         await self.furnish(await self.closed("open", {}), members)
         await self.aside(next(iter(self.words)))
         await self.furnish(await self.closed("closed", {self.guild: 0}), set())
@@ -118,16 +118,16 @@ class HiddenContentEnv(GuildEnv):
         view = str(int(P.VIEW_CHANNEL))
         overwrites = [
             {
-                "id": str(each),
-                "type": 0 if each == self.guild else 1,
+                "id": str(item),
+                "type": 0 if item == self.guild else 1,
                 "allow": view if sees else "0",
                 "deny": "0" if sees else view,
             }
-            for each, sees in views.items()
+            for item, sees in views.items()
         ]
         body = {"name": name, "type": 0, "permission_overwrites": overwrites}
-        made = await self.do("POST", f"/guilds/{guild or self.guild}/channels", body)
-        return int(made["id"])
+        created = await self.do("POST", f"/guilds/{guild or self.guild}/channels", body)
+        return int(created["id"])
 
     async def aside(self, parent: int) -> None:
         """Create an archived private thread of ann and bob, from which cat was removed."""
@@ -143,12 +143,12 @@ class HiddenContentEnv(GuildEnv):
 
     async def lounge(self) -> int:
         """Create a voice channel that all members see, and that only bob can connect to."""
-        made = await self.do("POST", f"/guilds/{self.guild}/channels", {"name": "l", "type": 2})
+        created = await self.do("POST", f"/guilds/{self.guild}/channels", {"name": "l", "type": 2})
         connect = str(int(P.CONNECT))
         for target, kind, bits in ((self.guild, 0, "deny"), (self.bob.id, 1, "allow")):
-            path = f"/channels/{made['id']}/permissions/{target}"
+            path = f"/channels/{created['id']}/permissions/{target}"
             await self.do("PUT", path, {"type": kind, bits: connect})
-        return int(made["id"])
+        return int(created["id"])
 
     async def furnish(
         self,
@@ -159,24 +159,24 @@ class HiddenContentEnv(GuildEnv):
         private: bool = False,
     ) -> None:
         """Add messages with a reply, a mention, a reaction, a pin and an invite to a channel."""
-        name, said = f"named{channel}", f"said{channel}"
-        self.words[channel], self.sees[channel] = (name, said), {self.ann.id, *sees}
+        name, reported = f"named{channel}", f"said{channel}"
+        self.words[channel], self.sees[channel] = (name, reported), {self.ann.id, *sees}
         self.reads[channel] = {self.ann.id, *(sees if reads is None else reads)}
         if not private:
             await self.do("PATCH", f"/channels/{channel}", {"name": name, "topic": f"on {name}"})
         path = f"/channels/{channel}/messages"
-        mention = f"{said} <@{self.cat.id}> @everyone"
+        mention = f"{reported} <@{self.cat.id}> @everyone"
         first = await self.do("POST", path, {"content": mention})
         reference = {"message_id": first["id"]}
-        answer = {"content": f"{said} again", "message_reference": reference}
-        second = await self.do("POST", path, {**answer, "embeds": [{"title": said}]})
-        for each in (first, second):
-            await self.do("PUT", f"{path}/pins/{each['id']}")
-            await self.do("PUT", f"{path}/{each['id']}/reactions/👍/@me")
+        answer = {"content": f"{reported} again", "message_reference": reference}
+        second = await self.do("POST", path, {**answer, "embeds": [{"title": reported}]})
+        for item in (first, second):
+            await self.do("PUT", f"{path}/pins/{item['id']}")
+            await self.do("PUT", f"{path}/{item['id']}/reactions/👍/@me")
         self.messages += [int(first["id"]), int(second["id"])]
         if not private and channel != self.thread:
-            made = await self.do("POST", f"/channels/{channel}/invites", {"unique": True})
-            self.codes.append(made["code"])
+            created = await self.do("POST", f"/channels/{channel}/invites", {"unique": True})
+            self.codes.append(created["code"])
 
     def calls(self, operation: Operation) -> Iterator[tuple[str, dict[str, str]]]:
         """Return all paths of an operation with the known IDs, with each kind of query."""
@@ -196,7 +196,9 @@ class HiddenContentEnv(GuildEnv):
         queries += [{"around": str(message)} for message in self.messages if "around" in fields]
         queries += [{"after": "0", "limit": "100"}] * ("after" in fields)
         queries += [{"query": "b", "limit": "100"}] * ("query" in fields)
-        queries += [{"content": said} for _, said in self.words.values() if "content" in fields]
+        queries += [
+            {"content": reported} for _, reported in self.words.values() if "content" in fields
+        ]
         queries += [{"with_counts": "true"}] * ("with_counts" in fields)
         for values in itertools.product(*(there.get(name, [self.guild + 1]) for name in names)):
             for query in queries:
@@ -218,14 +220,14 @@ class HiddenContentEnv(GuildEnv):
 @pytest.fixture(scope="module")
 def built(server: Server) -> HiddenContentEnv:
     """Create the test data once for all tests."""
-    made = HiddenContentEnv(server)
+    env = HiddenContentEnv(server)
 
     async def build() -> None:
-        await made.build()
-        await leave(made)
+        await env.build()
+        await leave(env)
 
     asyncio.run(build())
-    return made
+    return env
 
 
 @pytest.fixture
@@ -248,18 +250,18 @@ VIEWERS = ("bob", "cat", "keeper", "auditor", "robot", "stranger", "ann")
 @pytest.mark.parametrize("name", VIEWERS)
 async def test_no_read_operation_reveals_hidden_channels(app: HiddenContentEnv, name: str) -> None:
     who: Client = getattr(app, name)
-    asked, found = 0, set[str]()
+    requested, found = 0, set[str]()
     for operation in READS:
         hidden = app.hidden(who, operation.name)
         for path, query in app.calls(operation):
-            answer = await who.get(path, params=query)
-            text = json.dumps(answer.body)
-            asked += 1
+            response = await who.get(path, params=query)
+            text = json.dumps(response.body)
+            requested += 1
             leaks = {word for word in hidden if word in text}
             assert not leaks, (operation.name, path, query, text)
-            assert answer.status < 500, path
+            assert response.status < 500, path
             found |= {word for pair in app.words.values() for word in pair if word in text}
-    assert asked > 500
+    assert requested > 500
     # Visible words were found, so that the replies are not empty for another reason.
     seen = {word for channel, pair in app.words.items() for word in pair}
     expected = {
@@ -296,7 +298,7 @@ async def test_reads_during_a_permission_change_reveal_nothing(app: HiddenConten
     """Requests that start after the change was confirmed show nothing, even on a busy server."""
     channel = await app.closed("turns", {})
     await app.furnish(channel, set())
-    name, said = app.words[channel]
+    name, reported = app.words[channel]
     who, path = app.cat, f"/channels/{channel}/permissions/{app.cat.id}"
     view = str(int(P.VIEW_CHANNEL))
     reads = [
@@ -308,7 +310,7 @@ async def test_reads_during_a_permission_change_reveal_nothing(app: HiddenConten
     ]
     shut = 0
     """Number of the round in which the channel is hidden. It is 0 while the channel is visible."""
-    told = await who.connect()
+    received = await who.connect()
     leaks: list[Any] = []
     seen = 0
 
@@ -316,13 +318,13 @@ async def test_reads_during_a_permission_change_reveal_nothing(app: HiddenConten
         nonlocal seen
         for operation, path, query in itertools.cycle(part):
             closed = shut
-            answer = await who.get(path, params=query)
-            text = json.dumps(answer.body)
-            if operation.name in BY_CODE or not (name in text or said in text):
+            response = await who.get(path, params=query)
+            text = json.dumps(response.body)
+            if operation.name in BY_CODE or not (name in text or reported in text):
                 continue
             seen += 1
             if closed and shut == closed:
-                leaks.append((operation.name, path, answer.body))
+                leaks.append((operation.name, path, response.body))
 
     readers = [asyncio.create_task(read(reads[number::4])) for number in range(4)]
     for number in range(ROUNDS):
@@ -330,22 +332,22 @@ async def test_reads_during_a_permission_change_reveal_nothing(app: HiddenConten
         await app.do("PUT", path, body)
         shut = number + 1
         secret = f"secret{number}x"
-        made = await app.do("POST", f"/channels/{channel}/messages", {"content": secret})
-        await app.do("PATCH", f"/channels/{channel}/messages/{made['id']}", {"content": secret})
-        for each in reads[:: ROUNDS // 2]:
-            answer = await who.get(each[1], params=each[2])
-            assert each[0].name in BY_CODE or said not in json.dumps(answer.body), each[1]
+        created = await app.do("POST", f"/channels/{channel}/messages", {"content": secret})
+        await app.do("PATCH", f"/channels/{channel}/messages/{created['id']}", {"content": secret})
+        for item in reads[:: ROUNDS // 2]:
+            response = await who.get(item[1], params=item[2])
+            assert item[0].name in BY_CODE or reported not in json.dumps(response.body), item[1]
         await app.say(app.ann, f"fence {number}")
-        while (await told.event("MESSAGE_CREATE"))["content"] != f"fence {number}":
+        while (await received.event("MESSAGE_CREATE"))["content"] != f"fence {number}":
             pass
-        assert secret not in json.dumps([d for _, _, d in told.dispatches])
-        await app.do("DELETE", f"/channels/{channel}/messages/{made['id']}")
+        assert secret not in json.dumps([d for _, _, d in received.dispatches])
+        await app.do("DELETE", f"/channels/{channel}/messages/{created['id']}")
         shut = 0
         await app.do("DELETE", path)
         before = seen
         await wait_until(lambda before=before: seen > before)
-    for each in readers:
-        each.cancel()
+    for item in readers:
+        item.cancel()
     await asyncio.gather(*readers, return_exceptions=True)
     assert leaks == []
     assert seen >= ROUNDS

@@ -26,10 +26,10 @@ def ask(family: socket.AddressFamily, address: object, path: str = "/healthz") -
         sock.settimeout(20)
         sock.connect(address)  # pyright: ignore[reportArgumentType]
         sock.sendall(f"GET {path} HTTP/1.1\r\nHost: here\r\nConnection: close\r\n\r\n".encode())
-        told = b""
+        received = b""
         while piece := sock.recv(65536):
-            told += piece
-        return told
+            received += piece
+        return received
 
 
 def has_ipv6() -> bool:
@@ -52,15 +52,15 @@ async def test_the_server_listens_on_several_addresses(tmp_path: Path) -> None:
     server.start()
     assert server.process is not None
     assert server.process.stdout is not None
-    said = [server.process.stdout.readline().strip() for _ in range(len(more) // 2)]
-    assert said[0] == f"ready unix:{path}"
+    reported = [server.process.stdout.readline().strip() for _ in range(len(more) // 2)]
+    assert reported[0] == f"ready unix:{path}"
     assert stat.S_IMODE(path.stat().st_mode) == 0o660
     run = asyncio.to_thread
     assert b'{"status":"ok"}' in await run(ask, socket.AF_INET, ("127.0.0.1", server.port))
     assert b'{"status":"ok"}' in await run(ask, socket.AF_UNIX, str(path))
     if has_ipv6():
-        assert said[1].startswith("ready http://[::1]:")
-        port = int(said[1].rpartition(":")[2])
+        assert reported[1].startswith("ready http://[::1]:")
+        port = int(reported[1].rpartition(":")[2])
         assert b'{"status":"ok"}' in await run(ask, socket.AF_INET6, ("::1", port))
     # The gateway is available at each address, too.
     async with (
@@ -155,11 +155,11 @@ class ConnectionProbe:
     def _run(self) -> None:
         while not self.stopped:
             try:
-                told = ask(socket.AF_INET, ("127.0.0.1", self.port), "/api/v10/gateway")
+                received = ask(socket.AF_INET, ("127.0.0.1", self.port), "/api/v10/gateway")
             except OSError as error:
                 self.faults.append(repr(error))
             else:
-                self.answers.append(told.partition(b"\r\n")[0])
+                self.answers.append(received.partition(b"\r\n")[0])
 
 
 @pytest.fixture
@@ -195,8 +195,8 @@ async def test_inherited_sockets_can_be_combined_with_addresses(tmp_path: Path) 
         server.port != server.socket.getsockname()[1]
     )  # the first address is still 127.0.0.1:0 of the test harness
     for address in (server.port, server.socket.getsockname()[1]):
-        told = await asyncio.to_thread(ask, socket.AF_INET, ("127.0.0.1", address))
-        assert b'{"status":"ok"}' in told
+        received = await asyncio.to_thread(ask, socket.AF_INET, ("127.0.0.1", address))
+        assert b'{"status":"ok"}' in received
     assert b'{"status":"ok"}' in await asyncio.to_thread(ask, socket.AF_UNIX, str(path))
     assert server.stop() == 0
     server.socket.close()

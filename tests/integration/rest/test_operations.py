@@ -45,8 +45,8 @@ class RoleMatrixEnv:
 
     def __init__(self, server: Server) -> None:
         self.server = server
-        people = (name for name in ROLES if name not in ("anonymous", "bot"))
-        self.people = {name: server.create_user(name, PASSWORD) for name in people}
+        users = (name for name in ROLES if name not in ("anonymous", "bot"))
+        self.people = {name: server.create_user(name, PASSWORD) for name in users}
         self.victim = server.create_user("victim", PASSWORD)
         self.bad = server.create_user("bad")
         self.owner = self.people["owner"]
@@ -82,14 +82,14 @@ class RoleMatrixEnv:
 
     async def do(self, method: str, path: str, **body: Any) -> Any:
         """Send a request as the owner, which must succeed."""
-        answer = await self.owner.call(method, path, json=body)
-        assert answer.status < 300, answer.body
-        return answer.body
+        response = await self.owner.call(method, path, json=body)
+        assert response.status < 300, response.body
+        return response.body
 
     async def role(self) -> int:
         """Create a role without permissions, below all others."""
-        made = await self.do("POST", f"/guilds/{self.guild}/roles", name="role", permissions=0)
-        return int(made["id"])
+        created = await self.do("POST", f"/guilds/{self.guild}/roles", name="role", permissions=0)
+        return int(created["id"])
 
     async def give(self, who: Client, role: int) -> None:
         """Give a user a role."""
@@ -98,24 +98,24 @@ class RoleMatrixEnv:
     async def channel(self, **more: Any) -> int:
         """Create a channel that everyone except `blind` sees."""
         blind = {"id": self.people["blind"].id, "type": 1, "allow": 0, "deny": P.VIEW_CHANNEL}
-        made = await self.do(
+        created = await self.do(
             "POST",
             f"/guilds/{self.guild}/channels",
             name="new",
             permission_overwrites=[blind],
             **more,
         )
-        self.spare.append(int(made["id"]))
+        self.spare.append(int(created["id"]))
         return self.spare[-1]
 
     async def message(self, channel: int) -> int:
         """Send a message as the victim, and return its ID."""
         everyone = {"type": 0, "allow": P.SEND_MESSAGES, "deny": 0}
         await self.do("PUT", f"/channels/{channel}/permissions/{self.guild}", **everyone)
-        answer = await self.victim.post(f"/channels/{channel}/messages", {"content": "x"})
-        assert answer.status == 200, answer.body
+        response = await self.victim.post(f"/channels/{channel}/messages", {"content": "x"})
+        assert response.status == 200, response.body
         await self.do("DELETE", f"/channels/{channel}/permissions/{self.guild}")
-        return int(answer.body["id"])
+        return int(response.body["id"])
 
     async def target(self) -> int:
         """Make the victim a member with the role between `low` and `high`, and return this role."""
@@ -188,8 +188,8 @@ ROLL = {
 
 async def a_command(app: RoleMatrixEnv, place: str = "") -> dict[str, Any]:
     bot = app.people["bot"].id
-    made = await app.do("POST", f"/applications/{bot}{place}/commands", **ROLL)
-    return {"application_id": bot, "command_id": made["id"]}
+    created = await app.do("POST", f"/applications/{bot}{place}/commands", **ROLL)
+    return {"application_id": bot, "command_id": created["id"]}
 
 
 async def a_guild_command(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -201,11 +201,11 @@ async def all_commands(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def a_limited_command(app: RoleMatrixEnv) -> dict[str, Any]:
-    made = await a_command(app)
+    created = await a_command(app)
     path = OPERATIONS["set_guild_application_command_permissions"].path
     nowhere = {"id": app.guild - 1, "type": 3, "permission": False}
-    await app.do("PUT", path.format(guild_id=app.guild, **made), permissions=[nowhere])
-    return made
+    await app.do("PUT", path.format(guild_id=app.guild, **created), permissions=[nowhere])
+    return created
 
 
 async def a_click(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -261,8 +261,8 @@ async def a_member_in_a_channel(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def a_moderator_note(app: RoleMatrixEnv) -> dict[str, Any]:
     user_id = app.victim.id
-    made = await app.do("POST", f"/guilds/{app.guild}/people/{user_id}/notes", content="x")
-    return {"user_id": user_id, "note_id": made["id"]}
+    created = await app.do("POST", f"/guilds/{app.guild}/people/{user_id}/notes", content="x")
+    return {"user_id": user_id, "note_id": created["id"]}
 
 
 async def a_dry_run(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -275,8 +275,8 @@ async def a_message(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def a_thread(app: RoleMatrixEnv) -> dict[str, Any]:
-    made = await app.do("POST", f"/channels/{await app.channel()}/threads", name="x", type=11)
-    return {"channel_id": made["id"], "user_id": app.owner.id}
+    created = await app.do("POST", f"/channels/{await app.channel()}/threads", name="x", type=11)
+    return {"channel_id": created["id"], "user_id": app.owner.id}
 
 
 async def a_text_for_later(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -309,8 +309,8 @@ async def a_bot(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def an_application(app: RoleMatrixEnv) -> dict[str, Any]:
-    made = await app.do("POST", "/applications", name=f"app {next(_claimers)}")
-    return {"application_id": made["id"]}
+    created = await app.do("POST", "/applications", name=f"app {next(_claimers)}")
+    return {"application_id": created["id"]}
 
 
 async def a_new_name(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -320,8 +320,8 @@ async def a_new_name(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def an_application_emoji(app: RoleMatrixEnv) -> dict[str, Any]:
     at = await a_new_name(app)
-    made = await app.do("POST", f"/applications/{at['application_id']}/emojis", **at.pop("json"))
-    return {**at, "emoji_id": made["id"]}
+    created = await app.do("POST", f"/applications/{at['application_id']}/emojis", **at.pop("json"))
+    return {**at, "emoji_id": created["id"]}
 
 
 async def a_dm(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -391,14 +391,14 @@ async def a_free_member(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def an_invite(app: RoleMatrixEnv) -> dict[str, Any]:
     channel = await app.channel()
-    made = await app.do("POST", f"/channels/{channel}/invites")
-    return {"code": made["code"], "channel_id": channel}
+    created = await app.do("POST", f"/channels/{channel}/invites")
+    return {"code": created["code"], "channel_id": channel}
 
 
 async def a_targeted_invite(app: RoleMatrixEnv) -> dict[str, Any]:
     listed = {"target_users_file": str(app.bad.id)}
-    made = await app.do("POST", f"/channels/{await app.channel()}/invites", **listed)
-    return {"code": made["code"]}
+    created = await app.do("POST", f"/channels/{await app.channel()}/invites", **listed)
+    return {"code": created["code"]}
 
 
 async def no_request(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -406,10 +406,10 @@ async def no_request(app: RoleMatrixEnv) -> dict[str, Any]:
 
 
 async def an_invite_elsewhere(app: RoleMatrixEnv) -> dict[str, Any]:
-    answer = await app.bad.post("/guilds", {"name": "Other"})
-    channel = answer.body["system_channel_id"]
-    made = await app.bad.post(f"/channels/{channel}/invites", {})
-    return {"code": made.body["code"]}
+    response = await app.bad.post("/guilds", {"name": "Other"})
+    channel = response.body["system_channel_id"]
+    created = await app.bad.post(f"/channels/{channel}/invites", {})
+    return {"code": created.body["code"]}
 
 
 async def a_guild_of_all(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -423,8 +423,8 @@ async def a_guild_of_all(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def an_emoji(app: RoleMatrixEnv) -> dict[str, Any]:
     path = f"/guilds/{app.guild}/emojis"
-    made = await app.do("POST", path, name="wave", image=IMAGE)
-    return {"emoji_id": int(made["id"])}
+    created = await app.do("POST", path, name="wave", image=IMAGE)
+    return {"emoji_id": int(created["id"])}
 
 
 async def no_pack(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -442,10 +442,10 @@ async def a_console_call(app: RoleMatrixEnv) -> dict[str, Any]:
 async def a_sticker(app: RoleMatrixEnv) -> dict[str, Any]:
     form = aiohttp.FormData({"name": "wave", "tags": "wave"}, default_to_multipart=True)
     form.add_field("file", still(), filename="a.png", content_type="image/png")
-    made = await app.owner.call("POST", f"/guilds/{app.guild}/stickers", data=form)
-    assert made.status == 201, made.body
-    assert response_errors("create_guild_sticker", made.body) == []
-    return {"sticker_id": int(made.body["id"])}
+    created = await app.owner.call("POST", f"/guilds/{app.guild}/stickers", data=form)
+    assert created.status == 201, created.body
+    assert response_errors("create_guild_sticker", created.body) == []
+    return {"sticker_id": int(created.body["id"])}
 
 
 SPAM = {"category": "spam"}
@@ -470,8 +470,8 @@ async def a_sound(app: RoleMatrixEnv) -> dict[str, Any]:
 async def a_poll(app: RoleMatrixEnv) -> dict[str, Any]:
     channel = await app.channel()
     poll = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
-    made = await app.do("POST", f"/channels/{channel}/messages", poll=poll)
-    return {"channel_id": channel, "message_id": made["id"], "answer_id": 1}
+    created = await app.do("POST", f"/channels/{channel}/messages", poll=poll)
+    return {"channel_id": channel, "message_id": created["id"], "answer_id": 1}
 
 
 async def some_news(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -494,8 +494,8 @@ async def a_report(app: RoleMatrixEnv) -> dict[str, Any]:
     channel = await app.channel()
     await app.do("PUT", f"/channels/{channel}/permissions/{app.guild}", type=0, allow=2048)
     sent = await app.people["member"].post(f"/channels/{channel}/messages", {"content": "x"})
-    made = await app.victim.post(f"/channels/{channel}/messages/{sent.body['id']}/reports", SPAM)
-    return {"report_id": made.body["id"]}
+    created = await app.victim.post(f"/channels/{channel}/messages/{sent.body['id']}/reports", SPAM)
+    return {"report_id": created.body["id"]}
 
 
 async def no_author(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -513,11 +513,11 @@ async def an_appeal(app: RoleMatrixEnv) -> dict[str, Any]:
 async def a_webhook(app: RoleMatrixEnv) -> dict[str, Any]:
     """Return the guild's first webhook, which is new if the last call deleted it."""
     known = await app.do("GET", f"/guilds/{app.guild}/webhooks")
-    made = next((each for each in known if "token" in each), None)
-    if made is None:
-        made = await app.do("POST", f"/channels/{await app.channel()}/webhooks", name="hook")
-    token = {"webhook_id": made["id"], "webhook_token": made["token"]}
-    return {**token, "channel_id": made["channel_id"]}
+    created = next((item for item in known if "token" in item), None)
+    if created is None:
+        created = await app.do("POST", f"/channels/{await app.channel()}/webhooks", name="hook")
+    token = {"webhook_id": created["id"], "webhook_token": created["token"]}
+    return {**token, "channel_id": created["channel_id"]}
 
 
 async def a_webhook_message(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -561,24 +561,24 @@ SKIPPED = {"original_scheduled_start_time": "2070-01-02T10:00:00Z", "is_canceled
 async def an_event(app: RoleMatrixEnv) -> dict[str, Any]:
     """Return a new series that the owner attends, in place of all earlier events."""
     path = f"/guilds/{app.guild}/scheduled-events"
-    for each in await app.do("GET", path):
-        await app.do("DELETE", f"{path}/{each['id']}")
-    made = await app.do("POST", path, **SERIES)
-    await app.do("PUT", f"{path}/{made['id']}/users/@me")
-    return {"guild_scheduled_event_id": made["id"]}
+    for item in await app.do("GET", path):
+        await app.do("DELETE", f"{path}/{item['id']}")
+    created = await app.do("POST", path, **SERIES)
+    await app.do("PUT", f"{path}/{created['id']}/users/@me")
+    return {"guild_scheduled_event_id": created["id"]}
 
 
 async def an_exception(app: RoleMatrixEnv) -> dict[str, Any]:
     at = await an_event(app)
     path = OPERATIONS["create_guild_scheduled_event_exception"].path
-    made = await app.do("POST", path.format(guild_id=app.guild, **at), **SKIPPED)
+    created = await app.do("POST", path.format(guild_id=app.guild, **at), **SKIPPED)
     names = ("exception_id", "guild_scheduled_event_exception_id")
-    return at | dict.fromkeys(names, made["event_exception_id"])
+    return at | dict.fromkeys(names, created["event_exception_id"])
 
 
 async def no_template(app: RoleMatrixEnv) -> dict[str, Any]:
-    for each in await app.do("GET", f"/guilds/{app.guild}/templates"):
-        await app.do("DELETE", f"/guilds/{app.guild}/templates/{each['code']}")
+    for item in await app.do("GET", f"/guilds/{app.guild}/templates"):
+        await app.do("DELETE", f"/guilds/{app.guild}/templates/{item['code']}")
     return {}
 
 
@@ -1383,10 +1383,10 @@ def server(
 @pytest.fixture(scope="module")
 def built(server: Server) -> RoleMatrixEnv:
     """Create the shared guild."""
-    made = RoleMatrixEnv(server)
+    env = RoleMatrixEnv(server)
     with asyncio.Runner() as runner:
-        runner.run(made.build())
-    return made
+        runner.run(env.build())
+    return env
 
 
 @pytest.fixture
@@ -1427,17 +1427,17 @@ async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None
         path = operation.path.format(**params)
         headers: dict[str, str] = {}
         if name == "logout" and role != "anonymous":
-            made = app.server.admin_call("create_token", {"user": role})
-            headers["Authorization"] = made["token"]
+            created = app.server.admin_call("create_token", {"user": role})
+            headers["Authorization"] = created["token"]
         json = fresh.pop("json", row.body)
-        more: dict[str, Any] = {} if json is None else {"json": json}
-        more["params"] = fresh.get("query", row.query)
-        answer = await app.people[role].call(operation.method, path, headers=headers, **more)
-        got[role] = outcome(answer)
-        if answer.status == 401:  # Libraries discard their token then.
+        extra: dict[str, Any] = {} if json is None else {"json": json}
+        extra["params"] = fresh.get("query", row.query)
+        response = await app.people[role].call(operation.method, path, headers=headers, **extra)
+        got[role] = outcome(response)
+        if response.status == 401:  # Libraries discard their token then.
             assert role == "anonymous" or operation.scope.token_in_path or name in TOKEN_ROUTES
-        if answer.status in (200, 201) and answer.headers["Content-Type"] != "image/png":
-            assert response_errors(name, answer.body) == [], role
+        if response.status in (200, 201) and response.headers["Content-Type"] != "image/png":
+            assert response_errors(name, response.body) == [], role
     assert got == row.codes
 
 
@@ -1446,7 +1446,7 @@ async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) ->
         "text": app.text,
         "low": app.low,
         "message": await app.message(app.text),
-        **{name: (await made(app))[f"{name}_id"] for name, made in IMAGES.items()},
+        **{name: (await created(app))[f"{name}_id"] for name, created in IMAGES.items()},
         "folder": tmp_path,
         "appeal": (await an_appeal(app))["appeal_id"],
         "report": (await a_report(app))["report_id"],
@@ -1454,8 +1454,8 @@ async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) ->
     for name, body in SOCKET.items():
         params = {"guild_id": app.guild} if name.startswith("join_") else {}
         filled = {
-            key: each.format(**facts) if isinstance(each, str) else each
-            for key, each in body.items()
+            key: item.format(**facts) if isinstance(item, str) else item
+            for key, item in body.items()
         }
         server = app.server
         if isinstance(server, Node) and name in LEADER_DISK_OPERATIONS:
@@ -1484,8 +1484,8 @@ async def test_a_proof_of_the_console_works_at_every_worker(app: RoleMatrixEnv) 
     proof = (await keeper.post("/console/proof", {"password": PASSWORD})).body["proof"]
     headers = {"X-Hearth-Proof": proof, "Connection": "close"}
     for _ in range(4):
-        answer = await keeper.call("POST", path, json=body, headers=headers)
-        assert answer.body == {"value": None}
+        response = await keeper.call("POST", path, json=body, headers=headers)
+        assert response.body == {"value": None}
     entries = app.server.admin_call("read_operator_log", {"limit": 4})["entries"]
     assert {(entry["person"], entry["summary"]) for entry in entries} == {
         ("keeper", "Enable victim")
@@ -1522,17 +1522,17 @@ async def test_gateway_commands_of_each_role(app: RoleMatrixEnv, role: str) -> N
     nonces = [(await gateway.event("GUILD_MEMBERS_CHUNK"))["nonce"] for _ in wanted[role]]
     assert nonces == wanted[role]
     if role != "stranger":
-        told = await watcher.event("PRESENCE_UPDATE")
-        while (told["user"]["id"], told["status"]) != (str(who.id), "dnd"):
-            told = await watcher.event("PRESENCE_UPDATE")
+        event = await watcher.event("PRESENCE_UPDATE")
+        while (event["user"]["id"], event["status"]) != (str(who.id), "dnd"):
+            event = await watcher.event("PRESENCE_UPDATE")
         return
     # Events of later actions by others contain nothing from the stranger.
     other = await app.people["member"].connect()
     await other.send(3, {"status": "idle", "since": None, "activities": [], "afk": False})
-    told = await watcher.event("PRESENCE_UPDATE")
-    while told["status"] != "idle":
-        assert told["user"]["id"] != str(who.id)
-        told = await watcher.event("PRESENCE_UPDATE")
+    event = await watcher.event("PRESENCE_UPDATE")
+    while event["status"] != "idle":
+        assert event["user"]["id"] != str(who.id)
+        event = await watcher.event("PRESENCE_UPDATE")
     assert "GUILD_MEMBERS_CHUNK" not in gateway.names()
 
 

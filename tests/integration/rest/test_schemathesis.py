@@ -74,8 +74,8 @@ schemathesis.openapi.format("snowflake", st.integers(0, (1 << 63) - 1).map(str))
 def by_name(document: dict[str, Any]) -> dict[str, Any]:
     """Return the operations of a document by name."""
     schema = schemathesis.openapi.from_dict(document)
-    found = (each.ok() for each in schema.get_all_operations())
-    return {each.definition.raw["operationId"]: each for each in found}
+    found = (item.ok() for item in schema.get_all_operations())
+    return {item.definition.raw["operationId"]: item for item in found}
 
 
 class FuzzTarget:
@@ -84,8 +84,8 @@ class FuzzTarget:
     def __init__(self, server: Server) -> None:
         self.server = server
         self.http = requests.Session()
-        answer = self.http.get(f"{server.url}/api/v10/openapi.json", timeout=10)
-        self.document = answer.json()
+        response = self.http.get(f"{server.url}/api/v10/openapi.json", timeout=10)
+        self.document = response.json()
         self.operations = by_name(self.document)
         self.ann = server.create_user("ann")
         self.bob = server.create_user("bob")
@@ -133,16 +133,16 @@ class FuzzTarget:
     def make(self, token: str, path: str, body: dict[str, Any], key: str = "id") -> str:
         """Create an object, and return its ID or its `key`."""
         url = f"{self.server.url}/api/v10{path}"
-        answer = self.http.post(url, json=body, headers={"Authorization": token}, timeout=10)
-        return answer.json()[key]
+        response = self.http.post(url, json=body, headers={"Authorization": token}, timeout=10)
+        return response.json()[key]
 
 
 @pytest.fixture(scope="module")
 def field(server: Server) -> Iterator[FuzzTarget]:
     """Start one server for all operations."""
-    made = FuzzTarget(server)
-    yield made
-    made.http.close()
+    created = FuzzTarget(server)
+    yield created
+    created.http.close()
     assert "Traceback" not in server.log.read_text()
 
 
@@ -248,7 +248,7 @@ def test_every_operation_requires_its_authentication(field: FuzzTarget, token: s
         if token is None and (operation.method, operation.path) == ("GET", "/oauth2/authorize"):
             continue  # Browsers are sent to the page.
         path = "/".join("1" if part.startswith("{") else part for part in operation.path.split("/"))
-        answer = field.http.request(
+        response = field.http.request(
             operation.method, f"{field.server.url}/api/v10{path}", headers=headers, timeout=10
         )
-        assert (answer.status_code, answer.json()["code"]) == (401, 0), name
+        assert (response.status_code, response.json()["code"]) == (401, 0), name

@@ -47,9 +47,9 @@ async def metric(server: Server, name: str) -> float:
     """Return a value of /metrics."""
     async with (
         aiohttp.ClientSession() as http,
-        http.get(f"{server.url}/metrics", ssl=False) as answer,
+        http.get(f"{server.url}/metrics", ssl=False) as response,
     ):
-        text = await answer.text()
+        text = await response.text()
     return float(text.partition(f"\n{name} ")[2].partition("\n")[0])
 
 
@@ -64,8 +64,8 @@ async def test_a_thousand_half_open_sockets(tmp_path: Path) -> None:
         streams.append(await asyncio.open_connection("127.0.0.1", server.port))
         streams[-1][1].write(HALVES[number % len(HALVES)])
     # Other clients still get answers.
-    answer = await ann.post(f"/channels/{channel}/messages", {"content": "hello"})
-    assert answer.status == 200
+    response = await ann.post(f"/channels/{channel}/messages", {"content": "hello"})
+    assert response.status == 200
     assert (await ann.event("MESSAGE_CREATE"))["content"] == "hello"
     grown = await metric(server, "hearth_resident_bytes") - before
     assert grown < MANY * 64 * 1024
@@ -79,8 +79,8 @@ async def test_a_thousand_half_open_sockets(tmp_path: Path) -> None:
         return await metric(server, "hearth_http_connections") <= 2
 
     await poll_until(over)
-    answer = await ann.post(f"/channels/{channel}/messages", {"content": "still"})
-    assert answer.status == 200
+    response = await ann.post(f"/channels/{channel}/messages", {"content": "still"})
+    assert response.status == 200
     await ann.close()
     assert server.stop() == 0
     # The link that the first start prints contains the server's own address.
@@ -95,12 +95,12 @@ async def test_a_thousand_half_open_sockets(tmp_path: Path) -> None:
 @pytest.mark.skipif(shutil.which("openssl") is None, reason="the openssl command is missing")
 async def test_half_a_tls_handshake(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    made = json.loads(hearth("admin", "--data", data, "cert", "--json").stdout)
+    created = json.loads(hearth("admin", "--data", data, "cert", "--json").stdout)
     server = Server(
         data,
         HEARTH_HTTP_HEAD_TIMEOUT_S="1",
-        HEARTH_TLS_CERTIFICATE=made["certificate"],
-        HEARTH_TLS_KEY=made["key"],
+        HEARTH_TLS_CERTIFICATE=created["certificate"],
+        HEARTH_TLS_KEY=created["key"],
     ).start()
     streams: list[tuple[asyncio.StreamReader, asyncio.StreamWriter]] = []
     for number in range(200):
@@ -114,7 +114,7 @@ async def test_half_a_tls_handshake(tmp_path: Path) -> None:
             await asyncio.wait_for(reader.read(), 30)
         writer.close()
     # This client finished its handshake and then sends nothing.
-    trust = ssl.create_default_context(cafile=made["ca"])
+    trust = ssl.create_default_context(cafile=created["ca"])
     reader, writer = await asyncio.open_connection("localhost", server.port, ssl=trust)
     with contextlib.suppress(ConnectionError, ssl.SSLError):
         assert await asyncio.wait_for(reader.read(), 30) == b""
@@ -232,11 +232,11 @@ async def test_unread_answers_close_the_connection(servers: list[LimitedServer])
     while not app.http.slow:
         app.http.sweep()
         await asyncio.sleep(0)
-    told = 0
+    received = 0
     with contextlib.suppress(ConnectionError):
         while piece := await reader.read(1 << 20):
-            told += len(piece)
-    assert told < 64 << 20
+            received += len(piece)
+    assert received < 64 << 20
     writer.close()
 
 
@@ -282,10 +282,10 @@ async def test_tls_handshakes_per_address_are_limited(
 ) -> None:
     """Unfinished handshakes count too, before the cleanup knows them."""
     done = await asyncio.to_thread(hearth, "admin", "--data", tmp_path / "data", "cert", "--json")
-    made = json.loads(done.stdout)
+    created = json.loads(done.stdout)
     app = LimitedServer(3, head_timeout_s=3600.0)
     app.household = household
-    app.tls = ServerCertificate(Path(made["certificate"]), Path(made["key"]))
+    app.tls = ServerCertificate(Path(created["certificate"]), Path(created["key"]))
     await opened(servers, app)
     silent = [await app.connect() for _ in range(4)]
     ends = [asyncio.create_task(reader.read()) for reader, _ in silent]
@@ -294,7 +294,7 @@ async def test_tls_handshakes_per_address_are_limited(
     assert app.http.rejected == 1
     for _, writer in silent:
         writer.close()
-    trust = ssl.create_default_context(cafile=made["ca"])
+    trust = ssl.create_default_context(cafile=created["ca"])
     listener = app.listener
     assert listener is not None
     await wait_until(lambda: listener.failed_handshakes == 3)

@@ -108,19 +108,22 @@ def test_operations_have_discords_path_and_parameters(name: str) -> None:
 @pytest.mark.parametrize("name", UNSUPPORTED)
 async def test_unsupported_operations_have_the_right_error(app: BotEnv, name: str) -> None:
     operation = UNSUPPORTED[name]
-    answer = await call(app.administrator, name, app)
+    response = await call(app.administrator, name, app)
     if name in READS:
-        assert answer.status == operation.status
-        assert answer.status == 204 or answer.body is not None
-        assert response_errors(name, answer.body) == [] or answer.status == 204
+        assert response.status == operation.status
+        assert response.status == 204 or response.body is not None
+        assert response_errors(name, response.body) == [] or response.status == 204
     elif name in NO_CODE:
-        assert (answer.status, answer.body) == (404, {"message": ROUTE_NOT_FOUND.text, "code": 0})
-    else:
-        assert (answer.status, answer.code) == (403, 40006) or (
-            answer.status == 404 and 10_000 < answer.code < 20_000
+        assert (response.status, response.body) == (
+            404,
+            {"message": ROUTE_NOT_FOUND.text, "code": 0},
         )
-    if answer.status >= 400:
-        assert {*answer.body} == {"message", "code"}
+    else:
+        assert (response.status, response.code) == (403, 40006) or (
+            response.status == 404 and 10_000 < response.code < 20_000
+        )
+    if response.status >= 400:
+        assert {*response.body} == {"message", "code"}
 
 
 @pytest.mark.parametrize("name", UNSUPPORTED)
@@ -128,23 +131,23 @@ async def test_callers_without_access_get_the_usual_errors(app: BotEnv, name: st
     scope: type = UNSUPPORTED[name].scope
     nobody = Client(app.server, 0, "", name="anonymous")
     app.clients.append(nobody)
-    answer = await call(nobody, name, app)
+    response = await call(nobody, name, app)
     expected = (await call(app.bob, name, app)).status if issubclass(scope, PublicScope) else 401
-    assert answer.status == expected
-    answer = await call(app.stranger, name, app)
+    assert response.status == expected
+    response = await call(app.stranger, name, app)
     if issubclass(scope, GuildScope):
-        assert (answer.status, answer.code) == (403, 50001)
+        assert (response.status, response.code) == (403, 50001)
     elif issubclass(scope, BotScope):
-        assert answer.code == 20002
+        assert response.code == 20002
     # 0x10400 is VIEW_CHANNEL and READ_MESSAGE_HISTORY, which bob has.
     if UNSUPPORTED[name].needs & ~0x10400:
         assert (await call(app.bob, name, app)).code == 50013
 
 
 async def test_anonymous_requests_count_against_no_user(app: BotEnv) -> None:
-    answer = await call(app.administrator, "list_my_connections", app)
-    assert answer.headers["X-RateLimit-Remaining"]
+    response = await call(app.administrator, "list_my_connections", app)
+    assert response.headers["X-RateLimit-Remaining"]
     anonymous = Client(app.server, 0, "", name="anonymous")
     app.clients.append(anonymous)
-    answer = await anonymous.call("POST", "/webhooks/1/secret", json={"content": "x"})
-    assert (answer.status, answer.code) == (404, 10015)
+    response = await anonymous.call("POST", "/webhooks/1/secret", json={"content": "x"})
+    assert (response.status, response.code) == (404, 10015)

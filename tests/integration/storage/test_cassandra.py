@@ -50,7 +50,7 @@ async def ann(server: Server) -> AsyncIterator[Client]:
 async def contents(client: Client, channel: int) -> list[str]:
     """Return the texts of the newest messages, the oldest first."""
     page = await client.get(f"/channels/{channel}/messages?limit=100")
-    return [each["content"] for each in reversed(page.body)]
+    return [item["content"] for item in reversed(page.body)]
 
 
 async def test_messages_survive_the_loss_of_the_disk(server: Server, ann: Client) -> None:
@@ -84,11 +84,11 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
         kept = [(await ann.post(place, {"content": "before"})).body["id"]]
         tcp_proxy.cut()
         refused = await asyncio.gather(*(ann.post(place, {"content": "no"}) for _ in range(5)))
-        assert {(each.status, each.code) for each in refused} == {(AWAY, 130000)}
+        assert {(item.status, item.code) for item in refused} == {(AWAY, 130000)}
         assert int(refused[0].headers["Retry-After"]) == refused[0].body["retry_after"] > 0
         assert refused[0].body["reason"] == "messages away"
         assert (await ann.delete(f"{place}/{kept[0]}")).status == AWAY
-        assert [each["id"] for each in (await ann.get(place)).body] == kept
+        assert [item["id"] for item in (await ann.get(place)).body] == kept
         # Another server could not do more, so a proxy must not take this one away.
         async with aiohttp.ClientSession() as http:
             async with http.get(f"{server.url}/readyz") as ready:
@@ -99,10 +99,10 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
         tcp_proxy.reconnect()
 
         async def stored() -> bool:
-            answer = await ann.post(place, {"content": "after"})
-            assert answer.status in (200, AWAY)
-            kept.extend([answer.body["id"]] if answer.status == 200 else [])
-            return answer.status == 200
+            response = await ann.post(place, {"content": "after"})
+            assert response.status in (200, AWAY)
+            kept.extend([response.body["id"]] if response.status == 200 else [])
+            return response.status == 200
 
         async with asyncio.timeout(WITHIN_S):
             await poll_until(stored)
@@ -112,7 +112,7 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
         await wait_until(lambda: not cassandra.is_listening(server.port, server.host))
         shutil.rmtree(server.data / "messages")
         await asyncio.to_thread(server.start)
-        assert [each["id"] for each in (await ann.get(place)).body] == kept[::-1]
+        assert [item["id"] for item in (await ann.get(place)).body] == kept[::-1]
         assert await contents(ann, channel) == ["before", "after"]
         await ann.close()
         assert await asyncio.to_thread(server.stop) == 0
@@ -132,28 +132,28 @@ async def test_kills_lose_and_double_no_message(server: Server, ann: Client, see
     """Users repeat a message with its nonce until it is acknowledged, as clients do."""
     chance = random.Random(seed)
     guild, channel = server.guild("Den", "ann")
-    people = [ann, *(server.create_user(f"p{number}") for number in range(3))]
-    for who in people[1:]:
+    users = [ann, *(server.create_user(f"p{number}") for number in range(3))]
+    for who in users[1:]:
         server.join(guild, who.name)
     place = f"/channels/{channel}/messages"
     acknowledged: dict[str, list[int]] = {}
     done = False
 
     async def write(who: Client) -> None:
-        number, told = 0, True
-        while not done or not told:
+        number, received = 0, True
+        while not done or not received:
             content, nonce = f"{who.name} {number}", f"{who.name}-{number}"
-            body, told = {"content": content, "nonce": nonce, "enforce_nonce": True}, False
+            body, received = {"content": content, "nonce": nonce, "enforce_nonce": True}, False
             try:
-                answer = await who.post(place, body)
+                response = await who.post(place, body)
             except aiohttp.ClientError:
                 await asyncio.sleep(0.05)  # The server starts again.
                 continue
-            if answer.status == 200:
-                acknowledged.setdefault(who.name, []).append(int(answer.body["id"]))
-                number, told = number + 1, True
+            if response.status == 200:
+                acknowledged.setdefault(who.name, []).append(int(response.body["id"]))
+                number, received = number + 1, True
 
-    writers = [asyncio.create_task(write(who)) for who in people]
+    writers = [asyncio.create_task(write(who)) for who in users]
     for _ in range(3):
         count = sum(map(len, acknowledged.values())) + chance.randint(20, 60)
         while sum(map(len, acknowledged.values())) < count:  # noqa: ASYNC110
@@ -169,15 +169,15 @@ async def test_kills_lose_and_double_no_message(server: Server, ann: Client, see
         await ann.get(f"{place}?limit=100&after={found[-1]['id'] if found else 1}")
     ).body:
         found += page[::-1]
-    for who in people:
+    for who in users:
         own = [
-            (int(each["id"]), each["content"])
-            for each in found
-            if each["author"]["id"] == str(who.id)
+            (int(item["id"]), item["content"])
+            for item in found
+            if item["author"]["id"] == str(who.id)
         ]
         assert [content for _, content in own] == [f"{who.name} {n}" for n in range(len(own))]
         assert [id for id, _ in own] == acknowledged[who.name]
-    for who in people[1:]:
+    for who in users[1:]:
         await who.close()
     await asyncio.to_thread(server.stop)
     done_check = hearth(
@@ -296,8 +296,8 @@ def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
             assert node.poll() is None, (tmp_path / "output").read_text()
             time.sleep(0.1)
         for who in ("cassandra:secret@", ""):
-            said = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
-            assert "Compare the user and the password" in said
+            error = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
+            assert "Compare the user and the password" in error
     finally:
         node.kill()
         node.wait()
@@ -311,12 +311,12 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     server.data = old.with_name("new")
     shutil.copytree(old, server.data)
     server.start()
-    made = (await ann.post(f"/guilds/{guild}/channels", {"name": "new"})).body["id"]
-    assert (await ann.post(f"/channels/{made}/messages", {"content": "hello"})).status == 200
+    created = (await ann.post(f"/guilds/{guild}/channels", {"name": "new"})).body["id"]
+    assert (await ann.post(f"/channels/{created}/messages", {"content": "hello"})).status == 200
     server.stop()
     assert "Another data directory has taken over the messages" in refusal(old, own)
     server.start()
-    assert await contents(ann, made) == ["hello"]
+    assert await contents(ann, created) == ["hello"]
 
 
 def test_the_doctor_explains_the_keyspace(server: Server) -> None:
@@ -328,7 +328,7 @@ def test_the_doctor_explains_the_keyspace(server: Server) -> None:
             "doctor", "messages", "--data", server.data, "--json", HEARTH_STORAGE_MESSAGES=url
         )
         found = json.loads(done.stdout)["findings"]
-        return done.returncode, {each["subject"]: each["state"] for each in found}
+        return done.returncode, {item["subject"]: item["state"] for item in found}
 
     own = server.env["HEARTH_STORAGE_MESSAGES"]
     code, found = look(own)

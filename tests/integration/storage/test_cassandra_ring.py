@@ -52,20 +52,20 @@ class Ring:
 @pytest.fixture
 def ring(tmp_path: Path) -> Iterator[Ring]:
     cassandra.require_programs()
-    made = Ring(tmp_path)
+    created = Ring(tmp_path)
     try:
         for host in HOSTS:
-            made.start(host)
-        line = CassandraConnection(KeyspaceLocation(tuple(HOSTS), "hearth", made.port))
+            created.start(host)
+        line = CassandraConnection(KeyspaceLocation(tuple(HOSTS), "hearth", created.port))
         line.execute_ddl(
             "CREATE KEYSPACE {} WITH replication ="
             " {{'class': 'NetworkTopologyStrategy', 'datacenter1': 3}}"
         )
         line.close()
-        yield made
+        yield created
     finally:
-        for host in list(made.nodes):
-            made.kill(host)
+        for host in list(created.nodes):
+            created.kill(host)
 
 
 class Poster:
@@ -78,10 +78,10 @@ class Poster:
         self.refused = 0
 
     async def post(self) -> None:
-        answer = await self._who.post(self._place, {"content": str(len(self.ids))})
-        assert answer.status in (200, 503), answer.body
-        if answer.status == 200:
-            self.ids.append(answer.body["id"])
+        response = await self._who.post(self._place, {"content": str(len(self.ids))})
+        assert response.status in (200, 503), response.body
+        if response.status == 200:
+            self.ids.append(response.body["id"])
             self.times.append(time.monotonic())
         else:
             self.refused += 1
@@ -104,7 +104,7 @@ class Poster:
             page = (await self._who.get(f"{self._place}?limit=100&after={after}")).body
             if not page:
                 return found
-            found += [each["id"] for each in reversed(page)]
+            found += [item["id"] for item in reversed(page)]
 
 
 async def test_messages_survive_the_failure_of_a_node(ring: Ring, tmp_path: Path) -> None:

@@ -35,8 +35,8 @@ async def regret(guild_env: GuildEnv) -> None:
 
 
 async def history(guild_env: GuildEnv) -> list[str]:
-    answer = await guild_env.ann.get(f"/channels/{guild_env.channel}/messages")
-    return [message["content"] for message in answer.body if message["content"]]
+    response = await guild_env.ann.get(f"/channels/{guild_env.channel}/messages")
+    return [message["content"] for message in response.body if message["content"]]
 
 
 @pytest.mark.parametrize("workers", ["1", "2"])

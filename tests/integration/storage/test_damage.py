@@ -126,9 +126,9 @@ def test_a_read_only_disk_is_rejected(lived: Path, tmp_path: Path, used: bool) -
     prefix = ["unshare", "-r", "-m", "sh", "-c", READ_ONLY, str(tmp_path)]
     probe("mounts in a user namespace", *prefix, "true")
     before = contents(tmp_path)
-    words = ["-m", "hearth", "serve", "--data", str(data), "--listen", "127.0.0.1:0"]
+    args = ["-m", "hearth", "serve", "--data", str(data), "--listen", "127.0.0.1:0"]
     done = subprocess.run(
-        [*prefix, sys.executable, *words], capture_output=True, text=True, check=False
+        [*prefix, sys.executable, *args], capture_output=True, text=True, check=False
     )
     assert (done.returncode, done.stdout) == (1, ""), done
     named = data / "lock" if used else data

@@ -95,10 +95,10 @@ class Load:
     async def send(self, poster: Client, nonce: str) -> None:
         """Send a message with a nonce, and note the confirmation."""
         body = {"content": f"said {nonce}", "nonce": nonce, "enforce_nonce": True}
-        answer = await poster.post(self.path, body)
-        assert answer.status == 200, answer.body
-        assert answer.body["nonce"] == nonce
-        self.ledger.acked[nonce] = int(answer.body["id"])
+        response = await poster.post(self.path, body)
+        assert response.status == 200, response.body
+        assert response.body["nonce"] == nonce
+        self.ledger.acked[nonce] = int(response.body["id"])
         del self.ledger.unacked[nonce]
         self.ledger.known += 1
         if self.ledger.known >= self.wanted:
@@ -107,8 +107,8 @@ class Load:
     async def delete(self, poster: Client, message_id: int) -> None:
         """Delete a message, and note the confirmation."""
         self.ledger.deleting.add(message_id)
-        answer = await poster.delete(f"{self.path}/{message_id}")
-        assert answer.status in (204, 404), answer.body
+        response = await poster.delete(f"{self.path}/{message_id}")
+        assert response.status in (204, 404), response.body
         self.ledger.deleting.discard(message_id)
         self.ledger.deleted.add(message_id)
 
@@ -122,11 +122,11 @@ class Load:
         """Return every message after an ID, oldest first."""
         found: list[dict[str, Any]] = []
         while True:
-            answer = await self.posters[0].get(f"{self.path}?limit=100&after={after}")
-            assert answer.status == 200, answer.body
-            if not answer.body:
+            response = await self.posters[0].get(f"{self.path}?limit=100&after={after}")
+            assert response.status == 200, response.body
+            if not response.body:
                 return found
-            found += reversed(answer.body)
+            found += reversed(response.body)
             after = int(found[-1]["id"])
 
 
@@ -136,8 +136,8 @@ def _differences(ledger: Ledger, history: list[dict[str, Any]]) -> list[str]:
     shown = {int(message["id"]): message["content"] for message in history}
     wrong = [f"lost {i}: {text}" for i, text in wanted.items() if shown.get(i) != text]
     wrong += [f"never said, or deleted: {i}: {shown[i]}" for i in shown.keys() - wanted.keys()]
-    said = Counter(message["content"] for message in history)
-    wrong += [f"{n} times: {text}" for text, n in said.items() if n > 1]
+    reported = Counter(message["content"] for message in history)
+    wrong += [f"{n} times: {text}" for text, n in reported.items() if n > 1]
     if [int(message["id"]) for message in history] != sorted(shown):
         wrong.append("the history is not in the order of its ids")
     return wrong
@@ -222,21 +222,21 @@ async def test_simultaneous_requests_with_one_nonce_create_one_message(
     """Repeated requests that overtake each other create one message and one event."""
     channel, (ann, bob, cat) = app
     # Mentions of users who are not cached: the operation waits for the database.
-    people = [server.create_user(f"guest{i}") for i in range(4)]
+    users = [server.create_user(f"guest{i}") for i in range(4)]
     await asyncio.to_thread(server.stop)
     await asyncio.to_thread(server.start)
     gateway = await bob.connect()
-    content = "hello " + " ".join(f"<@{person.id}>" for person in people)
+    content = "hello " + " ".join(f"<@{user.id}>" for user in users)
     path = f"/channels/{channel}/messages"
     body = {"content": content, "nonce": "n", "enforce_nonce": True}
-    answers = await asyncio.gather(*(ann.post(path, body) for _ in range(20)))
-    assert {answer.status for answer in answers} == {200}
-    assert len({answer.body["id"] for answer in answers}) == 1
+    responses = await asyncio.gather(*(ann.post(path, body) for _ in range(20)))
+    assert {answer.status for answer in responses} == {200}
+    assert len({answer.body["id"] for answer in responses}) == 1
     await cat.post(path, {"content": "after"})
     while (await gateway.event("MESSAGE_CREATE"))["content"] != "after":
         pass
-    said = [d["content"] for _, name, d in gateway.dispatches if name == "MESSAGE_CREATE"]
-    assert said == [content, "after"]
+    reported = [d["content"] for _, name, d in gateway.dispatches if name == "MESSAGE_CREATE"]
+    assert reported == [content, "after"]
 
 
 class _Clock:
@@ -272,8 +272,8 @@ async def test_a_nonce_is_kept_for_ten_minutes(tmp_path: Path) -> None:
                 who = int(
                     (await operate("create_user", {"username": "ann", "password": "x" * 8})).id
                 )
-                made = await operate("create_guild", {"name": "Den", "owner": "ann"})
-                channel = next(int(channel.id) for channel in made.channels if channel.type == 0)
+                created = await operate("create_guild", {"name": "Den", "owner": "ann"})
+                channel = next(int(channel.id) for channel in created.channels if channel.type == 0)
             reply = await dispatch(
                 runtime,
                 OPERATIONS["create_message"],

@@ -60,8 +60,8 @@ MOUNT = 'mount -t tmpfs -o size=24m tmpfs "$0" && exec "$@"'
 @pytest.fixture
 def may_mount(tmp_path: Path) -> None:
     """Skip the test if the process cannot mount a disk."""
-    words = ["unshare", "-r", "-m", "sh", "-c", MOUNT, str(tmp_path), "true"]
-    probe("mounts in a user namespace", *words)
+    args = ["unshare", "-r", "-m", "sh", "-c", MOUNT, str(tmp_path), "true"]
+    probe("mounts in a user namespace", *args)
 
 
 class MessageWriter:
@@ -80,13 +80,13 @@ class MessageWriter:
         """Send a message with a new nonce, and return the status."""
         self.nonce += 1
         body = {"content": content, "nonce": self.nonce, "enforce_nonce": True}
-        answer = await self.ann.post(self.path, body)
-        if answer.status == 200:
-            self.acked[int(answer.body["id"])] = content
+        response = await self.ann.post(self.path, body)
+        if response.status == 200:
+            self.acked[int(response.body["id"])] = content
         else:
-            assert (answer.status, answer.code) == (503, 130000), answer.body
-            self.reason = answer.body["reason"]
-        return answer.status
+            assert (response.status, response.code) == (503, 130000), response.body
+            self.reason = response.body["reason"]
+        return response.status
 
     async def say_until_refused(self, content: str = "x" * 2000, most: int = 20_000) -> None:
         """Send messages until the disk is full."""
@@ -107,10 +107,10 @@ class MessageWriter:
     async def delete_first(self) -> int:
         """Delete the oldest message, and return the status."""
         first = min(self.acked)
-        answer = await self.ann.delete(f"{self.path}/{first}")
-        if answer.status == 204:
+        response = await self.ann.delete(f"{self.path}/{first}")
+        if response.status == 204:
             del self.acked[first]
-        return answer.status
+        return response.status
 
 
 @pytest.mark.usefixtures("may_mount")
@@ -122,43 +122,43 @@ async def test_full_disk(tmp_path: Path) -> None:
     server = SmallDisk(tmp_path / "disk" / "data", HEARTH_STORAGE_RESERVE_BYTES="0")
     server.log = tmp_path / "log"
     server.start()
-    shelf = MessageWriter(server)
+    writer = MessageWriter(server)
     try:
-        gateway = await shelf.ann.connect()
+        gateway = await writer.ann.connect()
         for _ in range(5):
-            assert await shelf.say() == 200
+            assert await writer.say() == 200
         server.fill(0)
-        await shelf.say_until_refused()
-        assert shelf.reason == "disk full"
-        assert await shelf.shown() == shelf.acked
+        await writer.say_until_refused()
+        assert writer.reason == "disk full"
+        assert await writer.shown() == writer.acked
         names = {"general"}
         for number in range(50):
-            answer = await shelf.ann.patch(f"/channels/{shelf.channel}", {"name": f"n{number}"})
-            if answer.status == 503:
-                assert answer.code == 130000
+            response = await writer.ann.patch(f"/channels/{writer.channel}", {"name": f"n{number}"})
+            if response.status == 503:
+                assert response.code == 130000
                 break
-            names = {answer.body["name"]}
+            names = {response.body["name"]}
         else:
             raise AssertionError("metadata was written on a full disk")
-        assert {(await shelf.ann.get(f"/channels/{shelf.channel}")).body["name"]} == names
-        assert (await shelf.ann.get("/users/@me")).status == 200
+        assert {(await writer.ann.get(f"/channels/{writer.channel}")).body["name"]} == names
+        assert (await writer.ann.get("/users/@me")).status == 200
         assert server.admin_call("check_storage")["faults"] == []
         server.free()
-        assert await shelf.say() == 200
-        assert await shelf.delete_first() == 204
-        assert (await shelf.ann.patch(f"/channels/{shelf.channel}", {"name": "n"})).status == 200
-        assert await shelf.shown() == shelf.acked
+        assert await writer.say() == 200
+        assert await writer.delete_first() == 204
+        assert (await writer.ann.patch(f"/channels/{writer.channel}", {"name": "n"})).status == 200
+        assert await writer.shown() == writer.acked
         # Rejected messages sent no events.
         while (await gateway.event("CHANNEL_UPDATE"))["name"] != "n":
             pass
-        told = {int(d["id"]) for _, t, d in gateway.dispatches if t == "MESSAGE_CREATE"}
-        assert told >= shelf.acked.keys()
-        assert len(told - shelf.acked.keys()) == 1  # the deleted message
+        received = {int(d["id"]) for _, t, d in gateway.dispatches if t == "MESSAGE_CREATE"}
+        assert received >= writer.acked.keys()
+        assert len(received - writer.acked.keys()) == 1  # the deleted message
         assert server.admin_call("check_storage")["faults"] == []
         server.fill(0)
-        await shelf.say_until_refused()
+        await writer.say_until_refused()
     finally:
-        await shelf.ann.close()
+        await writer.ann.close()
         assert server.stop() == 0
     log = server.log.read_text()
     assert "sessions were not saved" in log
@@ -172,29 +172,29 @@ async def test_nearly_full_disk(tmp_path: Path) -> None:
     server = SmallDisk(tmp_path / "disk" / "data", HEARTH_STORAGE_RESERVE_BYTES=str(12 << 20))
     server.log = tmp_path / "log"
     server.start()
-    shelf = MessageWriter(server)
+    writer = MessageWriter(server)
     try:
         for _ in range(5):
-            assert await shelf.say() == 200
+            assert await writer.say() == 200
         server.fill(10 << 20)
         # Use little space, because the server checks only now and then, and all messages must fit.
-        await shelf.say_until_refused("x")
-        assert await shelf.shown() == shelf.acked
-        last = max(shelf.acked)
-        edit = await shelf.ann.patch(f"{shelf.path}/{last}", {"content": "edited"})
+        await writer.say_until_refused("x")
+        assert await writer.shown() == writer.acked
+        last = max(writer.acked)
+        edit = await writer.ann.patch(f"{writer.path}/{last}", {"content": "edited"})
         assert (edit.status, edit.code) == (503, 130000)
-        assert await shelf.delete_first() == 204
+        assert await writer.delete_first() == 204
         server.free()
         for _ in range(100):
-            if await shelf.say() == 200:
+            if await writer.say() == 200:
                 break
             await asyncio.sleep(0.1)  # wait as a client does after status 503
         else:
             raise AssertionError("the server did not see that there is room again")
-        assert await shelf.shown() == shelf.acked
+        assert await writer.shown() == writer.acked
         assert server.admin_call("check_storage")["faults"] == []
     finally:
-        await shelf.ann.close()
+        await writer.ann.close()
         assert server.stop() == 0
     log = server.log.read_text()
     assert "warning hearth.store.messages.writer: disk reserve reached" in log
@@ -207,21 +207,21 @@ async def test_a_full_message_log_rejects_messages(tmp_path: Path) -> None:
     after a restart.
     """
     server = Server(tmp_path / "data", HEARTH_STORAGE_MAP_SIZE_BYTES=str(1 << 20)).start()
-    shelf = MessageWriter(server)
+    writer = MessageWriter(server)
     try:
-        await shelf.say_until_refused()
-        assert await shelf.shown() == shelf.acked
-        assert shelf.reason == "map_size_bytes reached"
+        await writer.say_until_refused()
+        assert await writer.shown() == writer.acked
+        assert writer.reason == "map_size_bytes reached"
         for _ in range(20):
-            assert await shelf.delete_first() == 204
-        assert await shelf.say("room again") == 200
-        assert await shelf.shown() == shelf.acked
+            assert await writer.delete_first() == 204
+        assert await writer.say("room again") == 200
+        assert await writer.shown() == writer.acked
         await asyncio.to_thread(server.kill)
         await asyncio.to_thread(server.start)
-        assert await shelf.shown() == shelf.acked
+        assert await writer.shown() == writer.acked
         assert server.admin_call("check_storage")["faults"] == []
     finally:
-        await shelf.ann.close()
+        await writer.ann.close()
         assert server.stop() == 0
     assert "Traceback" not in server.log.read_text()
 
@@ -233,10 +233,10 @@ def test_message_ids_always_increase() -> None:
     now = 1_800_000_000_000
     ids = SnowflakeGenerator(0)
     walls = [now, now, now - 3_600_000, now - 1, now, now + 1, now - 86_400_000, EPOCH_MS - 5]
-    made = [ids.generate(wall) for wall in walls for _ in range(5000)]
-    assert made == sorted(set(made))
-    assert SnowflakeGenerator(0, made[-1]).generate(now - 3_600_000) > made[-1]
-    assert created_ms(made[0]) == now
+    created = [ids.generate(wall) for wall in walls for _ in range(5000)]
+    assert created == sorted(set(created))
+    assert SnowflakeGenerator(0, created[-1]).generate(now - 3_600_000) > created[-1]
+    assert created_ms(created[0]) == now
 
 
 class _Clock:
@@ -258,7 +258,7 @@ async def test_messages_stay_in_order_if_the_clock_jumps_back(tmp_path: Path) ->
     """This holds for a running server and across a restart."""
     clock = _Clock()
     config = Config(server=ServerConfig(data=tmp_path / "data"), limits=LimitsConfig(scale=1000.0))
-    said: list[int] = []
+    reported: list[int] = []
     channel = 0
     who = Principal(kind="user", user_id=0)
 
@@ -271,12 +271,14 @@ async def test_messages_stay_in_order_if_the_clock_jumps_back(tmp_path: Path) ->
     for step in (0.0, -3600.0, -86_400.0):
         async with open_runtime(config, clock=clock) as runtime:
             if not channel:
-                made = await run(
+                created = await run(
                     runtime, "create_user", OPERATOR, {"username": "ann", "password": "x" * 8}
                 )
-                who = Principal(kind="user", user_id=int(made.id))
-                den = await run(runtime, "create_guild", OPERATOR, {"name": "Den", "owner": "ann"})
-                channel = next(int(channel.id) for channel in den.channels if channel.type == 0)
+                who = Principal(kind="user", user_id=int(created.id))
+                guild = await run(
+                    runtime, "create_guild", OPERATOR, {"name": "Den", "owner": "ann"}
+                )
+                channel = next(int(channel.id) for channel in guild.channels if channel.type == 0)
             for back in (0.0, -10.0, 5.0):
                 clock.step = step + back
                 clock.seconds += 1
@@ -289,21 +291,21 @@ async def test_messages_stay_in_order_if_the_clock_jumps_back(tmp_path: Path) ->
                     for _ in range(2)
                 ]
                 assert twice[0].value.id == twice[1].value.id
-                said.append(int(twice[0].value.id))
+                reported.append(int(twice[0].value.id))
             page = msgspec.json.encode(
                 await run(runtime, "list_messages", who, None, channel_id=channel)
             )
-            assert [int(one["id"]) for one in json.loads(page)] == said[::-1]
+            assert [int(one["id"]) for one in json.loads(page)] == reported[::-1]
             assert await check_stores(runtime) == []
-    assert said == sorted(set(said))
+    assert reported == sorted(set(reported))
 
 
 # Errors at the start
 
 
-def _refused(*words: str | Path, **env: str) -> str:
+def _refused(*args: str | Path, **env: str) -> str:
     """Return the error message of `hearth serve`."""
-    done = command("serve", *words, **env)
+    done = command("serve", *args, **env)
     assert done.returncode == 1, done
     assert done.stdout == ""
     lines = done.stderr.splitlines()
@@ -315,25 +317,25 @@ def _refused(*words: str | Path, **env: str) -> str:
 
 def test_a_port_in_use_is_reported(server: Server, tmp_path: Path) -> None:
     address = f"127.0.0.1:{server.port}"
-    said = _refused("--data", tmp_path / "other", "--listen", address)
-    assert said == f"Error: {address}: Address already in use."
+    error = _refused("--data", tmp_path / "other", "--listen", address)
+    assert error == f"Error: {address}: Address already in use."
 
 
 def test_a_foreign_address_is_reported(tmp_path: Path) -> None:
-    said = _refused("--data", tmp_path / "data", "--listen", "192.0.2.1:0")
-    assert said == "Error: 192.0.2.1:0: Cannot assign requested address."
+    error = _refused("--data", tmp_path / "data", "--listen", "192.0.2.1:0")
+    assert error == "Error: 192.0.2.1:0: Cannot assign requested address."
 
 
 def test_a_second_server_on_the_same_data_is_rejected(server: Server) -> None:
-    said = _refused("--data", server.data, "--listen", "127.0.0.1:0")
-    assert said == f"Error: Another Hearth is running on {server.data}."
+    error = _refused("--data", server.data, "--listen", "127.0.0.1:0")
+    assert error == f"Error: Another Hearth is running on {server.data}."
 
 
 def test_a_data_path_that_is_a_file_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     for path in (tmp_path / "file", tmp_path / "file" / "below"):
-        said = _refused("--data", path, "--listen", "127.0.0.1:0")
-        assert str(tmp_path / "file") in said
+        error = _refused("--data", path, "--listen", "127.0.0.1:0")
+        assert str(tmp_path / "file") in error
 
 
 @pytest.mark.parametrize(

@@ -25,8 +25,8 @@ def test_all_written_files_are_private_under_any_umask(tmp_path: Path) -> None:
             subprocess.run([*hearth, "admin", "backup", tmp_path / "copy"], check=True, **options)
         finally:
             server.terminate()
-    assert {each.name for each in tmp_path.iterdir()} == {"data", "copy"}
-    assert [each for each in tmp_path.rglob("*") if each.stat().st_mode & 0o077] == []
+    assert {path.name for path in tmp_path.iterdir()} == {"data", "copy"}
+    assert [path for path in tmp_path.rglob("*") if path.stat().st_mode & 0o077] == []
 
 
 def test_every_setting_with_a_path_is_checked_or_public() -> None:

@@ -47,8 +47,8 @@ async def test_the_documented_recovery_from_future_ids_works(
         user = {"username": "ann", "password": "x" * 8}
         ann = await run(runtime, "create_user", OPERATOR, user)
         who = Principal(kind="user", user_id=int(ann.id))
-        den = await run(runtime, "create_guild", OPERATOR, {"name": "Den", "owner": "ann"})
-        channel = next(int(channel.id) for channel in den.channels if channel.type == 0)
+        guild = await run(runtime, "create_guild", OPERATOR, {"name": "Den", "owner": "ann"})
+        channel = next(int(channel.id) for channel in guild.channels if channel.type == 0)
         first = await run(runtime, "create_message", who, {"content": "x"}, channel_id=channel)
         await run(runtime, "ack_message", who, {}, channel_id=channel, message_id=int(first.id))
         assert (await run(runtime, "check_storage", OPERATOR, None)).faults == []
@@ -57,23 +57,25 @@ async def test_the_documented_recovery_from_future_ids_works(
     async with open_runtime(config, clock=clock) as runtime:
         last = await run(runtime, "create_message", who, {"content": "y"}, channel_id=channel)
         assert created_ms(int(last.id)) >= created_ms(int(first.id)), "the order is kept"
-        said = (await run(runtime, "check_storage", OPERATOR, None)).faults
-        assert said[0].startswith("New messages have the time 2028-")
-        assert said[1:] == [
+        reported = (await run(runtime, "check_storage", OPERATOR, None)).faults
+        assert reported[0].startswith("New messages have the time 2028-")
+        assert reported[1:] == [
             f"Channel {channel} has messages from the future: {first.id} to {last.id}."
         ]
         future_ids.log_if_ahead(runtime)
         assert "IDs are ahead of the clock by 315" in caplog.text
-        for id in re.findall(r"\d{15,}", said[1])[1:]:
+        for id in re.findall(r"\d{15,}", reported[1])[1:]:
             wish = {"channel": str(channel), "message": id}
             await run(runtime, "delete_message_as_operator", OPERATOR, wish)
-        (said,) = (await run(runtime, "check_storage", OPERATOR, None)).faults
-        assert said.endswith("Restart the server to end this.")
+        (reported,) = (await run(runtime, "check_storage", OPERATOR, None)).faults
+        assert reported.endswith("Restart the server to end this.")
 
     for _ in range(2):
         async with open_runtime(config, clock=clock) as runtime:
-            made = await run(runtime, "create_message", who, {"content": "z"}, channel_id=channel)
-            assert abs(created_ms(int(made.id)) - runtime.wall_ms()) < 60_000
+            created = await run(
+                runtime, "create_message", who, {"content": "z"}, channel_id=channel
+            )
+            assert abs(created_ms(int(created.id)) - runtime.wall_ms()) < 60_000
             assert (await run(runtime, "check_storage", OPERATOR, None)).faults == []
             (state,) = await runtime.metadata.read_states(who.user_id)
-            assert state.last_message_id <= int(made.id), "what comes now is unread"
+            assert state.last_message_id <= int(created.id), "what comes now is unread"

@@ -35,8 +35,8 @@ async def refusal(data: Path, setting: str, address: str, port: int, new: bytes,
         await asyncio.start_server(accept, "127.0.0.1", 0) as relay,
     ):
         near = address.replace(f":{port}", f":{relay.sockets[0].getsockname()[1]}")
-        words = "serve", "--data", data, "--listen", "127.0.0.1:0"
-        done = await asyncio.to_thread(hearth, *words, **{f"HEARTH_STORAGE_{setting}": near})
+        args = "serve", "--data", data, "--listen", "127.0.0.1:0"
+        done = await asyncio.to_thread(hearth, *args, **{f"HEARTH_STORAGE_{setting}": near})
     assert (done.returncode, done.stdout) == (1, ""), done
     assert "Traceback" not in done.stderr
     return done.stderr
@@ -45,21 +45,21 @@ async def refusal(data: Path, setting: str, address: str, port: int, new: bytes,
 async def test_an_old_postgresql_stops_the_start(tmp_path: Path) -> None:
     server = postgres.server()
     number = rb"(?<=\0\0\0\x06)\d\d00\d\d"  # A column of six bytes with `server_version_num`.
-    said = await refusal(tmp_path, "METADATA", server.create(), server.port, number, b"140013")
-    assert "and Hearth needs 15 or later" in said
-    assert "change metadata in section [storage]" in said
+    error = await refusal(tmp_path, "METADATA", server.create(), server.port, number, b"140013")
+    assert "and Hearth needs 15 or later" in error
+    assert "change metadata in section [storage]" in error
 
 
 @pytest.mark.slow
 async def test_an_old_cassandra_stops_the_start(tmp_path: Path) -> None:
     address, version = cassandra.reset_keyspace(), rb"(?<=\0\0\0\x05)5\.\d\.\d"
-    said = await refusal(tmp_path, "MESSAGES", address, cassandra.port(), version, b"4.1.9")
-    assert "is version 4.1.9, and Hearth needs 5.0" in said
-    assert "change messages in section [storage]" in said
+    error = await refusal(tmp_path, "MESSAGES", address, cassandra.port(), version, b"4.1.9")
+    assert "is version 4.1.9, and Hearth needs 5.0" in error
+    assert "change messages in section [storage]" in error
 
 
 async def test_an_old_redis_stops_the_start(tmp_path: Path) -> None:
     with valkey.Valkey(tmp_path) as server:
         address, major = valkey.address(server.port), rb"(?<=redis_version:)\d"
-        said = await refusal(tmp_path / "data", "COUNTERS", address, server.port, major, b"6")
-    assert "of version 7 or later in counters in section [storage]" in said
+        error = await refusal(tmp_path / "data", "COUNTERS", address, server.port, major, b"6")
+    assert "of version 7 or later in counters in section [storage]" in error

@@ -75,10 +75,10 @@ async def test_messages_go_on_without_the_database(
     await asyncio.to_thread(database.start)
 
     async def renamed() -> bool:
-        answer = await ann.patch(place, {"topic": "back"})
-        assert answer.status in (200, AWAY)
-        assert answer.status == AWAY or answer.body["name"] == "general"
-        return answer.status == 200
+        response = await ann.patch(place, {"topic": "back"})
+        assert response.status in (200, AWAY)
+        assert response.status == AWAY or response.body["name"] == "general"
+        return response.status == 200
 
     async with asyncio.timeout(WITHIN_S):
         await poll_until(renamed)
@@ -119,16 +119,16 @@ async def test_a_standby_takes_over(tmp_path: Path) -> None:
         await asyncio.to_thread(second.promote)
 
         async def renamed() -> bool:
-            answer = await ann.patch(f"/channels/{channel}", {"topic": "back"})
-            return answer.status == 200 and answer.body["name"] == "one"
+            response = await ann.patch(f"/channels/{channel}", {"topic": "back"})
+            return response.status == 200 and response.body["name"] == "one"
 
         async with asyncio.timeout(WITHIN_S):
             await poll_until(renamed)
     finally:
         await ann.close()
         server.kill()
-        for each in (first, second):
-            await asyncio.to_thread(each.delete)
+        for item in (first, second):
+            await asyncio.to_thread(item.delete)
 
 
 async def test_a_backup_moves_metadata_between_the_engines(
@@ -222,7 +222,7 @@ def test_the_doctor_explains_the_database(
             "doctor", "database", "--data", server.data, "--json", HEARTH_STORAGE_METADATA=url
         )
         found = json.loads(done.stdout)["findings"]
-        return done.returncode, {each["subject"]: each["state"] for each in found}
+        return done.returncode, {item["subject"]: item["state"] for item in found}
 
     code, found = look(server.env["HEARTH_STORAGE_METADATA"])
     assert (code, set(found.values())) == (0, {"ok"})
@@ -246,6 +246,6 @@ def test_a_node_without_the_driver_says_how_to_install_it(tmp_path: Path) -> Non
     """)
     file.chmod(0o600)
     code = "import sys; sys.modules['psycopg'] = None; import hearth.cli; hearth.cli.main()"
-    words = "serve", "--config", file, "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
-    done = subprocess.run([sys.executable, "-c", code, *words], capture_output=True, text=True)
+    args = "serve", "--config", file, "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
+    done = subprocess.run([sys.executable, "-c", code, *args], capture_output=True, text=True)
     assert done.stderr.startswith("Error: metadata in section [storage] needs the package psycopg")

@@ -46,8 +46,8 @@ async def ann(server: Server) -> AsyncIterator[Client]:
 
 @pytest.fixture
 async def http() -> AsyncIterator[aiohttp.ClientSession]:
-    async with aiohttp.ClientSession() as made:
-        yield made
+    async with aiohttp.ClientSession() as created:
+        yield created
 
 
 async def send(ann: Client, channel: int, data: bytes, name: str = "f.bin") -> ApiResponse:
@@ -57,9 +57,9 @@ async def send(ann: Client, channel: int, data: bytes, name: str = "f.bin") -> A
 
 
 async def sent(ann: Client, channel: int, data: bytes, name: str = "f.bin") -> dict[str, Any]:
-    answer = await send(ann, channel, data, name)
-    assert answer.status == 200, answer.body
-    return answer.body["attachments"][0]
+    response = await send(ann, channel, data, name)
+    assert response.status == 200, response.body
+    return response.body["attachments"][0]
 
 
 def files_in(s3: S3Server, place: BucketLocation) -> int:
@@ -127,13 +127,13 @@ async def test_text_goes_on_while_the_bucket_is_away(
         async with http.get(file["url"]) as got:
             assert got.status == 503
             assert int(got.headers["Retry-After"]) >= 1
-        said = await ann.post(f"/channels/{channel}/messages", {"content": "words"})
-        assert said.status == 200
+        reported = await ann.post(f"/channels/{channel}/messages", {"content": "words"})
+        assert reported.status == 200
         # Also a restart needs no bucket.
         assert server.stop() == 0
         server.start()
         history = (await ann.get(f"/channels/{channel}/messages")).body
-        assert [each["content"] for each in history] == ["words", ""]
+        assert [message["content"] for message in history] == ["words", ""]
     finally:
         s3.start()
 
@@ -166,15 +166,15 @@ def test_wrong_settings_stop_the_start(
 
 
 def test_doctor_checks_the_bucket(s3: S3Server, place: BucketLocation, server: Server) -> None:
-    words = ("doctor", "files", "--data", server.data, "--json")
-    done = hearth(*words, **settings(place))
-    told = json.loads(done.stdout)
+    args = ("doctor", "files", "--data", server.data, "--json")
+    done = hearth(*args, **settings(place))
+    result = json.loads(done.stdout)
     subjects = ["write", "list", "read", "delete", "clock", "owner"]
-    assert [(finding["subject"], finding["state"]) for finding in told["findings"]] == [
+    assert [(finding["subject"], finding["state"]) for finding in result["findings"]] == [
         (subject, "ok") for subject in subjects
     ]
-    assert [each.name for each in s3.path(place).iterdir() if each.name.startswith("doctor")] == []
-    done = hearth(*words, **{**settings(place), "HEARTH_STORAGE_S3_SECRET": "wrong"})
+    assert [path.name for path in s3.path(place).iterdir() if path.name.startswith("doctor")] == []
+    done = hearth(*args, **{**settings(place), "HEARTH_STORAGE_S3_SECRET": "wrong"})
     assert done.returncode == 1
     assert "Change s3_secret" in json.loads(done.stdout)["findings"][0]["todo"]
 
@@ -208,9 +208,9 @@ async def test_a_backup_has_a_list_and_a_restore_compares_it(
     assert f"The files stay in {place.name}." in done.stdout
     assert not (backup / "blobs").exists()
     assert len((backup / "blobs.list").read_text().splitlines()) == 1
-    words = ("admin", "restore", backup, "--data", again)
-    assert f"The files of this backup are in {place.name}" in hearth(*words).stderr
-    done = hearth(*words, **settings(place))
+    args = ("admin", "restore", backup, "--data", again)
+    assert f"The files of this backup are in {place.name}" in hearth(*args).stderr
+    done = hearth(*args, **settings(place))
     assert f"The files stay in {place.name}" in done.stdout, done.stderr
     # The restored server reads the files, but never deletes those of the first one.
     other = Server(again, **settings(place)).start()
@@ -219,15 +219,15 @@ async def test_a_backup_has_a_list_and_a_restore_compares_it(
         assert await fetched(http, url) == b"precious"
     finally:
         assert other.stop() == 0
-    told = hearth("doctor", "files", "--data", again, **settings(place)).stdout
-    assert "Another server owns" in told
+    received = hearth("doctor", "files", "--data", again, **settings(place)).stdout
+    assert "Another server owns" in received
     # If the first server is gone, the restored one takes its place.
     assert server.stop() == 0
     done = hearth("files", "copy", "--to", place.name, "--data", again, **settings(place))
     assert done.returncode == 0, done.stderr
-    told = hearth("doctor", "files", "--data", again, **settings(place)).stdout
-    assert "This server owns the bucket" in told
-    found = next(each for each in s3.path(place).rglob("*") if len(each.name) == 64)
+    received = hearth("doctor", "files", "--data", again, **settings(place)).stdout
+    assert "This server owns the bucket" in received
+    found = next(path for path in s3.path(place).rglob("*") if len(path.name) == 64)
     found.unlink()
     done = hearth("admin", "restore", backup, "--data", tmp_path / "third", **settings(place))
     assert f"File {found.name} is damaged or missing in {place.name}" in done.stderr

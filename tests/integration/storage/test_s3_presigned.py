@@ -81,11 +81,11 @@ def running(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[Server, BucketLocation]]:
     """A single process with nanio, or two workers with SeaweedFS."""
-    place = request.getfixturevalue("s3" if request.param == "nanio" else "weed").place()
+    location = request.getfixturevalue("s3" if request.param == "nanio" else "weed").place()
     workers = {"HEARTH_SERVER_WORKERS": "1" if request.param == "nanio" else "2"}
     data = tmp_path_factory.mktemp("direct") / "data"
-    server = Server(data, **settings(place), **DIRECT, **LIMITS, **workers).start()
-    yield server, place
+    server = Server(data, **settings(location), **DIRECT, **LIMITS, **workers).start()
+    yield server, location
     assert server.stop() == 0
     log = server.log.read_text()
     assert "Traceback" not in log, log
@@ -95,9 +95,9 @@ def running(
 @pytest.fixture
 async def guild_env(running: tuple[Server, BucketLocation]) -> AsyncIterator[PresignedEnv]:
     async with aiohttp.ClientSession() as http:
-        made = PresignedEnv(*running, http)
-        yield made
-        await made.me.close()
+        env = PresignedEnv(*running, http)
+        yield env
+        await env.me.close()
 
 
 async def test_a_direct_upload_is_cleaned_and_stored_under_its_hash(
@@ -111,8 +111,8 @@ async def test_a_direct_upload_is_cleaned_and_stored_under_its_hash(
     guild_env.server.join(guild_env.guild, bob.name)
     assert (await guild_env.say(place, bob)).status == 400
     await bob.close()
-    said = await guild_env.say(place, nonce="1", enforce_nonce=True)
-    (file,) = said.body["attachments"]
+    message = await guild_env.say(place, nonce="1", enforce_nonce=True)
+    (file,) = message.body["attachments"]
     assert (file["content_type"], file["width"]) == ("image/jpeg", 20)
     stored = await fetched(guild_env.http, file["url"])
     assert SECRET in photo
@@ -123,7 +123,9 @@ async def test_a_direct_upload_is_cleaned_and_stored_under_its_hash(
 
     # The address still takes bytes, but they reach no message.
     assert await guild_env.put(place, b"x" * len(photo)) == 200
-    assert (await guild_env.say(place, nonce="1", enforce_nonce=True)).body["id"] == said.body["id"]
+    assert (await guild_env.say(place, nonce="1", enforce_nonce=True)).body["id"] == message.body[
+        "id"
+    ]
     assert (await guild_env.say(place)).status == 400
     assert await S3Bucket(guild_env.place).get(key) == stored
 
@@ -232,17 +234,17 @@ class Tomorrow(SystemClock):
 
 
 async def test_abandoned_uploads_are_deleted(s3: S3Server, tmp_path: Path) -> None:
-    place = s3.place()
-    server = Server(tmp_path / "data", **settings(place), **DIRECT).start()
+    location = s3.place()
+    server = Server(tmp_path / "data", **settings(location), **DIRECT).start()
     async with aiohttp.ClientSession() as http:
-        guild_env = PresignedEnv(server, place, http)
+        guild_env = PresignedEnv(server, location, http)
         left, used = await guild_env.upload(b"left"), await guild_env.upload(b"used")
         assert (await guild_env.say(used)).status == 200
         assert await guild_env.put(used, b"late") == 200
         await guild_env.me.close()
     assert server.stop() == 0
     # Also after the operator has turned direct uploads off.
-    config = load(None, settings(place), {"server.data": str(server.data)})
+    config = load(None, settings(location), {"server.data": str(server.data)})
     async with open_runtime(config, clock=Tomorrow()) as runtime:
         assert await collect_direct_uploads(runtime) == 1
         assert (await guild_env.waits(left), await guild_env.waits(used)) == (True, False)
@@ -260,8 +262,8 @@ async def test_waiting_uploads_survive_a_move(s3: S3Server, tmp_path: Path) -> N
             await guild_env.upload(b"early"),
             (await guild_env.ask(4)).body["attachments"],
         )
-        words = "files", "copy", "--to", new.name, "--data", server.data
-        assert (await asyncio.to_thread(hearth, *words, **settings(old))).returncode == 0
+        args = "files", "copy", "--to", new.name, "--data", server.data
+        assert (await asyncio.to_thread(hearth, *args, **settings(old))).returncode == 0
         server.kill()
         server.env |= settings(new)
         server.start()
@@ -269,26 +271,31 @@ async def test_waiting_uploads_survive_a_move(s3: S3Server, tmp_path: Path) -> N
         await S3Bucket(old).delete(f"uploads/{early['upload_filename']}")
         assert await guild_env.put(late, b"late") == 200
         for place, data in ((early, b"early"), (late, b"late")):
-            said = await guild_env.say(place)
-            assert said.status == 200, said.body
-            assert await fetched(http, said.body["attachments"][0]["url"]) == data
+            message = await guild_env.say(place)
+            assert message.status == 200, message.body
+            assert await fetched(http, message.body["attachments"][0]["url"]) == data
         await guild_env.me.close()
     assert server.stop() == 0
 
 
 def test_the_doctor_prints_the_rule_that_browsers_need(weed: SeaweedServer, tmp_path: Path) -> None:
-    place = weed.place()
+    location = weed.place()
 
     def findings(**more: str) -> dict[str, Any]:
-        env = {**settings(place), **DIRECT, "HEARTH_HTTP_PUBLIC_URL": "http://localhost:81", **more}
+        env = {
+            **settings(location),
+            **DIRECT,
+            "HEARTH_HTTP_PUBLIC_URL": "http://localhost:81",
+            **more,
+        }
         done = hearth("doctor", "files", "--data", tmp_path, "--json", **env)
-        assert place.secret not in done.stdout
-        told = json.loads(done.stdout)["findings"]
-        return {each["subject"]: each for each in told if each["state"] != "ok"}
+        assert location.secret not in done.stdout
+        received = json.loads(done.stdout)["findings"]
+        return {event["subject"]: event for event in received if event["state"] != "ok"}
 
     (cors,) = findings().values()
     assert (cors["subject"], cors["state"]) == ("cors", "trouble")
-    weed.set_cors(place, cors["todo"])
+    weed.set_cors(location, cors["todo"])
     assert findings() == {}
     other = findings(HEARTH_HTTP_PUBLIC_URL="https://localhost")
     assert "no HTTPS" in other["address"]["text"]

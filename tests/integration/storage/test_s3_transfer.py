@@ -89,9 +89,9 @@ class TransferEnv:
             while going:
                 data = os.urandom(2000)
                 with suppress(aiohttp.ClientError):
-                    answer = await send(self.ann, self.channel, data)
-                    if answer.status == 200:
-                        self.files[answer.body["attachments"][0]["url"]] = data
+                    response = await send(self.ann, self.channel, data)
+                    if response.status == 200:
+                        self.files[response.body["attachments"][0]["url"]] = data
                 await asyncio.sleep(0.1)
 
         task = asyncio.create_task(upload())
@@ -161,7 +161,7 @@ async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
 
 
 async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_path: Path) -> None:
-    guild_env, vault = TransferEnv(s3, tmp_path), tmp_path / "vault"
+    guild_env, repository = TransferEnv(s3, tmp_path), tmp_path / "vault"
     await guild_env.copy(guild_env.place.name)
     await guild_env.restart(guild_env.place.name)
     await guild_env.add()
@@ -169,12 +169,12 @@ async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_p
     await guild_env.copy("disk")
     await guild_env.add()  # Only the bucket has this file.
     guild_env.server.env |= {
-        "HEARTH_BACKUPS_PLACE": str(vault),
+        "HEARTH_BACKUPS_PLACE": str(repository),
         "HEARTH_BACKUPS_PUBLIC_KEYS": age.derive_public_key(age.generate_private_key()),
         "HEARTH_BACKUPS_AT": "",
         "HEARTH_BACKUPS_TEST_DAYS": "0",
     }
-    words = (
+    args = (
         "admin",
         "--data",
         guild_env.server.data,
@@ -186,17 +186,17 @@ async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_p
     try:
         await guild_env.restart("disk")
         report = await asyncio.to_thread(guild_env.server.admin_call, "send_backup", {})
-        plain = await asyncio.to_thread(hearth, *words, **guild_env.keys)
+        plain = await asyncio.to_thread(hearth, *args, **guild_env.keys)
     finally:
         s3.start()
     assert report["backup"] is None
     assert "Files are moving" in report["backup_trouble"]["text"]
     assert (plain.returncode, "Files are moving" in plain.stderr) == (1, True)
     assert not (tmp_path / "plain").exists()
-    assert list(vault.glob("backups/2*")) == []
+    assert list(repository.glob("backups/2*")) == []
     await guild_env.moved()
-    made = (await asyncio.to_thread(guild_env.server.admin_call, "send_backup", {}))["backup"]
-    assert (made["files"], made["damaged"]) == (2, 0)
+    created = (await asyncio.to_thread(guild_env.server.admin_call, "send_backup", {}))["backup"]
+    assert (created["files"], created["damaged"]) == (2, 0)
     await guild_env.close()
 
 

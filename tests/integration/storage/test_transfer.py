@@ -63,8 +63,8 @@ def read(output: str) -> dict[str, list[str]]:
 
 def refusal(server: Server, settings: Path) -> str:
     """Return why the server does not start with these settings."""
-    words = ("--config", settings, "--data", server.data, "--listen", "127.0.0.1:0")
-    done = hearth("serve", *words)
+    args = ("--config", settings, "--data", server.data, "--listen", "127.0.0.1:0")
+    done = hearth("serve", *args)
     assert done.returncode == 1, done
     assert "Traceback" not in done.stderr
     return done.stderr
@@ -80,13 +80,13 @@ async def shown(client: Client, guild: int, channel: int) -> list[Any]:
         f"/guilds/{guild}/members?limit=100",
         f"/guilds/{guild}/channels",
     ):
-        answer = await client.get(path)
-        assert answer.status == 200, answer.body
-        found.append(answer.body)
+        response = await client.get(path)
+        assert response.status == 200, response.body
+        found.append(response.body)
     for message in found[0]:
         for file in message["attachments"]:
-            async with aiohttp.ClientSession() as http, http.get(file.pop("url")) as answer:
-                file["content"] = await answer.read()
+            async with aiohttp.ClientSession() as http, http.get(file.pop("url")) as response:
+                file["content"] = await response.read()
             file.pop("proxy_url", None)
     return found
 
@@ -94,15 +94,15 @@ async def shown(client: Client, guild: int, channel: int) -> list[Any]:
 @pytest.fixture
 def sides(tmp_path: Path, s3: S3Server) -> tuple[Path, Path]:
     """Return the settings of one machine, and those with all engines of a cluster."""
-    place = s3.place()
+    location = s3.place()
     later = written(
         tmp_path / "later.toml",
         metadata=postgres.server().create(),
         messages=cassandra.reset_keyspace(),
-        files=place.name,
-        s3_endpoint=place.endpoint,
-        s3_key_id=place.key_id,
-        s3_secret=place.secret,
+        files=location.name,
+        s3_endpoint=location.endpoint,
+        s3_key_id=location.key_id,
+        s3_secret=location.secret,
     )
     return written(tmp_path / "now.toml"), later
 
@@ -130,8 +130,8 @@ async def test_a_server_moves_into_a_cluster_and_back(
     # A mistyped keyspace is corrected after the database and the bucket were claimed.
     mistyped = tmp_path / "mistyped.toml"
     mistyped.write_text(later.read_text().replace(cassandra.address(), f"{cassandra.address()}x"))
-    words = "move", "--config", now, "--to", mistyped, "--data", server.data
-    assert "There is no keyspace" in (await asyncio.to_thread(hearth, *words)).stderr
+    args = "move", "--config", now, "--to", mistyped, "--data", server.data
+    assert "There is no keyspace" in (await asyncio.to_thread(hearth, *args)).stderr
     assert "Now stop the server" in await asyncio.to_thread(run_move, server, now, later)
     assert (await bob.delete(f"{place}/{gone}")).status == 204
     assert (await bob.post(place, {"content": "later"})).status == 200
@@ -189,33 +189,33 @@ async def test_a_killed_move_continues(tmp_path: Path, sides: tuple[Path, Path],
     async def write() -> None:
         for _ in range(chance.randrange(5, 30)):
             texts.append(f"{len(texts)} {chance.random()}")
-            answer = await ann.post(place, {"content": texts[-1]})
-            assert answer.status == 200
+            response = await ann.post(place, {"content": texts[-1]})
+            assert response.status == 200
             if chance.random() < 0.2:
-                assert (await ann.delete(f"{place}/{answer.body['id']}")).status == 204
+                assert (await ann.delete(f"{place}/{response.body['id']}")).status == 204
                 texts.pop()
 
     for _ in range(4 if seed else 1):
-        words = ["move", "--config", str(now), "--to", str(later), "--data", str(server.data)]
+        args = ["move", "--config", str(now), "--to", str(later), "--data", str(server.data)]
         for _ in range(2):
             await write()
-            await asyncio.to_thread(killed, words, chance.uniform(0.2, 3))
+            await asyncio.to_thread(killed, args, chance.uniform(0.2, 3))
             await write()
             await ann.close()  # Its connection ends with the server.
             server.stop()
-            killed(words, chance.uniform(0.2, 4))
+            killed(args, chance.uniform(0.2, 4))
             if has_switched(server, now):
                 break
             server.start()
         else:
             server.stop()
-        done = hearth(*words)
+        done = hearth(*args)
         assert done.returncode == 0 or "This server was moved" in done.stderr, done
         now, later = later, now
         server.words = ("--config", str(now))
         server.start()
         page = (await ann.get(f"{place}?limit=100")).body
-        assert [each["content"] for each in reversed(page)][-len(texts) :] == texts[-100:]
+        assert [item["content"] for item in reversed(page)][-len(texts) :] == texts[-100:]
     await ann.close()
     server.stop()
     done = hearth("admin", "--config", now, "--data", server.data, "check")
@@ -248,10 +248,14 @@ async def test_wrong_settings_are_rejected(tmp_path: Path, s3: S3Server) -> None
     assert "Another data directory belongs to" in refused(metadata=database)
     cassandra.shared_connection().all("INSERT INTO {}.server (name, value) VALUES ('id', 'other')")
     assert "The messages of another server are in" in refused(messages=keyspace)
-    place = s3.place()
-    assert await claim_bucket(S3Bucket(place), "other")
-    keys = {"s3_key_id": place.key_id, "s3_secret": place.secret, "s3_endpoint": place.endpoint}
-    assert "The files of another server are in" in refused(files=place.name, **keys)
+    location = s3.place()
+    assert await claim_bucket(S3Bucket(location), "other")
+    keys = {
+        "s3_key_id": location.key_id,
+        "s3_secret": location.secret,
+        "s3_endpoint": location.endpoint,
+    }
+    assert "The files of another server are in" in refused(files=location.name, **keys)
 
     now.write_text(f"[server]\ndata = {json.dumps(str(data))}\n")
     done = hearth("move", "--config", now, "--to", written(later))

@@ -27,18 +27,18 @@ def used(
     """Return a server or a node that has run with all three storage servers."""
     folder = tmp_path_factory.mktemp("addresses")
     if request.param == "node":
-        [made] = asyncio.run(cluster(folder, s3, count=1, voters=1))
-        made.env["HEARTH_CLUSTER_NODES"] = made.env["HEARTH_CLUSTER_ADDRESS"]
-        asyncio.run(wait_connected([made.start()]))
+        [created] = asyncio.run(cluster(folder, s3, count=1, voters=1))
+        created.env["HEARTH_CLUSTER_NODES"] = created.env["HEARTH_CLUSTER_ADDRESS"]
+        asyncio.run(wait_connected([created.start()]))
     else:
-        made = Server(
+        created = Server(
             folder / "data",
             HEARTH_STORAGE_METADATA=postgres.server().create(),
             HEARTH_STORAGE_MESSAGES=cassandra.reset_keyspace(),
             **settings(s3.place()),
         ).start()
-    assert made.stop() == 0
-    return made
+    assert created.stop() == 0
+    return created
 
 
 def mistyped(server: Server, setting: str) -> dict[str, str]:

@@ -163,8 +163,8 @@ async def test_a_server_works_without_valkey(
 
 def test_wrong_settings_are_explained(valkey: Valkey, tmp_path: Path) -> None:
     def refusal(at: str) -> str:
-        words = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
-        done = hearth(*words, HEARTH_STORAGE_COUNTERS=at)
+        args = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
+        done = hearth(*args, HEARTH_STORAGE_COUNTERS=at)
         assert done.returncode == 1
         assert "counters in section [storage]" in done.stderr
         assert "mistyped" not in done.stderr
@@ -175,5 +175,5 @@ def test_wrong_settings_are_explained(valkey: Valkey, tmp_path: Path) -> None:
         both = {"HEARTH_STORAGE_COUNTERS": address(second.port, valkey.port)}
         assert "Several hosts accept writes" in hearth("doctor", "counters", **both).stdout
     found = json.loads(hearth("doctor", "counters", "--json", **both).stdout)["findings"]
-    assert [each["state"] for each in found] == ["warning", "ok", "ok"]
+    assert [item["state"] for item in found] == ["warning", "ok", "ok"]
     assert "cannot be used" in refusal(address(second.port))

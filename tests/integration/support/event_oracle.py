@@ -127,20 +127,20 @@ class EventOracle:
     ) -> None:
         """Process a commit before the hub does."""
         for session in self.gateway.sessions.values():
-            told = self.expected.setdefault(session, [])
+            received = self.expected.setdefault(session, [])
             for event in commit.events:
                 if (
                     event.to == "user"
                     and event.user_id == session.user_id
                     and session.intents & event.intent
                 ):
-                    told.append(
+                    received.append(
                         (event.name, as_json(event.data(self.gateway.runtime.null_aggregate)))
                     )
                 elif home is not None and self.may_in_private(home, session, event):
-                    told.append((event.name, as_json(event.data(home))))
+                    received.append((event.name, as_json(event.data(home))))
             if home is not None and home.id in session.guilds:
-                told += self.of_guild(home, session, commit)
+                received += self.of_guild(home, session, commit)
         if home is not None and home.snapshot is not None and home.snapshot.guild is not None:
             self.watch(home)
 
@@ -187,7 +187,7 @@ class EventOracle:
         for event in commit.events:
             yield from self.of_event(home, session, sees, event)
         moved = [e for e in commit.events if e.name in ("GUILD_MEMBER_ADD", "GUILD_MEMBER_REMOVE")]
-        if session.is_user and any(home.user(each.user_id).bot for each in moved):
+        if session.is_user and any(home.user(item.user_id).bot for item in moved):
             yield "GUILD_APPLICATION_COMMAND_INDEX_UPDATE", {"guild_id": str(home.id)}
 
     def of_gained(
@@ -279,4 +279,4 @@ def _removal(session: Session, commit: Commit) -> dict[str, str]:
     if any(isinstance(e, GuildBanAdd) and e.ban.user_id == session.user_id for e in mine):
         return {"removal": "banned"}
     gone = [e for e in mine if isinstance(e, GuildMemberRemove) and e.user_id == session.user_id]
-    return {"removal": "kicked"} if any(each.kicked for each in gone) else {}
+    return {"removal": "kicked"} if any(item.kicked for item in gone) else {}

@@ -117,9 +117,9 @@ class InProcessCluster:
     ) -> Runtime:
         """Return the runtime of one process."""
         shared = ("metadata", "blobs", "images", "clock", "settings")
-        more = {name: getattr(self.gateway_env.runtime, name) for name in shared}
+        extra = {name: getattr(self.gateway_env.runtime, name) for name in shared}
         ids = SnowflakeGenerator(self.epoch)
-        return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **more)
+        return Runtime(log=log, bus=bus, placement=placement, ids=ids, tasks=tasks, **extra)
 
     async def replace_leader(self, migrations: int = 1) -> None:
         """Stop the leader and start a new one, on which `gateway_env.call` then runs."""
@@ -152,10 +152,10 @@ class InProcessCluster:
 
     async def say(self, content: str, to: int = TEXT) -> int:
         """Let Ann write a message at the leader; return its ID."""
-        made = await self.gateway_env.call(
+        created = await self.gateway_env.call(
             "create_message", ANN, {"content": content}, channel_id=to
         )
-        return id_of(made)
+        return id_of(created)
 
 
 @asynccontextmanager
@@ -164,9 +164,9 @@ async def in_process_cluster(
 ) -> AsyncIterator[InProcessCluster]:
     """Yield a first leader without workers."""
     async with AsyncExitStack() as stack:
-        made = InProcessCluster(gateway_env, folder, stack)
-        await made.replace_leader()
-        yield made
+        created = InProcessCluster(gateway_env, folder, stack)
+        await created.replace_leader()
+        yield created
 
 
 def id_of(reply: Any) -> int:

@@ -197,7 +197,7 @@ class GatewayEnv:
         self.bus: MemoryBus = SerializingBus()
         self.log = MemoryLog(wall=self.clock.wall)
         blobs, self.drafts = MemoryBlobStore(wall=self.clock.wall), tempfile.TemporaryDirectory()
-        more: dict[str, Any] = {
+        extra: dict[str, Any] = {
             "metadata": directory,
             "log": self.log,
             "blobs": blobs,
@@ -208,7 +208,7 @@ class GatewayEnv:
         }
         self.runtimes = [
             Runtime(
-                **more,
+                **extra,
                 placement=LocalPlacement(),
                 ids=SnowflakeGenerator(0),
                 settings=RuntimeSettings(scale=1000.0),
@@ -218,7 +218,7 @@ class GatewayEnv:
             placement = RemotePlacement(self.runtimes[0])
             self.runtimes.append(
                 Runtime(
-                    **more,
+                    **extra,
                     placement=placement,
                     ids=SnowflakeGenerator(1),
                     settings=RuntimeSettings(scale=1000.0),

@@ -21,7 +21,7 @@ def setting_errors(server: Server, values: dict[str, Any]) -> dict[str, str]:
     with pytest.raises(AdminError) as caught:
         change_settings(server, values)
     found = json.loads(str(caught.value))["errors"]["values"]
-    return {name: each["_errors"][0]["message"] for name, each in found.items()}
+    return {name: item["_errors"][0]["message"] for name, item in found.items()}
 
 
 async def wait_for_state(server: Server, check: Any) -> Any:

@@ -74,8 +74,8 @@ class ThreadOracle(EventOracle):
         ]
         seen = [thread for thread in threads if may_see(snapshot, me, thread)]
         if session.is_user:
-            for each in (thread.channel for thread in threads if thread not in seen):
-                yield told(home, events.ThreadDelete(each.id, each))
+            for item in (thread.channel for thread in threads if thread not in seen):
+                yield told(home, events.ThreadDelete(item.id, item))
         elif turned:
             yield told(home, events.ThreadListSync(me, seen, turned))
 
@@ -94,7 +94,7 @@ class ThreadOracle(EventOracle):
         assert snapshot is not None
         if isinstance(event, events.ThreadEvent):
             needed = self.of_thread(home, session, sees, event)
-            yield from (told(home, each) for intent, each in needed if session.intents & intent)
+            yield from (told(home, item) for intent, item in needed if session.intents & intent)
             return
         if isinstance(event, AuditLogEntryCreate):
             parent_id = self.about_private(as_json(event.data(home)))
@@ -138,7 +138,7 @@ class ThreadOracle(EventOracle):
                 found.append(events.ThreadMemberUpdate(thread.members[me]))
         else:
             found = [events.ThreadCreate(id, True, me)]
-        return [(Intent.GUILDS, each) for each in found]
+        return [(Intent.GUILDS, item) for item in found]
 
 
 def told(home: Aggregate, event: Event) -> tuple[str, Any]:
@@ -234,7 +234,7 @@ class RandomThreadActions(RandomActions):
         assert snapshot is not None
         oracle, hidden = self.oracles[0], 0
         assert isinstance(oracle, ThreadOracle)
-        for user_id in [each for each in snapshot.members if snapshot.can_access(each)]:
+        for user_id in [member for member in snapshot.members if snapshot.can_access(member)]:
             who = caller(user_id)
             may = {thread.channel.id for thread in threads if may_see(snapshot, user_id, thread)}
             hidden += len(threads) - len(may)
@@ -274,7 +274,7 @@ async def test_private_threads_stay_invisible_to_outsiders(
             for _ in range(STEPS):
                 await playing.step()
             hidden += sum([await playing.check_reads(guild_id) for guild_id in GUILDS])
-            names |= {t for told in playing.told.values() for _, t, _ in told}
+            names |= {t for received in playing.told.values() for _, t, _ in received}
     assert hidden > 10, "the guilds hide too little to prove anything"
     assert len({name for name in names if name.startswith("THREAD_")}) >= (
         6 if runtimes == 1 else 4

@@ -10,10 +10,10 @@ async def test_ready_has_joined_threads_and_opcode_14_brings_the_others(
 ) -> None:
     ids: list[str] = []
     for kind in (11, 11, 12):
-        made = await guild_env.ann.post(
+        created = await guild_env.ann.post(
             f"/channels/{guild_env.channel}/threads", {"name": "t", "type": kind}
         )
-        ids.append(made.body["id"])
+        ids.append(created.body["id"])
     for id, text in zip(ids, (f"<@{guild_env.bob.id}>", "@everyone", "@everyone"), strict=True):
         assert (
             await guild_env.ann.post(f"/channels/{id}/messages", {"content": text})
@@ -40,16 +40,16 @@ async def test_ready_has_joined_threads_and_opcode_14_brings_the_others(
 
 async def test_private_threads_come_and_go_with_manage_threads(guild_env: GuildEnv) -> None:
     bot, guild = guild_env.bot(), f"/guilds/{guild_env.guild}"
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/channels/{guild_env.channel}/threads", {"name": "t", "type": 12}
     )
     role = (await guild_env.ann.post(f"{guild}/roles", {"permissions": str(1 << 34)})).body["id"]
-    robot, person = await bot.connect(), await guild_env.bob.connect()
+    robot, user = await bot.connect(), await guild_env.bob.connect()
     for who in (bot, guild_env.bob):
         await guild_env.ann.call("PUT", f"{guild}/members/{who.id}/roles/{role}")
     synced = await robot.event("THREAD_LIST_SYNC")
-    assert [thread["id"] for thread in synced["threads"]] == [made.body["id"]]
+    assert [thread["id"] for thread in synced["threads"]] == [created.body["id"]]
     await guild_env.ann.call("PATCH", f"{guild}/roles/{role}", json={"permissions": "0"})
     synced = await robot.event("THREAD_LIST_SYNC")
     assert (synced["threads"], synced["channel_ids"]) == ([], [str(guild_env.channel)])
-    assert (await person.event("THREAD_DELETE"))["id"] == made.body["id"]
+    assert (await user.event("THREAD_DELETE"))["id"] == created.body["id"]

@@ -64,8 +64,8 @@ def ending_in(days: float, issuer: str = "") -> bytes:
     """Return the file of a 90-day certificate, as the server would have stored it long ago."""
     key, end = x509_util.generate_key(), datetime.now(UTC) + timedelta(days=days)
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, NAME)])
-    made = x509.CertificateBuilder(name, name, key.public_key(), 7, end - timedelta(90), end)
-    signed = made.add_extension(x509_util.alternative_names([NAME]), False).sign(
+    created = x509.CertificateBuilder(name, name, key.public_key(), 7, end - timedelta(90), end)
+    signed = created.add_extension(x509_util.alternative_names([NAME]), False).sign(
         key, hashes.SHA256()
     )
     return (
@@ -97,7 +97,7 @@ def test_port_443_is_enough_and_a_restart_keeps_the_certificate(
     with serving(data, pebble) as server:
         assert shown(server, pebble.trust()) == first
     assert server.log.read_text().count("certificate issued challenge=tls-alpn-01") == 1
-    modes = {each.name: stat.S_IMODE(each.stat().st_mode) for each in (data / "tls").iterdir()}
+    modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in (data / "tls").iterdir()}
     assert modes == {"server.pem": 0o600, "account.key": 0o600}
     with serving(data, pebble, HEARTH_TLS_NAMES=f"{NAME},WWW.example.org") as server:
         assert shown(server, pebble.trust(), "www.example.org") != first
@@ -108,9 +108,9 @@ async def test_port_80_is_enough_and_sends_visitors_to_https(
     tmp_path: Path, pebble: Pebble
 ) -> None:
     plain = f"127.0.0.1:{pebble.http_port}"
-    more = {"HEARTH_TLS_REDIRECT": plain, "HEARTH_TLS_NAMES": "127.0.0.1"}
+    extra = {"HEARTH_TLS_REDIRECT": plain, "HEARTH_TLS_NAMES": "127.0.0.1"}
     with serving(
-        tmp_path / "data", pebble, reserve_port(), HEARTH_TLS_ISSUER="acme", **more
+        tmp_path / "data", pebble, reserve_port(), HEARTH_TLS_ISSUER="acme", **extra
     ) as server:
         assert x509_util.certificate_hosts(shown(server, pebble.trust(), "127.0.0.1")) == [
             "127.0.0.1"
@@ -266,7 +266,7 @@ async def test_the_own_authority_follows_more_names_at_once(tmp_path: Path, work
 
         def has(*hosts: str) -> bool:
             found = (shown(server, trust, "127.0.0.1") for _ in range(8))
-            return all({*x509_util.certificate_hosts(each)} == {*hosts} for each in found)
+            return all({*x509_util.certificate_hosts(item)} == {*hosts} for item in found)
 
         for wrong in ("example.org", "203.0.113.7", "no name.lan"):
             assert ".lan" in setting_errors(server, {"tls.more_names": [wrong]})["tls.more_names"]

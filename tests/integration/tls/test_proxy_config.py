@@ -28,7 +28,7 @@ def files(certificate: str, key: str) -> list[tuple[str, str]]:
 
 
 def logged(folder: Path) -> str:
-    return "".join(each.read_text() for each in folder.glob("*.log"))
+    return "".join(path.read_text() for path in folder.glob("*.log"))
 
 
 def nginx(folder: Path, servers: Sequence[Server], port: int, *pair: str) -> list[str]:

@@ -60,8 +60,8 @@ async def test_messages_and_resuming_work_through_a_proxy(
 ) -> None:
     ann: Client = proxy.server.create_user("ann")
     _, channel = proxy.server.guild("Den", "ann")
-    async with http.get(f"{proxy.url}/api/v10/gateway") as answer:
-        url = (await answer.json())["url"]
+    async with http.get(f"{proxy.url}/api/v10/gateway") as response:
+        url = (await response.json())["url"]
     assert url == f"wss://localhost:{proxy.port}/gateway"
 
     async def say(content: str) -> None:
@@ -69,8 +69,8 @@ async def test_messages_and_resuming_work_through_a_proxy(
             f"{proxy.url}/api/v10/channels/{channel}/messages",
             json={"content": content},
             headers={"Authorization": ann.token},
-        ) as answer:
-            assert answer.status == 200
+        ) as response:
+            assert response.status == 200
 
     gateway = await connect(proxy, 2, {"token": ann.token, "properties": {}}, url)
     ready = await gateway.event("READY")
@@ -92,15 +92,15 @@ async def test_messages_and_resuming_work_through_a_proxy(
 
 
 async def test_the_proxy_hides_metrics(proxy: Proxy, http: aiohttp.ClientSession) -> None:
-    async with http.get(f"{proxy.url}/metrics") as answer:
-        assert answer.status == 404
-    async with http.get(f"{proxy.url}/healthz") as answer:
-        assert await answer.json() == {"status": "ok"}
+    async with http.get(f"{proxy.url}/metrics") as response:
+        assert response.status == 404
+    async with http.get(f"{proxy.url}/healthz") as response:
+        assert await response.json() == {"status": "ok"}
     # The server decides about large bodies, not the proxy.
     async with http.post(
         f"{proxy.url}/api/v10/auth/login", data=io.BytesIO(bytes(2 << 20))
-    ) as answer:
-        assert (answer.status, answer.headers["Content-Type"]) == (413, "application/json")
+    ) as response:
+        assert (response.status, response.headers["Content-Type"]) == (413, "application/json")
 
 
 async def test_the_server_gets_the_real_client_address(
@@ -120,9 +120,9 @@ async def test_the_server_gets_the_real_client_address(
                 f"{proxy.url}/api/v10/auth/login",
                 json={"login": name, "password": password},
                 headers=headers,
-            ) as answer,
+            ) as response,
         ):
-            return answer.status
+            return response.status
 
     async def together(**addresses: str) -> set[int]:
         """Send eight requests at once. Each has its own username, because usernames have a limit
@@ -155,8 +155,8 @@ async def test_haproxy_leaves_out_a_machine_that_is_away(tmp_path: Path) -> None
     proxy = await asyncio.to_thread(Proxy, haproxy, tmp_path, server, away)
     async with proxy.http() as http:
         for _ in range(20):
-            async with http.get(f"{proxy.url}/api/v10/gateway") as answer:
-                assert answer.status == 200
+            async with http.get(f"{proxy.url}/api/v10/gateway") as response:
+                assert response.status == 200
     proxy.stop()
     assert server.stop() == 0
 
@@ -183,8 +183,8 @@ async def test_files_of_a_new_version_are_found_during_an_update(
     balancer: ProxyCommand, versions: list[Server], tmp_path: Path
 ) -> None:
     async def status(path: str) -> int:
-        async with http.get(proxy.url + path) as answer:
-            return answer.status
+        async with http.get(proxy.url + path) as response:
+            return response.status
 
     with ExitStack() as stack:
         proxy = Proxy(balancer, tmp_path, *versions)

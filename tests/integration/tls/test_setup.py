@@ -92,8 +92,8 @@ def test_an_account_from_the_command_line_ends_the_setup_of_a_stopped_server(
     new: SetupServer,
 ) -> None:
     assert new.start().stop() == 0
-    words = ("admin", "--data", new.data, "user", "create", "ann", "--password-stdin")
-    assert hearth(*words, stdin=PASSWORD).returncode == 0
+    args = ("admin", "--data", new.data, "user", "create", "ann", "--password-stdin")
+    assert hearth(*args, stdin=PASSWORD).returncode == 0
     assert new.start().ready == f"ready http://127.0.0.1:{new.port}"
     assert not is_open(new.port)
     assert len(setup_links(new.log.read_text())) == 1

@@ -50,9 +50,9 @@ def serial(server: Server, trust: ssl.SSLContext, name: str = "localhost") -> st
 def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     """Start a server with TLS on its TCP address and plain HTTP on a Unix socket."""
     data = tmp_path_factory.mktemp("tls") / "data"
-    made = cert(data, "--name", "chat.test")
+    created = cert(data, "--name", "chat.test")
     server = Server(
-        data, HEARTH_TLS_CERTIFICATE=made["certificate"], HEARTH_TLS_KEY=made["key"]
+        data, HEARTH_TLS_CERTIFICATE=created["certificate"], HEARTH_TLS_KEY=created["key"]
     ).start()
     yield server
     assert server.stop() == 0
@@ -69,14 +69,14 @@ async def http(secure: Server) -> AsyncIterator[aiohttp.ClientSession]:
 async def test_a_message_over_tls(secure: Server, http: aiohttp.ClientSession) -> None:
     assert secure.scheme == "https"
     url = f"https://localhost:{secure.port}"
-    async with http.get(f"{url}/api/v10/gateway") as answer:
-        gateway_url = (await answer.json())["url"]
+    async with http.get(f"{url}/api/v10/gateway") as response:
+        gateway_url = (await response.json())["url"]
     assert gateway_url == f"wss://localhost:{secure.port}/gateway"
     ann = secure.create_user("ann", PASSWORD)
     _, channel = secure.guild("Den", "ann")
     login = {"login": "ann", "password": PASSWORD}
-    async with http.post(f"{url}/api/v10/auth/login", json=login) as answer:
-        token = (await answer.json())["token"]
+    async with http.post(f"{url}/api/v10/auth/login", json=login) as response:
+        token = (await response.json())["token"]
     async with http.ws_connect(f"{gateway_url}?v=10&encoding=json") as gateway:
         assert (await gateway.receive_json())["op"] == 10
         await gateway.send_json({"op": 2, "d": {"token": token, "properties": {}}})
@@ -85,8 +85,8 @@ async def test_a_message_over_tls(secure: Server, http: aiohttp.ClientSession) -
             f"{url}/api/v10/channels/{channel}/messages",
             json={"content": "x" * 2000},
             headers={"Authorization": ann.token},
-        ) as answer:
-            assert answer.status == 200
+        ) as response:
+            assert response.status == 200
         while (told := await gateway.receive_json())["t"] != "MESSAGE_CREATE":
             pass
         assert told["d"]["content"] == "x" * 2000
@@ -137,12 +137,12 @@ async def test_new_certificate_files_are_loaded(
 
 
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
-    made = cert(tmp_path / "data")
-    Path(made["ca"]).chmod(0o600)  # A readable key would add a warning.
-    for key, word in ((tmp_path / "none.pem", "cannot be read"), (made["ca"], "cannot be used")):
+    created = cert(tmp_path / "data")
+    Path(created["ca"]).chmod(0o600)  # A readable key would add a warning.
+    for key, word in ((tmp_path / "none.pem", "cannot be read"), (created["ca"], "cannot be used")):
         done = hearth(
             "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0",
-            HEARTH_TLS_CERTIFICATE=made["certificate"], HEARTH_TLS_KEY=str(key),
+            HEARTH_TLS_CERTIFICATE=created["certificate"], HEARTH_TLS_KEY=str(key),
         )  # fmt: skip
         assert (done.returncode, done.stdout) == (1, "")
         assert word in done.stderr
@@ -152,17 +152,17 @@ def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
 
 def test_a_new_certificate_has_the_same_authority(tmp_path: Path) -> None:
     data = tmp_path / "data"
-    made = cert(data, "--name", "chat.test", "--name", "192.0.2.7", "--name", "web.1")
-    assert "web.1" in made["names"]
+    created = cert(data, "--name", "chat.test", "--name", "192.0.2.7", "--name", "web.1")
+    assert "web.1" in created["names"]
     folder = data / "tls"
-    assert {"localhost", "127.0.0.1", "::1", "chat.test", "192.0.2.7"} <= set(made["names"])
+    assert {"localhost", "127.0.0.1", "::1", "chat.test", "192.0.2.7"} <= set(created["names"])
     files = {file.name: stat.S_IMODE(file.stat().st_mode) for file in folder.iterdir()}
     assert files == {"ca.pem": 0o644, "ca.key": 0o600, "certificate.pem": 0o644, "key.pem": 0o600}
     assert stat.S_IMODE(data.stat().st_mode) == stat.S_IMODE(folder.stat().st_mode) == 0o700
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
-    said = hearth("admin", "--data", data, "cert")
-    assert "The authority from before" in said.stdout
-    assert str(folder / "ca.pem") in said.stdout
+    output = hearth("admin", "--data", data, "cert")
+    assert "The authority from before" in output.stdout
+    assert str(folder / "ca.pem") in output.stdout
     after = {file.name: file.read_bytes() for file in folder.iterdir()}
     assert {name for name in before if before[name] != after[name]} == {
         "certificate.pem",
@@ -216,8 +216,8 @@ def test_invalid_certificate_names_are_rejected(tmp_path: Path, name: str) -> No
 def test_a_later_call_can_name_any_host(tmp_path: Path) -> None:
     cert(tmp_path, "--name", "chat.test")
     trust = trusting(tmp_path)
-    made = cert(tmp_path, "--name", "example.org", "--name", "203.0.113.7")
-    files = {"HEARTH_TLS_CERTIFICATE": made["certificate"], "HEARTH_TLS_KEY": made["key"]}
+    created = cert(tmp_path, "--name", "example.org", "--name", "203.0.113.7")
+    files = {"HEARTH_TLS_CERTIFICATE": created["certificate"], "HEARTH_TLS_KEY": created["key"]}
     server = Server(tmp_path, **files).start()
     assert serial(server, trust, "example.org") == serial(server, trust, "203.0.113.7")
     assert server.stop() == 0

@@ -61,7 +61,7 @@ async def test_a_cluster_upgrades_node_by_node(
         )
         stack.push_async_callback(bot.close)
         expected = [*TEXTS, *FILES]
-        for node in sorted(nodes, key=lambda each: each is first, reverse=order == "owner first"):
+        for node in sorted(nodes, key=lambda item: item is first, reverse=order == "owner first"):
             assert await asyncio.to_thread(node.stop) == 0
             node.install(ROOT)
             await asyncio.to_thread(node.start)

@@ -50,10 +50,10 @@ def data(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def server(data: Path) -> Iterator[Server]:
-    made = Server(data)
-    yield made
-    if made.process is not None:
-        made.kill()
+    created = Server(data)
+    yield created
+    if created.process is not None:
+        created.kill()
 
 
 def good(done: Done) -> str:
@@ -82,7 +82,7 @@ def kept_in(data: Path) -> Path:
 
 
 def names(data: Path) -> set[str]:
-    return {str(each.relative_to(data)) for each in data.rglob("*")} - {"lock"}
+    return {str(path.relative_to(data)) for path in data.rglob("*")} - {"lock"}
 
 
 # The way there and back
@@ -135,12 +135,12 @@ async def test_a_rollback_keeps_and_names_what_was_written_since(
     await bot.close()
     blob_path(data, FILES[1]).unlink()  # The hourly job does this, because its message is deleted.
 
-    said = good(rollback(data))
+    output = good(rollback(data))
     assert content_hashes(data) == old
     assert (
-        "- messages: 2 new, 1 changed, 1 deleted\n- reactions: 1 new\n- accounts: 1 new\n" in said
+        "- messages: 2 new, 1 changed, 1 deleted\n- reactions: 1 new\n- accounts: 1 new\n" in output
     )
-    assert f"kept as a backup in {kept_in(data)}" in said
+    assert f"kept as a backup in {kept_in(data)}" in output
     lines = map(json.loads, (kept_in(data) / "messages.jsonl").read_text().splitlines())
     assert [(line["change"], line["author"], line["content"]) for line in lines] == [
         ("changed", "scribe", "edited"),
@@ -178,10 +178,10 @@ def test_a_rollback_names_the_version_and_warns_of_undone_removals(data: Path) -
     (data / "version").write_text("0.0.9\n")
     good(hearth("admin", "--data", data, "bot", "token", "scribe"))
     assert (data / "version").read_text() == f"{__version__}\n"
-    said = good(rollback(data))
-    assert "Old passwords, logins and permissions are valid again." in said
-    assert "Now start version 0.0.9." in said
-    assert "objections" not in said
+    output = good(rollback(data))
+    assert "Old passwords, logins and permissions are valid again." in output
+    assert "Now start version 0.0.9." in output
+    assert "objections" not in output
     assert (data / "version").read_text() == "0.0.9\n"
 
 
@@ -314,10 +314,10 @@ class UpgradeRoundTrip:
 
 
 def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
-    trip, dice = UpgradeRoundTrip(data), random.Random(16)
-    for step in dice.sample(range(5, 55), 3):
+    trip, rng = UpgradeRoundTrip(data), random.Random(16)
+    for step in rng.sample(range(5, 55), 3):
         assert trip.kill_upgrade(step), step
-    assert trip.kill_rollback(dice.randrange(5, 60))
+    assert trip.kill_rollback(rng.randrange(5, 60))
     # The stores are replaced near the end, in more than ten steps.
     for step in count(80, 8):
         if not trip.kill_rollback(step):
@@ -342,16 +342,16 @@ def test_kills_at_random_times_lose_nothing(tmp_path: Path, schema: str) -> None
     """Unlike steps, times also lie within the work of SQLite and LMDB."""
     seed = int(os.environ.get("HEARTH_SEED") or random.randrange(1 << 32))
     print(f"repeat with HEARTH_SEED={seed}")  # noqa: T201
-    trip, dice = (
+    trip, rng = (
         UpgradeRoundTrip(earlier_versions.from_dump(tmp_path / "data", schema)),
         random.Random(seed),
     )
 
     def run(source: Path, within_s: float, *words: str) -> float:
-        said = [*words, "--data", str(trip.begin(source))]
+        reported = [*words, "--data", str(trip.begin(source))]
         with (tmp_path / "said").open("wb") as out:
             began = time.monotonic()
-            running = fork_server.start(said, dict(os.environ), out, stdout=out)
+            running = fork_server.start(reported, dict(os.environ), out, stdout=out)
             try:
                 running.wait(within_s)
             except subprocess.TimeoutExpired:
@@ -365,7 +365,7 @@ def test_kills_at_random_times_lose_nothing(tmp_path: Path, schema: str) -> None
     ):
         whole_s = run(source, 60, *words)
         for _ in range(4):
-            run(source, dice.uniform(0.1, 1) * whole_s, *words)
+            run(source, rng.uniform(0.1, 1) * whole_s, *words)
             check()
 
 
@@ -375,9 +375,9 @@ def test_kills_at_random_times_lose_nothing(tmp_path: Path, schema: str) -> None
 def test_without_room_nothing_is_upgraded(data: Path) -> None:
     old, files = content_hashes(data), names(data)
     full = {"HEARTH_STORAGE_RESERVE_BYTES": str(1 << 45)}
-    said = expect_error(hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **full))
-    assert "needs a snapshot, and has changed nothing" in said
-    assert "Free at least" in said
+    error = expect_error(hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **full))
+    assert "needs a snapshot, and has changed nothing" in error
+    assert "Free at least" in error
     assert (content_hashes(data), names(data)) == (old, files)
     good(upgrade(data, HEARTH_UPDATES_SNAPSHOT="false"))
     assert not (data / "upgrades").exists()
@@ -391,9 +391,9 @@ def limited(*words: str | Path) -> str:
         running = fork_server.start([*map(str, words)], dict(os.environ), nothing, prefix=prefix)
     assert running.stdout is not None
     with running.stdout:
-        said = running.stdout.read()
-    assert running.wait() == 1, said
-    return said
+        reported = running.stdout.read()
+    assert running.wait() == 1, reported
+    return reported
 
 
 def test_a_disk_that_fills_up_leaves_nothing_half_done(data: Path) -> None:
@@ -433,9 +433,9 @@ def test_new_and_current_data_get_no_snapshot(tmp_path: Path) -> None:
 
 async def test_an_old_snapshot_is_deleted(data: Path, server: Server) -> None:
     good(upgrade(data))
-    made = read_last_upgrade(data)
-    assert made is not None
-    aged = msgspec.structs.replace(made, wall=made.wall - 15 * 86_400)
+    created = read_last_upgrade(data)
+    assert created is not None
+    aged = msgspec.structs.replace(created, wall=created.wall - 15 * 86_400)
     (data / "upgrades/snapshot/upgrade.json").write_bytes(msgspec.json.encode(aged))
     server.start()
     await wait_until(lambda: not (data / "upgrades").exists())
@@ -452,9 +452,10 @@ async def test_a_node_that_waits_deletes_its_unfinished_snapshot(data: Path) -> 
 
 def test_doctor_tells_the_state_of_the_data(data: Path) -> None:
     def states() -> list[tuple[str, str]]:
-        return [(each.state, each.text) for each in check_versions(load_config(None, str(data)))][
-            1:
-        ]
+        return [
+            (finding.state, finding.text)
+            for finding in check_versions(load_config(None, str(data)))
+        ][1:]
 
     old = content_hashes(data)
     assert states() == [("ok", "The data are from an earlier version. The next start migrates"
@@ -469,11 +470,11 @@ def test_doctor_tells_the_state_of_the_data(data: Path) -> None:
 
 def test_expected_data_are_never_created(data: Path, tmp_path: Path) -> None:
     expect, empty = {"HEARTH_SERVER_EXPECT_DATA": "true"}, tmp_path / "volume"
-    for words in (
+    for args in (
         ("serve", "--listen", "127.0.0.1:0"),
         ("admin", "user", "create", "ann", "--link"),
     ):
-        assert "Mount the disk or volume" in expect_error(hearth(*words, "--data", empty, **expect))
+        assert "Mount the disk or volume" in expect_error(hearth(*args, "--data", empty, **expect))
         assert not empty.exists()
     good(upgrade(data, **expect))
 
@@ -486,10 +487,10 @@ def rows_of(address: str) -> dict[str, list[str]]:
     public = "FROM information_schema.columns WHERE table_schema = 'public'"
     with connect(parse_postgres_url(address, "test")) as wire:
         tables = {name for (name,) in wire.execute(f"SELECT table_name {public}")}
-        asked = {name: f"SELECT * FROM {name}" for name in tables - {"hearth_server"}}
-        asked["columns"] = f"SELECT table_name, column_name, data_type, is_nullable {public}"
-        asked["indexes"] = "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'"
-        return {name: sorted(map(repr, wire.execute(text))) for name, text in asked.items()}
+        requested = {name: f"SELECT * FROM {name}" for name in tables - {"hearth_server"}}
+        requested["columns"] = f"SELECT table_name, column_name, data_type, is_nullable {public}"
+        requested["indexes"] = "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'"
+        return {name: sorted(map(repr, wire.execute(text))) for name, text in requested.items()}
 
 
 def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:

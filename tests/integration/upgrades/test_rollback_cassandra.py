@@ -54,8 +54,8 @@ runpy.run_module("hearth", run_name="__main__")
 
 @pytest.fixture
 def stack() -> Iterator[ExitStack]:
-    with ExitStack() as made:
-        yield made
+    with ExitStack() as created:
+        yield created
 
 
 def end(server: Server) -> None:
@@ -114,16 +114,16 @@ def kill_everywhere(data: Path, prefix: tuple[str, ...], env: dict[str, str]) ->
 
 def run(data: Path, prefix: tuple[str, ...], env: dict[str, str]) -> Done:
     """Run `hearth rollback` with the code that `prefix` chooses."""
-    words = ["rollback", "--data", str(data)]
-    with tempfile.TemporaryFile() as said:
+    args = ["rollback", "--data", str(data)]
+    with tempfile.TemporaryFile() as reported:
         armed = (*prefix, sys.executable, "-c", ARMED) if prefix else ()
         running = fork_server.start(
-            words, os.environ | env, said, stdin=said, stdout=said, prefix=armed
+            args, os.environ | env, reported, stdin=reported, stdout=reported, prefix=armed
         )
         code = running.wait()
-        said.seek(0)
-        text = said.read().decode()
-    return Done(words, code, text, text)
+        reported.seek(0)
+        text = reported.read().decode()
+    return Done(args, code, text, text)
 
 
 async def test_a_cluster_goes_there_and_back(
@@ -136,31 +136,31 @@ async def test_a_cluster_goes_there_and_back(
     older = earlier_versions.check_out("253a4e2e", tmp_path / "older")
 
     async def start(prefix: tuple[str, ...], *some: Node) -> Node:
-        for each in some:
-            each.prefix = prefix
-        await asyncio.gather(*(asyncio.to_thread(each.start) for each in some))
+        for item in some:
+            item.prefix = prefix
+        await asyncio.gather(*(asyncio.to_thread(item.start) for item in some))
         await wait_connected(nodes)
         return await wait_for_leader(nodes)
 
     async def stop(*some: Node) -> None:
-        await asyncio.gather(*(asyncio.to_thread(each.stop) for each in some))
+        await asyncio.gather(*(asyncio.to_thread(item.stop) for item in some))
 
     async def found(word: str) -> int:
         path = f"/guilds/{lived['guild']}/messages/search?content={word}"
         return (await retry_at_leader(bot, nodes, "GET", path)).get("total_results", -1)
 
-    for each in nodes:
-        stack.callback(end, each)
+    for item in nodes:
+        stack.callback(end, item)
     lived = await earlier_versions.populate(await start(older, *nodes))
     bot, messages = (
         earlier_versions.bot_client(nodes[0], lived),
         f"/channels/{lived['channel']}/messages",
     )
     last = await wait_for_leader(nodes)
-    for each in sorted(nodes, key=lambda node: node is last):
-        await stop(each)
-        each.prefix = newer
-        await asyncio.to_thread(each.start)
+    for item in sorted(nodes, key=lambda node: node is last):
+        await stop(item)
+        item.prefix = newer
+        await asyncio.to_thread(item.start)
     await wait_connected(nodes)
     (holder,) = (node for node in nodes if (node.data / "upgrades/snapshot").exists())
     others = [node for node in nodes if node is not holder]
@@ -181,8 +181,8 @@ async def test_a_cluster_goes_there_and_back(
     with pytest.raises(RuntimeError, match="belongs to another server"):
         others[0].start()
     others[0].kill()
-    for each in others:
-        assert "Another node has rolled the data back" in good(run(each.data, newer, each.env))
+    for item in others:
+        assert "Another node has rolled the data back" in good(run(item.data, newer, item.env))
 
     for prefix in (older, newer):
         first = await start(prefix, *nodes)
@@ -211,8 +211,8 @@ async def test_a_rejected_start_of_a_newer_version_leaves_the_running_one_alone(
         "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
     }
     server, other = Server(tmp_path / "data", **env), Server(tmp_path / "other", **env)
-    for each in (server, other):
-        stack.callback(end, each)
+    for item in (server, other):
+        stack.callback(end, item)
     await earlier_versions.populate(server.start())
     shutil.copytree(server.data, other.data, ignore=shutil.ignore_patterns("*.sock", "messages"))
     other.prefix = "env", "-C", str(earlier_versions.next_version(tmp_path / "next", "9.0.0", NEXT))

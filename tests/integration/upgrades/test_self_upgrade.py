@@ -97,9 +97,9 @@ class Machine:
 
 @pytest.fixture
 def machine(tmp_path: Path) -> Iterator[Machine]:
-    made = Machine(tmp_path)
-    yield made
-    for server in made.servers:
+    created = Machine(tmp_path)
+    yield created
+    for server in created.servers:
         if server.process is not None:
             server.stop()
 
@@ -174,9 +174,9 @@ def test_a_signed_file_that_does_not_fit_is_rejected(
 
 def test_a_clone_verifies_and_says_how_it_is_upgraded(machine: Machine) -> None:
     del machine.env["HEARTH_EXECUTABLE"]
-    said = expect_error(machine.run("upgrade", machine.script(saying("9.0.0"))))
-    assert "is valid" in said
-    assert "git pull" in said
+    error = expect_error(machine.run("upgrade", machine.script(saying("9.0.0"))))
+    assert "is valid" in error
+    assert "git pull" in error
 
 
 # The program
@@ -235,8 +235,8 @@ async def test_a_running_server_goes_to_the_new_version_and_back(
     server = machine.serve(kind(machine.data, HEARTH_SERVER_WORKERS=str(workers)))
     lived = await earlier_versions.populate(server)
     file = machine.release("9.0.0", MIGRATION)
-    said = good(await asyncio.to_thread(machine.run, "upgrade", file))
-    assert "The new version is running." in said
+    output = good(await asyncio.to_thread(machine.run, "upgrade", file))
+    assert "The new version is running." in output
     assert server.admin_call("show_stats")["version"] == "9.0.0"
     assert server.process is not None
     assert server.process.poll() is None
@@ -248,9 +248,9 @@ async def test_a_running_server_goes_to_the_new_version_and_back(
     assert server.stop() == 0
     if isinstance(server, SocketActivatedServer):
         server.socket.close()
-    said = good(machine.run("rollback"))
-    assert "- accounts: 1 new" in said
-    assert f"is version {__version__} again" in said
+    output = good(machine.run("rollback"))
+    assert "- accounts: 1 new" in output
+    assert f"is version {__version__} again" in output
     assert machine.is_untouched()
     assert "bob" not in good(machine.run("admin", "user", "list"))
 
@@ -286,8 +286,8 @@ def test_a_release_knows_the_key_that_signed_it(machine: Machine) -> None:
     (code / "hearth" / "release.pub").unlink(missing_ok=True)
     shutil.copy(machine.signer.file, code / "hearth")
     earlier_versions.write_executable(machine.program, code)
-    words = [machine.program, "upgrade", machine.script(saying("9.0.0")), "--data", machine.data]
-    done = subprocess.run(words, capture_output=True, text=True)
+    args = [machine.program, "upgrade", machine.script(saying("9.0.0")), "--data", machine.data]
+    done = subprocess.run(args, capture_output=True, text=True)
     assert "Version 9.0.0 is installed" in good(done)
 
 

@@ -72,8 +72,8 @@ def test_unreadable_files_are_left_out(
     for path in (blob_path(data, FILES[0]), data / "tls/old.pem"):
         path.unlink(missing_ok=True)
         path.symlink_to(UNREADABLE)
-    made = snapshot(data)
-    assert [blob_path(made, each).exists() for each in FILES[:2]] == [False, True]
+    created = snapshot(data)
+    assert [blob_path(created, item).exists() for item in FILES[:2]] == [False, True]
     assert caplog.text.count("unreadable file left out") == 2
 
 
@@ -101,7 +101,7 @@ def test_roots_rollback_leaves_linked_messages_to_their_owner(data: Path, tmp_pa
     (data / "messages").symlink_to((data / "messages").rename(tmp_path / "disk"))
     for path in (data, *tmp_path.rglob("*")):
         os.chown(path, 4242, 4242)
-    for words in (("admin", "--data", data, "guild", "list"), ("rollback", "--data", data)):
-        done = hearth(*words)
+    for args in (("admin", "--data", data, "guild", "list"), ("rollback", "--data", data)):
+        done = hearth(*args)
         assert done.returncode == 0, done.stderr
     assert (tmp_path / "disk/data.mdb").stat().st_uid == 4242

@@ -17,9 +17,9 @@ from tests.support.harness import Client, Server, wait_until
 async def finished(client: Client) -> Any:
     """Wait until the caller's export is finished, and return it."""
     while True:
-        answer = await client.get("/users/@me/harvest")
-        if answer.status == 200 and answer.body["status"] != 0:
-            return answer.body
+        response = await client.get("/users/@me/harvest")
+        if response.status == 200 and response.body["status"] != 0:
+            return response.body
 
 
 async def fetch(server: Server, url: str, token: str) -> tuple[int, Any, bytes]:
@@ -48,16 +48,19 @@ async def test_users_can_download_their_data(guild_env: GuildEnv) -> None:
     assert (await guild_env.bob.get("/users/@me/harvest")).status == 204
     await guild_env.say(guild_env.bob, "mine ä")
     await guild_env.say(guild_env.ann, "not mine")
-    answer = await guild_env.bob.post("/users/@me/harvest")
-    assert (answer.status, answer.body["user_id"]) == (200, str(guild_env.bob.id))
+    response = await guild_env.bob.post("/users/@me/harvest")
+    assert (response.status, response.body["user_id"]) == (200, str(guild_env.bob.id))
     again = await guild_env.bob.post("/users/@me/harvest")
     assert (again.status, again.headers["Via"]) == (429, "1.1 hearth")
-    told = await finished(guild_env.bob)
-    url = told["download_url"]
+    received = await finished(guild_env.bob)
+    url = received["download_url"]
     status, headers, data = await fetch(guild_env.server, url, guild_env.bob.token)
     assert (status, messages(data)) == (200, ["mine ä"])
     assert headers["Content-Type"] == "application/octet-stream"
-    assert headers["Content-Disposition"] == f'attachment; filename="data-{told["harvest_id"]}.zip"'
+    assert (
+        headers["Content-Disposition"]
+        == f'attachment; filename="data-{received["harvest_id"]}.zip"'
+    )
     assert headers["Cache-Control"] == "no-store"
     assert headers["X-RateLimit-Remaining"]
     # Other users cannot download the export.
@@ -95,8 +98,8 @@ async def test_the_command_needs_no_server(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     ann = server.create_user("ann")
     assert await asyncio.to_thread(server.stop) == 0
-    words = "admin", "--data", server.data, "user", "export", "ann", tmp_path / "ann.zip"
-    done = await asyncio.to_thread(hearth, *words)
+    args = "admin", "--data", server.data, "user", "export", "ann", tmp_path / "ann.zip"
+    done = await asyncio.to_thread(hearth, *args)
     assert (done.returncode, done.stderr) == (0, ""), done
     assert await asyncio.to_thread(messages, tmp_path / "ann.zip") == []
     await ann.close()
@@ -111,24 +114,24 @@ async def test_an_export_restarts_after_a_crash(tmp_path: Path) -> None:
     _, channel = server.guild("Den", "ann")
     texts = [f"{i} {'x' * 1000}" for i in range(400)]
     for text in texts:
-        answer = await ann.post(f"/channels/{channel}/messages", {"content": text})
-        assert answer.status == 200
+        response = await ann.post(f"/channels/{channel}/messages", {"content": text})
+        assert response.status == 200
     for _ in range(3):
-        answer = await ann.post("/users/@me/harvest")
-        while answer.status == 429:  # the limit of one export a day lasts only a moment here
-            answer = await ann.post("/users/@me/harvest")
-        assert answer.status == 200
-        whole = f"{answer.body['harvest_id']}.zip"
+        response = await ann.post("/users/@me/harvest")
+        while response.status == 429:  # the limit of one export a day lasts only a moment here
+            response = await ann.post("/users/@me/harvest")
+        assert response.status == 200
+        whole = f"{response.body['harvest_id']}.zip"
         await wait_until(lambda whole=whole: {whole, f"{whole}.new"} & {*names(server)})
         await asyncio.to_thread(server.kill)
         for name in names(server):
             if name.endswith(".zip"):
                 assert len(messages(server.data / "exports" / name)) == len(texts)
         await asyncio.to_thread(server.start)
-        told = await finished(ann)
-        assert (told["harvest_id"], told["status"]) == (answer.body["harvest_id"], 3)
+        received = await finished(ann)
+        assert (received["harvest_id"], received["status"]) == (response.body["harvest_id"], 3)
         assert names(server) == [whole]
-        _, _, data = await fetch(server, told["download_url"], ann.token)
+        _, _, data = await fetch(server, received["download_url"], ann.token)
         assert messages(data) == texts
     await ann.close()
     assert await asyncio.to_thread(server.stop) == 0

@@ -29,8 +29,8 @@ async def test_other_users_have_fewer_fields(guild_env: GuildEnv) -> None:
     # Private fields are missing.
     assert "email" not in body
     assert (await bot.get(f"/users/{guild_env.bob.id}")).body["username"] == guild_env.bob.name
-    answer = await guild_env.ann.get("/users/5")
-    assert (answer.status, answer.code) == (404, 10013)
+    response = await guild_env.ann.get("/users/5")
+    assert (response.status, response.code) == (404, 10013)
     assert (await guild_env.ann.get("/users/x")).code == 50035
 
 
@@ -49,7 +49,7 @@ async def test_users_list_their_guilds(guild_env: GuildEnv) -> None:
 
     async def page(query: str) -> list[int]:
         return [
-            int(each["id"]) for each in (await guild_env.ann.get(f"/users/@me/guilds{query}")).body
+            int(item["id"]) for item in (await guild_env.ann.get(f"/users/@me/guilds{query}")).body
         ]
 
     assert await page("?limit=2") == [guild_env.guild, second]
@@ -58,21 +58,21 @@ async def test_users_list_their_guilds(guild_env: GuildEnv) -> None:
     # With `before`, the page has the nearest earlier guilds, in order.
     assert await page(f"?before={third}&limit=1") == [second]
     counted = (await guild_env.ann.get("/users/@me/guilds?with_counts=true")).body
-    assert [each["approximate_member_count"] for each in counted] == [2, 1, 2]
+    assert [item["approximate_member_count"] for item in counted] == [2, 1, 2]
 
 
 @pytest.mark.parametrize("query", ["limit=0", "limit=201", "before=x", "with_counts=maybe"])
 async def test_invalid_query_parameters_are_rejected(guild_env: GuildEnv, query: str) -> None:
-    answer = await guild_env.ann.get(f"/users/@me/guilds?{query}")
-    assert (answer.status, answer.code) == (400, 50035)
-    assert list(answer.body["errors"]) == [query.partition("=")[0]]
+    response = await guild_env.ann.get(f"/users/@me/guilds?{query}")
+    assert (response.status, response.code) == (400, 50035)
+    assert list(response.body["errors"]) == [query.partition("=")[0]]
 
 
 async def test_some_operations_are_only_for_bots_or_users(guild_env: GuildEnv) -> None:
     bot = guild_env.bot()
     for path in ("/gateway/bot", "/applications/@me", "/oauth2/applications/@me"):
-        answer = await guild_env.ann.get(path)
-        assert (answer.status, answer.code) == (403, 20002)
+        response = await guild_env.ann.get(path)
+        assert (response.status, response.code) == (403, 20002)
         assert (await bot.get(path)).status == 200
-    answer = await bot.post("/auth/logout")
-    assert (answer.status, answer.code) == (403, 20001)
+    response = await bot.post("/auth/logout")
+    assert (response.status, response.code) == (403, 20001)

@@ -24,9 +24,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 @pytest.fixture
 async def guild_env(server: Server) -> AsyncIterator[GuildEnv]:
-    made = GuildEnv(server)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(server)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -38,11 +38,11 @@ def worker_of(client: Client) -> int:
 
 async def in_call(guild_env: GuildEnv) -> tuple[VoiceBot, int]:
     """Return a bot that has a voice token, and its channel."""
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
     )
     await guild_env.ann.close()
-    bot, channel = VoiceBot(guild_env.bot(ADMINISTRATOR), guild_env.guild), int(made.body["id"])
+    bot, channel = VoiceBot(guild_env.bot(ADMINISTRATOR), guild_env.guild), int(created.body["id"])
     await bot.client.connect()
     await bot.join(channel)
     return bot, channel

@@ -56,9 +56,9 @@ class VoiceEnv:
         client.take()
         client.say((4, {"guild_id": str(GUILD_ID), "channel_id": channel and str(channel)}))
         await self.gateway_env.settle()
-        told = dict(client.take())
-        state = told.get("VOICE_STATE_UPDATE", {})
-        token = told.get("VOICE_SERVER_UPDATE", {}).get("token", "")
+        result = dict(client.take())
+        state = result.get("VOICE_STATE_UPDATE", {})
+        token = result.get("VOICE_SERVER_UPDATE", {}).get("token", "")
         return VoiceIdentify(GUILD_ID, client.session.user_id, state.get("session_id", ""), token)
 
     async def enter(self, wish: VoiceIdentify) -> tuple[Participant, FakeSocket]:
@@ -94,9 +94,9 @@ async def voice_env(gateway_env: GatewayEnv) -> AsyncIterator[VoiceEnv]:
         ],
         aggregate_id=GUILD_ID,
     )
-    made = VoiceEnv(gateway_env)
-    yield made
-    await made.voice_gateway.close()
+    env = VoiceEnv(gateway_env)
+    yield env
+    await env.voice_gateway.close()
 
 
 async def test_users_who_do_not_connect_leave_the_channel(voice_env: VoiceEnv) -> None:
@@ -156,8 +156,8 @@ async def test_idle_users_move_to_the_afk_channel(voice_env: VoiceEnv) -> None:
     assert voice_env.places == {BOB: AWAY}
     # The client gets a new token and can connect to the AFK channel, where nobody can speak.
     assert (line.code, line.late) == (4014, True)
-    told = dict(bob.take())
-    token = told["VOICE_SERVER_UPDATE"]["token"]
+    result = dict(bob.take())
+    token = result["VOICE_SERVER_UPDATE"]["token"]
     again, _ = await voice_env.enter(VoiceIdentify(GUILD_ID, BOB, participant.session_id, token))
     assert again.permissions.audio_in is False
 
@@ -171,10 +171,10 @@ async def test_permission_changes_apply_before_they_are_announced(
     peer = participant.peer
     assert isinstance(peer, Peer)
     assert tuple(peer.permissions) == (True, True, True, False, True)
-    told: list[tuple[bool, ...]] = []
+    received: list[tuple[bool, ...]] = []
     # The media server knows the change before later listeners get the commit.
     voice_env.gateway_env.runtimes[-1].receivers.append(
-        lambda *_: told.append((*peer.permissions, peer.closed))
+        lambda *_: received.append((*peer.permissions, peer.closed))
     )
     member = {"guild_id": GUILD_ID, "user_id": BOB}
     if how == "role":
@@ -182,26 +182,26 @@ async def test_permission_changes_apply_before_they_are_announced(
         await voice_env.gateway_env.call(
             "update_guild_role", ANN, body, guild_id=GUILD_ID, role_id=GUILD_ID
         )
-        assert told[0] == (False, True, False, True, False, False)
+        assert received[0] == (False, True, False, True, False, False)
     elif how == "overwrite":
         at = {"channel_id": TALK, "overwrite_id": BOB}
         deny = {"type": 1, "deny": str(P.SPEAK)}
         await voice_env.gateway_env.call("set_channel_permission_overwrite", ANN, deny, **at)
-        assert told[0] == (False, True, True, False, False, False)
+        assert received[0] == (False, True, True, False, False, False)
     elif how == "mute":
         await voice_env.gateway_env.call("update_guild_member", ANN, {"mute": True}, **member)
-        assert told[0] == (False, True, True, False, False, False)
+        assert received[0] == (False, True, True, False, False, False)
     elif how == "deaf":
         await voice_env.gateway_env.call("update_guild_member", ANN, {"deaf": True}, **member)
-        assert told[0] == (True, False, True, False, True, False)
+        assert received[0] == (True, False, True, False, True, False)
     elif how == "timeout":
         until = {"communication_disabled_until": "2027-01-15T08:20:00+00:00"}
         await voice_env.gateway_env.call("update_guild_member", ANN, until, **member)
-        assert told[0] == (False, False, False, False, False, False)
+        assert received[0] == (False, False, False, False, False, False)
         assert line.code == 4014
     else:
         await voice_env.gateway_env.call("delete_guild_member", ANN, **member)
-        assert told[0] == (False, False, False, False, False, False)
+        assert received[0] == (False, False, False, False, False, False)
         assert line.code == 4014
     assert peer.closed is (how in ("timeout", "kick"))
 
@@ -219,9 +219,9 @@ async def test_muting_a_member_ends_their_speaking_state(voice_env: VoiceEnv) ->
         "update_guild_member", ANN, {"mute": True}, guild_id=GUILD_ID, user_id=BOB
     )
     assert b'"speaking":0' in line.said[-1]
-    said = len(line.said)
+    reported = len(line.said)
     voice_env.voice_gateway.set_speaking(participant, 1)
-    assert len(line.said) == said
+    assert len(line.said) == reported
 
 
 async def test_priority_speaking_needs_a_permission(voice_env: VoiceEnv) -> None:

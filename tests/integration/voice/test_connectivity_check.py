@@ -41,15 +41,15 @@ async def _check(server: Server, token: str = "", **more: Any) -> tuple[int, Any
     headers = {"Authorization": token} if token else {}
     async with (
         aiohttp.ClientSession(headers=headers | more.pop("headers", {})) as http,
-        http.post(f"{server.url}/api/v10/voice/check") as answer,
+        http.post(f"{server.url}/api/v10/voice/check") as response,
     ):
-        return answer.status, await answer.json()
+        return response.status, await response.json()
 
 
 async def test_guests_can_test_each_route(server: Server) -> None:
-    status, told = await _check(server)
+    status, received = await _check(server)
     assert status == 200
-    routes = [MediaRoute(**route) for route in told["routes"]]
+    routes = [MediaRoute(**route) for route in received["routes"]]
     expected = [("udp", "127.0.0.1", server.port), ("tcp", "127.0.0.1", server.port)]
     assert [route[:3] for route in routes] == expected
     for route in routes:
@@ -64,14 +64,14 @@ async def test_guests_can_test_each_route(server: Server) -> None:
 
 
 async def test_guests_with_a_public_address_get_only_public_addresses(tmp_path: Path) -> None:
-    more = {
+    extra = {
         "HEARTH_VOICE_ADDRESSES": "198.41.0.4, 10.0.0.7, 127.0.0.1",
         "HEARTH_HTTP_TRUSTED_PROXIES": "127.0.0.1",
         "HEARTH_VOICE_GUESTS_CHECK": "false",
         # A separate voice process gets the addresses, and answers.
         "HEARTH_VOICE_PROCESSES": "1",
     }
-    server = Server(tmp_path / "data", **more).start()
+    server = Server(tmp_path / "data", **extra).start()
     try:
         ann: Client = server.create_user("ann")
         # This server does not allow guests to test the connection.
@@ -95,10 +95,10 @@ def test_the_doctor_finds_no_problem_on_a_local_server(server: Server) -> None:
     assert states["addresses"] == states["certificate"] == ["warning"]
     assert states["clock"] in (["ok"], ["warning"])
     assert {route["port"] for route in value["routes"]} == {server.port}
-    said = hearth("doctor", "voice", "--data", server.data)
-    assert said.returncode == 0
-    assert f"Media uses UDP {server.port} and TCP {server.port}" in said.stdout
-    assert said.stdout.splitlines()[-1].startswith("No problems found from here. Check the ")
+    output = hearth("doctor", "voice", "--data", server.data)
+    assert output.returncode == 0
+    assert f"Media uses UDP {server.port} and TCP {server.port}" in output.stdout
+    assert output.stdout.splitlines()[-1].startswith("No problems found from here. Check the ")
 
 
 def test_the_doctor_reports_a_port_in_use(server: Server) -> None:

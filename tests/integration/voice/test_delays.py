@@ -29,8 +29,8 @@ def server(
 @pytest.fixture
 async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
     """Create a guild with a voice channel."""
-    async with open_voice_guild(guild_env) as made:
-        yield made
+    async with open_voice_guild(guild_env) as created:
+        yield created
 
 
 async def burst(bot: VoiceBot, *messages: tuple[int, Any]) -> None:
@@ -93,17 +93,17 @@ async def test_a_bot_hears_speech_that_goes_on_during_its_handshake(talk: VoiceG
 
 
 async def test_messages_in_one_burst_keep_their_order(talk: VoiceGuild) -> None:
-    person, browser = await talk.bot(), TestPeer(camera=("",))
+    user, browser = await talk.bot(), TestPeer(camera=("",))
     talk.browsers.append(browser)
-    await person.join(talk.channel)
-    await person.dial()
+    await user.join(talk.channel)
+    await user.dial()
     await burst(
-        person,
-        (0, {**person.identity(), "video": True}),
+        user,
+        (0, {**user.identity(), "video": True}),
         (1, {"protocol": "webrtc", "data": browser.offer()}),
         (12, {"streams": [{"type": "screen", "mid": browser.sent_mids["video"]}]}),
     )
-    assert [stream["type"] for stream in (await person.next(12, 40))["streams"]] == ["screen"]
+    assert [stream["type"] for stream in (await user.next(12, 40))["streams"]] == ["screen"]
 
 
 async def test_a_resume_without_a_number_does_not_replay_the_handshake(talk: VoiceGuild) -> None:
@@ -124,5 +124,5 @@ async def test_only_pycord_gets_ssrc_zero_before_somebody_leaves(talk: VoiceGuil
     await leaver.join(None)
     for bot, ssrc in ((pycord, 0), (other, leaver.ready["ssrc"])):
         gone = (await bot.next(13))["user_id"]
-        ssrcs = {each["d"]["user_id"]: each["d"]["ssrc"] for each in bot.untold if each["op"] == 5}
+        ssrcs = {item["d"]["user_id"]: item["d"]["ssrc"] for item in bot.untold if item["op"] == 5}
         assert ssrcs[gone] == ssrc

@@ -30,23 +30,23 @@ class VoiceGuild:
     async def make(self, **more: Any) -> int:
         """Create a voice channel."""
         body = {"name": "talk", "type": 2, **more}
-        answer = await self.guild_env.ann.post(f"/guilds/{self.guild_env.guild}/channels", body)
-        assert answer.status == 201
-        return int(answer.body["id"])
+        response = await self.guild_env.ann.post(f"/guilds/{self.guild_env.guild}/channels", body)
+        assert response.status == 201
+        return int(response.body["id"])
 
     async def bot(self, who: Client | None = None) -> VoiceBot:
         """Create a bot or user with a gateway session."""
         client = who or self.guild_env.bot()
         await client.connect()
-        made = VoiceBot(client, self.guild_env.guild)
-        self.bots.append(made)
-        return made
+        created = VoiceBot(client, self.guild_env.guild)
+        self.bots.append(created)
+        return created
 
     async def inside(self, mode: str = GCM, who: Client | None = None) -> VoiceBot:
         """Create a client that is connected to the channel."""
-        made = await self.bot(who)
-        await made.join(self.channel)
-        return await made.connect(mode)
+        created = await self.bot(who)
+        await created.join(self.channel)
+        return await created.connect(mode)
 
     async def member(self, bot: VoiceBot, **body: Any) -> None:
         """Change a member as ann."""
@@ -57,22 +57,22 @@ class VoiceGuild:
 @contextlib.asynccontextmanager
 async def open_voice_guild(guild_env: GuildEnv) -> AsyncGenerator[VoiceGuild]:
     """Create a guild with a voice channel, and close everything at the end."""
-    made = VoiceGuild(guild_env)
-    made.channel = await made.make()
+    created = VoiceGuild(guild_env)
+    created.channel = await created.make()
     try:
-        yield made
+        yield created
     finally:
-        for browser in made.browsers:
+        for browser in created.browsers:
             browser.close()
-        for bot in made.bots:
+        for bot in created.bots:
             await bot.close()
 
 
 @pytest.fixture
 async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
     """Create a guild with a voice channel."""
-    async with open_voice_guild(guild_env) as made:
-        yield made
+    async with open_voice_guild(guild_env) as created:
+        yield created
 
 
 async def test_two_bots_hear_each_other(talk: VoiceGuild) -> None:
@@ -95,15 +95,15 @@ async def test_participants_are_announced_to_each_other(talk: VoiceGuild) -> Non
     one = await talk.inside()
     two = await talk.inside()
     assert await one.next(11) == {"user_ids": [str(two.client.id)]}
-    told = await one.next(5)
-    assert (told["user_id"], told["ssrc"]) == (str(two.client.id), two.ready["ssrc"])
+    event = await one.next(5)
+    assert (event["user_id"], event["ssrc"]) == (str(two.client.id), two.ready["ssrc"])
     assert await two.next(11) == {"user_ids": [str(one.client.id)]}
-    told = await two.next(5)
-    assert (told["user_id"], told["ssrc"]) == (str(one.client.id), one.ready["ssrc"])
+    event = await two.next(5)
+    assert (event["user_id"], event["ssrc"]) == (str(one.client.id), one.ready["ssrc"])
     # Clients cannot speak with another's SSRC, or use priority without permission.
     await one.say(5, {"speaking": 5, "delay": 0, "ssrc": two.ready["ssrc"]})
-    told = await two.next(5)
-    assert (told["user_id"], told["ssrc"], told["speaking"]) == (
+    event = await two.next(5)
+    assert (event["user_id"], event["ssrc"], event["speaking"]) == (
         str(one.client.id),
         one.ready["ssrc"],
         1,
@@ -171,7 +171,7 @@ async def test_a_lost_voice_socket_can_be_resumed(talk: VoiceGuild) -> None:
     await one.say(5, {"speaking": 1})
     await one.hears(two, b"still")
     await two.dial()
-    seq = max(said.get("seq", 0) for said in two.told)
+    seq = max(reported.get("seq", 0) for reported in two.told)
     wish = {k: v for k, v in two.identity().items() if k in ("server_id", "session_id", "token")}
     await two.say(7, {**wish, "seq_ack": seq})
     assert (await two.next(5))["speaking"] == 1
@@ -249,8 +249,8 @@ async def test_losing_access_closes_the_voice_connection(talk: VoiceGuild, how: 
             f"/guilds/{guild_env.guild}/roles", {"permissions": str(P.CONNECT)}
         )
         path = f"/guilds/{guild_env.guild}/members/{{}}/roles/{role.body['id']}"
-        for each in (one, two):
-            await guild_env.ann.put(path.format(each.client.id))
+        for item in (one, two):
+            await guild_env.ann.put(path.format(item.client.id))
         await guild_env.ann.patch(f"/guilds/{guild_env.guild}/roles/{guild_env.guild}", body)
         await one.hears(two, b"still here")
         await guild_env.ann.delete(path.format(bot))
@@ -323,16 +323,16 @@ async def test_without_voice_activity_clients_must_announce_speaking(talk: Voice
     deny = [{"id": str(talk.guild_env.guild), "type": 0, "deny": str(P.USE_VAD)}]
     talk.channel = await talk.make(permission_overwrites=deny)
     one, two, three = [await talk.inside() for _ in range(3)]
-    for each in (one, three):
-        await each.say(5, {"speaking": 1})
+    for item in (one, three):
+        await item.say(5, {"speaking": 1})
     await one.hears(two, b"pressed")
     await three.hears(two, b"pressed")
     await one.say(5, {"speaking": 0})
     spoke: list[int] = []
     while spoke[-2:] != [1, 0]:
-        told = await two.next(5)
-        if told["user_id"] == str(one.client.id):
-            spoke.append(told["speaking"])
+        event = await two.next(5)
+        if event["user_id"] == str(one.client.id):
+            spoke.append(event["speaking"])
     two.drain()
     one.send(b"let go")
     three.send(b"mark")
@@ -344,23 +344,25 @@ async def test_clients_never_learn_addresses_of_others(talk: VoiceGuild) -> None
     await one.hears(two, b"x")
     ports = {bot.udp.get_extra_info("sockname")[1] for bot in (one, two) if bot.udp}
     for bot in (one, two):
-        said = str([each for each in bot.told if each["op"] != 2])
-        assert "127.0.0.1" not in said
-        assert not any(str(port) in said for port in ports)
+        reported = str([event for event in bot.told if event["op"] != 2])
+        assert "127.0.0.1" not in reported
+        assert not any(str(port) in reported for port in ports)
 
 
 async def test_users_can_call_each_other(talk: VoiceGuild) -> None:
     guild_env = talk.guild_env
     ann, bob = await talk.bot(guild_env.ann), await talk.bot(guild_env.bob)
-    made = await guild_env.ann.post("/users/@me/channels", {"recipient_id": str(guild_env.bob.id)})
-    channel = int(made.body["id"])
-    for each in (ann, bob):
-        each.guild = channel
-        assert each.client.gateway is not None
-        await each.client.gateway.send(4, {"guild_id": None, "channel_id": str(channel)})
-        await each.wait_for_server()
-        assert (each.server["guild_id"], each.server["channel_id"]) == (None, str(channel))
-        await each.connect()
+    created = await guild_env.ann.post(
+        "/users/@me/channels", {"recipient_id": str(guild_env.bob.id)}
+    )
+    channel = int(created.body["id"])
+    for item in (ann, bob):
+        item.guild = channel
+        assert item.client.gateway is not None
+        await item.client.gateway.send(4, {"guild_id": None, "channel_id": str(channel)})
+        await item.wait_for_server()
+        assert (item.server["guild_id"], item.server["channel_id"]) == (None, str(channel))
+        await item.connect()
     await ann.hears(bob, b"hello")
     await bob.hears(ann, b"hello")
     assert ann.client.gateway is not None
@@ -378,23 +380,23 @@ async def connect_peer(
     """Connect a browser without codecs through the voice gateway. `again` is a client that has its
     token already. `reach` connects the browser by TCP.
     """
-    made = again or await talk.bot()
+    created = again or await talk.bot()
     if again is None:
-        await made.join(talk.channel)
-    await made.dial()
-    await made.say(0, {**made.identity(), "video": True, "streams": []})
-    made.ready = await made.next(2)
+        await created.join(talk.channel)
+    await created.dial()
+    await created.say(0, {**created.identity(), "video": True, "streams": []})
+    created.ready = await created.next(2)
     browser = TestPeer(**words)
     talk.browsers.append(browser)
     offer = {"protocol": "webrtc", "type": "offer", "rev": 1, "data": browser.offer()}
-    await made.say(1, {**offer, "rtc_connection_id": "x"})
-    answer = await made.next(4, 40)  # The first call loads the media libraries.
+    await created.say(1, {**offer, "rtc_connection_id": "x"})
+    answer = await created.next(4, 40)  # The first call loads the media libraries.
     assert (answer["type"], answer["rev"], answer["dave_protocol_version"]) == ("answer", 1, 0)
     if reach is not None:
         await reach(browser)
     browser.answered(answer["sdp"])
     await asyncio.wait_for(browser.connected.wait(), 30)
-    return made, browser
+    return created, browser
 
 
 async def test_a_browser_and_a_bot_hear_each_other(talk: VoiceGuild) -> None:
@@ -408,7 +410,7 @@ async def test_a_browser_and_a_bot_hear_each_other(talk: VoiceGuild) -> None:
             bot.send(said)
             with contextlib.suppress(TimeoutError):
                 heard_by_bot |= await bot.hear(0.02) == (person.ready["ssrc"], said)
-            in_browser = any(said in each.payloads for each in browser.received.values())
+            in_browser = any(said in item.payloads for item in browser.received.values())
             if heard_by_bot and in_browser:
                 return
         raise AssertionError("one does not hear the other")
@@ -432,7 +434,7 @@ async def test_a_browser_and_a_bot_hear_each_other(talk: VoiceGuild) -> None:
     other, _ = await connect_peer(talk, host=FAR, audio_slots=1)
     await other.say(1, {"protocol": "webrtc", "type": "offer", "data": f"v=0\r\nm={FAR}\r\n"})
     assert await other.closed() == 4020
-    assert FAR not in str([each.told for each in (person, bot, third, other)])
+    assert FAR not in str([item.told for item in (person, bot, third, other)])
     assert FAR not in talk.guild_env.server.log.read_text()
 
 
@@ -459,9 +461,9 @@ async def test_viewers_learn_the_sender_and_section_of_each_video(talk: VoiceGui
         for _ in range(200):
             show.frame()
             with contextlib.suppress(TimeoutError):
-                told = await two.next(12, 0.05)
-                if told["user_id"] == str(one.client.id) and told["streams"]:
-                    (stream,) = told["streams"]
+                event = await two.next(12, 0.05)
+                if event["user_id"] == str(one.client.id) and event["streams"]:
+                    (stream,) = event["streams"]
                     if stream["type"] == kind:
                         await two.say(15, {"any": 0, str(stream["ssrc"]): 100, "pixelCounts": {}})
             if stream.get("type") == kind and stream["mid"] is not None:
@@ -472,17 +474,17 @@ async def test_viewers_learn_the_sender_and_section_of_each_video(talk: VoiceGui
     while not (await one.own_state())["self_stream"]:
         pass
     # The sender gets its own section, and the information that its video is wanted.
-    while not (told := await one.next(12))["streams"]:
+    while not (event := await one.next(12))["streams"]:
         pass
-    assert told["user_id"] == str(one.client.id)
-    assert told["streams"][0]["mid"] == mid
+    assert event["user_id"] == str(one.client.id)
+    assert event["streams"][0]["mid"] == mid
     while (await one.next(15)).get(str(stream["ssrc"])) != 100:
         show.frame()
     # Without the permission to stream, the video is not forwarded.
     deny = {"type": 1, "deny": str(P.STREAM)}
     path = f"/channels/{talk.channel}/permissions/{one.client.id}"
     await talk.guild_env.ann.put(path, deny)
-    while (told := await two.next(12))["streams"] and told["streams"][0]["active"]:
+    while (event := await two.next(12))["streams"] and event["streams"][0]["active"]:
         show.frame()
     while (await one.own_state())["self_stream"]:
         pass

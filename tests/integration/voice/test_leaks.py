@@ -70,12 +70,12 @@ class VoiceStateTracker:
 def overwrites(luck: random.Random) -> tuple[Overwrite, ...]:
     """Return random overwrites for everyone, a role and a member."""
     targets = [(GUILD, 0), (luck.choice(ROLES), 0), (luck.choice(PEOPLE), 1)]
-    made: list[Overwrite] = []
+    created: list[Overwrite] = []
     for target, kind in targets[: luck.randrange(4)]:
         allow = sum(bit for bit in BITS if luck.random() < 0.3)
         deny = sum(bit for bit in BITS if luck.random() < 0.3) & ~allow
-        made.append(Overwrite(target, kind, allow, deny))
-    return tuple(made)
+        created.append(Overwrite(target, kind, allow, deny))
+    return tuple(created)
 
 
 def sees(snapshot: Snapshot, user_id: int) -> set[int]:
@@ -140,19 +140,19 @@ async def run(seed: int) -> None:
         Member(guild_id=GUILD, user_id=bot, joined_at_ms=1, roles=(luck.choice(ROLES),))
         for bot in (BOT, DEAF_BOT)
     ]
-    made = [
+    created = [
         Channel(id=i, guild_id=GUILD, type=2, name="talk", overwrites=overwrites(luck))
         for i in CHANNELS
     ]
     roles = [Role(id=i, guild_id=GUILD, name="r", permissions=0, position=1) for i in ROLES]
-    await gateway_env.guild(GUILD, OWNER, PEOPLE, [*roles, *made, *bots])
+    await gateway_env.guild(GUILD, OWNER, PEOPLE, [*roles, *created, *bots])
     last = len(gateway_env.gateways) - 1
     known = [
         VoiceStateTracker(
             await gateway_env.connect(f"token{user_id}", gateway=last, **more), user_id
         )
         for user_id, more in [
-            *((each, {}) for each in (OWNER, *PEOPLE)),
+            *((item, {}) for item in (OWNER, *PEOPLE)),
             (BOT, {"intents": ALL_INTENTS}),
         ]
     ]
@@ -160,9 +160,9 @@ async def run(seed: int) -> None:
         f"token{DEAF_BOT}", gateway=last, intents=ALL_INTENTS & ~VOICE
     )
     deaf = VoiceStateTracker(other, DEAF_BOT)
-    for each in known:
-        each.read()
-    before = {each.user_id: set[int]() for each in (*known, deaf)}
+    for item in known:
+        item.read()
+    before = {item.user_id: set[int]() for item in (*known, deaf)}
     for number in range(STEPS):
         await step(gateway_env, luck, known)
         if luck.random() < 0.1:
@@ -171,18 +171,18 @@ async def run(seed: int) -> None:
             known.append(fresh)
         snapshot = gateway_env.runtimes[-1].aggregates[GUILD].snapshot
         assert snapshot is not None
-        for each in (*known, deaf):
-            each.read()
-            seen = sees(snapshot, each.user_id)
-            about = f"seed {seed} step {number} user {each.user_id}"
-            assert each.named <= seen | before[each.user_id], about
-            before[each.user_id] = seen
+        for item in (*known, deaf):
+            item.read()
+            seen = sees(snapshot, item.user_id)
+            about = f"seed {seed} step {number} user {item.user_id}"
+            assert item.named <= seen | before[item.user_id], about
+            before[item.user_id] = seen
             right = {
                 state.user_id: state.channel_id
                 for state in snapshot.voice_states.values()
                 if state.channel_id in seen
             }
-            assert each.places == ({} if each is deaf else right), about
+            assert item.places == ({} if item is deaf else right), about
         for state in snapshot.voice_states.values():
             assert state.channel_id in sees(snapshot, state.user_id)
     await gateway_env.close()

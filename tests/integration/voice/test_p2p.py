@@ -43,15 +43,15 @@ class Phone:
         """Return the messages since the last call. They go only to this user, and have no sequence
         number.
         """
-        said = [json.loads(each) for each in self.line.said]
+        reported = [json.loads(item) for item in self.line.said]
         self.line.said.clear()
-        mine = [each for each in said if each["op"] == P2P_OPCODE]
-        assert all("seq" not in each for each in mine)
-        return [each["d"] for each in mine]
+        mine = [item for item in reported if item["op"] == P2P_OPCODE]
+        assert all("seq" not in item for item in mine)
+        return [item["d"] for item in mine]
 
     def types(self) -> list[str]:
         """Return the types of the new messages."""
-        return [each["type"] for each in self.take()]
+        return [event["type"] for event in self.take()]
 
     async def allow(self, on: bool = True) -> None:
         """Turn the setting for direct calls on or off."""
@@ -78,11 +78,11 @@ class Call:
     async def join(self, user_id: int, channel: str, guild: int | None = None) -> Phone:
         """Join the call, and complete the negotiation of media."""
         phone = await self.ring(user_id, channel, guild)
-        told = dict(phone.client.take())
-        state, server = told["VOICE_STATE_UPDATE"], told["VOICE_SERVER_UPDATE"]
-        home = guild or int(channel)
+        result = dict(phone.client.take())
+        state, server = result["VOICE_STATE_UPDATE"], result["VOICE_SERVER_UPDATE"]
+        aggregate = guild or int(channel)
         participant = await self.voice_gateway.join(
-            VoiceIdentify(home, user_id, state["session_id"], server["token"], video=True)
+            VoiceIdentify(aggregate, user_id, state["session_id"], server["token"], video=True)
         )
         assert participant is not None
         phone.participant = participant
@@ -110,9 +110,9 @@ class Call:
 @pytest.fixture
 async def call(gateway_env: GatewayEnv) -> AsyncIterator[Call]:
     """Return a call on a server that allows direct media."""
-    made = Call(gateway_env, p2p=True)
-    yield made
-    await made.voice_gateway.close()
+    created = Call(gateway_env, p2p=True)
+    yield created
+    await created.voice_gateway.close()
 
 
 async def two(call: Call) -> tuple[Phone, Phone]:
@@ -177,8 +177,8 @@ async def test_no_direct_call_starts_unless_everyone_allows_it(
 
 async def test_calls_in_guilds_are_never_direct(call: Call) -> None:
     body = {"name": "talk", "type": 2}
-    made = await call.gateway_env.call("create_guild_channel", ANN, body, guild_id=GUILD_ID)
-    ann, bob = [await call.join(who, made.id, GUILD_ID) for who in (ANN, BOB)]
+    created = await call.gateway_env.call("create_guild_channel", ANN, body, guild_id=GUILD_ID)
+    ann, bob = [await call.join(who, created.id, GUILD_ID) for who in (ANN, BOB)]
     await ann.allow()
     await bob.allow()
     assert ann.take() == bob.take() == []
@@ -242,9 +242,9 @@ async def test_a_direct_call_can_start_again(call: Call) -> None:
     (first,), _ = ann.take(), bob.take()
     await bob.allow(on=False)
     await bob.allow()
-    told = ann.take()
-    assert [each["type"] for each in told] == ["end", "begin"]
-    assert told[1]["id"] > first["id"]
+    events = ann.take()
+    assert [event["type"] for event in events] == ["end", "begin"]
+    assert events[1]["id"] > first["id"]
     assert bob.types() == ["end", "begin"]
     # After reconnecting, the browser must allow direct calls again.
     call.voice_gateway.detach(bob.participant, bob.line)
@@ -296,7 +296,7 @@ async def test_blocking_the_other_user_prevents_a_direct_call(call: Call) -> Non
     call.voice_gateway.p2p.handle_signal(bob.participant, AllowSignal(True))
     await call.gateway_env.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
     await call.gateway_env.settle()
-    assert [each["type"] for each in ann.take()] in ([], ["begin", "end"])
+    assert [event["type"] for event in ann.take()] in ([], ["begin", "end"])
     bob.take()
     await bob.allow(on=False)
     await bob.allow()

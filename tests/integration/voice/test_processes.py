@@ -27,8 +27,8 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 @pytest.fixture
 async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
     """Create a guild with a voice channel."""
-    async with open_voice_guild(guild_env) as made:
-        yield made
+    async with open_voice_guild(guild_env) as created:
+        yield created
 
 
 def carrier(server: Server) -> dict[str, Any]:
@@ -41,34 +41,34 @@ async def test_calls_reconnect_after_a_crash_of_the_voice_process(
     talk: VoiceGuild, server: Server
 ) -> None:
     bot = await talk.inside()
-    person, browser = await connect_peer(talk)
+    user, browser = await connect_peer(talk)
     await browser_hears(bot, browser, b"before")
-    assert (person.ready["ip"], person.ready["port"]) == ("127.0.0.1", server.port)
+    assert (user.ready["ip"], user.ready["port"]) == ("127.0.0.1", server.port)
     before = carrier(server)
     assert before["pid"] not in (0, server.process and server.process.pid)
     os.kill(before["pid"], signal.SIGKILL)
     # Text chat continues at once, and all participants are asked to connect again.
     await talk.guild_env.say(talk.guild_env.ann, "still here")
     assert await bot.closed() == DISCONNECTED
-    assert await person.closed() == DISCONNECTED
+    assert await user.closed() == DISCONNECTED
     state = await talk.guild_env.ann.get(
         f"/guilds/{talk.guild_env.guild}/voice-states/{bot.client.id}"
     )
     assert state.body["channel_id"] == str(talk.channel)
-    for each in (bot, person):
-        each.server = await each.client.event("VOICE_SERVER_UPDATE")
+    for item in (bot, user):
+        item.server = await item.client.event("VOICE_SERVER_UPDATE")
     assert bot.udp is not None
     bot.udp.close()
     bot.udp = None
     await bot.connect()
-    again, anew = await connect_peer(talk, again=person)
+    again, anew = await connect_peer(talk, again=user)
     assert again.ready["port"] == server.port
     await browser_hears(bot, anew, b"after")
     await talk.member(bot, mute=True)
     third = await talk.inside()
     bot.send(b"muted")
     await browser_hears(third, anew, b"mark")
-    assert not any(b"muted" in each.payloads for each in anew.received.values())
+    assert not any(b"muted" in item.payloads for item in anew.received.values())
 
     async def counted() -> bool:
         """The process reports its number of participants regularly."""
@@ -76,8 +76,8 @@ async def test_calls_reconnect_after_a_crash_of_the_voice_process(
         return (now["pid"] != before["pid"], now["restarts"], now["peers"]) == (True, 1, 3)
 
     await poll_until(counted)
-    async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as answer:
-        text = await answer.text()
+    async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as response:
+        text = await response.text()
     for line in ('hearth_voice_peers{process="0"} 3', 'hearth_voice_restarts_total{process="0"} 1'):
         assert line in text.splitlines()
 
@@ -87,7 +87,7 @@ async def browser_hears(bot: Any, browser: Any, what: bytes) -> None:
 
     async def heard() -> bool:
         bot.send(what)
-        return any(what in each.payloads for each in browser.received.values())
+        return any(what in item.payloads for item in browser.received.values())
 
     await poll_until(heard)
 
@@ -95,18 +95,18 @@ async def browser_hears(bot: Any, browser: Any, what: bytes) -> None:
 async def test_a_crash_during_the_first_offer_gives_a_new_token(
     talk: VoiceGuild, server: Server
 ) -> None:
-    person = await talk.bot()
-    await person.join(talk.channel)
-    await person.dial()
-    await person.say(0, person.identity() | {"video": True})
-    await person.next(2)
+    user = await talk.bot()
+    await user.join(talk.channel)
+    await user.dial()
+    await user.say(0, user.identity() | {"video": True})
+    await user.next(2)
     pid = carrier(server)["pid"]
     os.kill(pid, signal.SIGSTOP)
-    await person.say(1, {"protocol": "webrtc", "data": "v=0"})
+    await user.say(1, {"protocol": "webrtc", "data": "v=0"})
     await talk.guild_env.say(talk.guild_env.ann, "the offer waits")
     os.kill(pid, signal.SIGKILL)
-    assert await person.closed() == DISCONNECTED
-    assert (await person.client.event("VOICE_SERVER_UPDATE"))["token"] != person.server["token"]
+    assert await user.closed() == DISCONNECTED
+    assert (await user.client.event("VOICE_SERVER_UPDATE"))["token"] != user.server["token"]
 
 
 async def test_the_voice_process_ends_with_the_server(talk: VoiceGuild, server: Server) -> None:

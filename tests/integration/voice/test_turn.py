@@ -30,17 +30,17 @@ pytestmark = [
 @pytest.fixture
 def server(tmp_path: Path) -> Iterator[Server]:
     """Start a server with configured relays, which need not exist."""
-    more = {"HEARTH_VOICE_TURN": "turn:127.0.0.1", "HEARTH_VOICE_TURN_SECRET": SECRET}
-    running = Server(tmp_path / "data", **more).start()
+    extra = {"HEARTH_VOICE_TURN": "turn:127.0.0.1", "HEARTH_VOICE_TURN_SECRET": SECRET}
+    running = Server(tmp_path / "data", **extra).start()
     yield running
     assert running.stop() == 0
 
 
 def told(server: Server) -> dict[str, Any]:
     """Return the data with which a guest tests the connection."""
-    answer = requests.post(f"{server.url}/api/v10/voice/check", timeout=30)
-    assert answer.status_code == 200
-    return answer.json()
+    response = requests.post(f"{server.url}/api/v10/voice/check", timeout=30)
+    assert response.status_code == 200
+    return response.json()
 
 
 def ways(server: Server) -> list[MediaRoute]:
@@ -63,14 +63,14 @@ def certificate(tmp_path: Path) -> tuple[Path, Path]:
     openssl = shutil.which("openssl")
     if openssl is None:
         pytest.skip("the openssl command is not installed")
-    made = tmp_path / "cert.pem", tmp_path / "key.pem"
+    created = tmp_path / "cert.pem", tmp_path / "key.pem"
     command = (
         "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 2"
         " -subj /CN=localhost -addext subjectAltName=DNS:localhost"
     )
-    words = [openssl, *command.split(), "-out", str(made[0]), "-keyout", str(made[1])]
-    subprocess.run(words, check=True, capture_output=True)
-    return made
+    args = [openssl, *command.split(), "-out", str(created[0]), "-keyout", str(created[1])]
+    subprocess.run(args, check=True, capture_output=True)
+    return created
 
 
 def test_the_doctor_tests_relays_and_reports_errors(
@@ -99,7 +99,7 @@ def test_the_doctor_tests_relays_and_reports_errors(
         strangers = [route._replace(password="0" * 32) for route in routes]
         (lost,) = found(strangers, near)
         assert "no packet comes back" in lost.text
-        assert {each.state for each in (untrusted, refused, late, lost)} == {"trouble"}
+        assert {item.state for item in (untrusted, refused, late, lost)} == {"trouble"}
     (gone,) = found(routes, f"{near}?transport=tcp")
     assert gone.state == "trouble"
     assert "does not answer from here" in gone.text
@@ -139,8 +139,8 @@ def test_relay_limits_count_per_user(server: Server, tmp_path: Path) -> None:
             return (await probe_turn(url, name, routes)).state
 
         async def together() -> list[str]:
-            people = [("guest", 0), ("guest", 1), ("guest", 2), ("7", 3)]
-            return await asyncio.gather(*(gone_by(*each) for each in people))
+            users = [("guest", 0), ("guest", 1), ("guest", 2), ("7", 3)]
+            return await asyncio.gather(*(gone_by(*user) for user in users))
 
         *guests, member = asyncio.run(together())
     assert sorted(guests) == ["lost", "odd", "odd"]

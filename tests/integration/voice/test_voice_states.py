@@ -61,13 +61,13 @@ async def test_a_session_gets_the_address_and_token_for_voice(guild_env: Gateway
     other.take()
     join(ann, TALK)
     await guild_env.settle()
-    told = ann.take()
-    assert [t for t, _ in told] == [
+    events = ann.take()
+    assert [t for t, _ in events] == [
         "VOICE_STATE_UPDATE",
         "VOICE_CHANNEL_START_TIME_UPDATE",
         "VOICE_SERVER_UPDATE",
     ]
-    state, server = told[0][1], told[2][1]
+    state, server = events[0][1], events[2][1]
     assert (state["user_id"], state["channel_id"]) == (str(ANN), str(TALK))
     assert state["member"]["user"]["id"] == str(ANN)
     assert (server["guild_id"], server["endpoint"]) == (str(GUILD_ID), "here/voice")
@@ -129,9 +129,9 @@ async def test_voice_states_follow_changes_of_visibility(guild_env: GatewayEnv) 
     assert bob.names()[:2] == ["CHANNEL_CREATE", "VOICE_STATE_UPDATE"]
     await guild_env.call("delete_channel_permission_overwrite", ANN, **at)
     await guild_env.settle()
-    told = bob.take()
-    assert [t for t, _ in told] == ["VOICE_STATE_UPDATE", "CHANNEL_DELETE"]
-    assert told[0][1]["channel_id"] is None
+    events = bob.take()
+    assert [t for t, _ in events] == ["VOICE_STATE_UPDATE", "CHANNEL_DELETE"]
+    assert events[0][1]["channel_id"] is None
 
 
 async def test_members_leave_voice_channels_that_become_hidden(guild_env: GatewayEnv) -> None:
@@ -166,11 +166,11 @@ async def test_voice_ends_with_its_session(guild_env: GatewayEnv, how: str) -> N
     await guild_env.settle()
     assert voice(ann) == []
     if how == "back":
-        again = await guild_env.resume(f"token{BOB}", session, max(seq, 1))
+        resumed = await guild_env.resume(f"token{BOB}", session, max(seq, 1))
         advance_time(guild_env, 30)
         await guild_env.settle()
         assert voice(ann) == []
-        join(again, None)
+        join(resumed, None)
     else:
         advance_time(guild_env, 3)
     await guild_env.settle()
@@ -179,21 +179,21 @@ async def test_voice_ends_with_its_session(guild_env: GatewayEnv, how: str) -> N
 
 async def test_call_events_go_only_to_members_of_the_channel(guild_env: GatewayEnv) -> None:
     ann, bob, cat = [await guild_env.connect(f"token{who}") for who in (ANN, BOB, CAT)]
-    made = await guild_env.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    created = await guild_env.call("create_dm", ANN, {"recipient_id": str(BOB)})
     for client in (ann, bob, cat):
         client.take()
-    ann.say((4, {"guild_id": None, "channel_id": made.id}))
+    ann.say((4, {"guild_id": None, "channel_id": created.id}))
     await guild_env.settle()
-    told = bob.take()
-    assert [t for t, _ in told][-2:] == ["CALL_CREATE", "VOICE_STATE_UPDATE"]
-    assert (told[-1][1]["guild_id"], told[-1][1]["channel_id"]) == (None, made.id)
+    events = bob.take()
+    assert [t for t, _ in events][-2:] == ["CALL_CREATE", "VOICE_STATE_UPDATE"]
+    assert (events[-1][1]["guild_id"], events[-1][1]["channel_id"]) == (None, created.id)
     assert cat.take() == []
     (server,) = [d for t, d in ann.take() if t == "VOICE_SERVER_UPDATE"]
-    assert (server["guild_id"], server["channel_id"]) == (None, made.id)
-    bob.say((13, {"channel_id": made.id}))
+    assert (server["guild_id"], server["channel_id"]) == (None, created.id)
+    bob.say((13, {"channel_id": created.id}))
     await guild_env.settle()
     ((name, call),) = bob.take()
-    assert (name, call["channel_id"]) == ("CALL_CREATE", made.id)
+    assert (name, call["channel_id"]) == ("CALL_CREATE", created.id)
     ann.say((4, {"guild_id": None, "channel_id": None}))
     await guild_env.settle()
     assert bob.names()[:2] == ["VOICE_STATE_UPDATE", "CALL_DELETE"]
@@ -220,9 +220,9 @@ async def test_voice_states_survive_a_normal_restart(guild_env: GatewayEnv, tmp_
     states = later.runtime.aggregates[GUILD_ID].snapshot.voice_states  # type: ignore[union-attr]
     assert set(states) == {BOB}
     back = await later.resume(f"token{BOB}", session, seq)
-    told = back.take()
-    assert told[-1][0] == "RESUMED"
-    server = [d for t, d in told if t == "VOICE_SERVER_UPDATE"][-1]
+    events = back.take()
+    assert events[-1][0] == "RESUMED"
+    server = [d for t, d in events if t == "VOICE_SERVER_UPDATE"][-1]
     assert server["guild_id"] == str(GUILD_ID)
     other = await later.resume(f"token{CAT}", names[CAT], seqs[CAT])
     assert voice(other) == [(str(ANN), None)]

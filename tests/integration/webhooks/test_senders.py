@@ -48,13 +48,13 @@ class Hook:
     async def messages(self) -> list[Any]:
         """Return the messages of the webhook, oldest first."""
         page = (await self.guild_env.bob.get(f"/channels/{self.guild_env.channel}/messages")).body
-        return [each for each in reversed(page) if each.get("webhook_id") == self.id]
+        return [item for item in reversed(page) if item.get("webhook_id") == self.id]
 
     async def send(self, path: str, body: str, kind: str, **headers: str) -> tuple[int, str]:
         """Post a body on a new connection, which reaches either worker."""
         headers["Content-Type"] = kind
-        async with aiohttp.request("POST", self.url + path, data=body, headers=headers) as answer:
-            return answer.status, await answer.text()
+        async with aiohttp.request("POST", self.url + path, data=body, headers=headers) as response:
+            return response.status, await response.text()
 
 
 @pytest.fixture
@@ -62,9 +62,11 @@ async def hook(guild_env: GuildEnv, monkeypatch: pytest.MonkeyPatch) -> AsyncIte
     for name in ("http_proxy", "https_proxy", "all_proxy"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.upper(), raising=False)
-    made = await guild_env.ann.post(f"/channels/{guild_env.channel}/webhooks", {"name": "Builds"})
-    yield Hook(guild_env, made.body)
-    token = made.body["token"].encode()
+    created = await guild_env.ann.post(
+        f"/channels/{guild_env.channel}/webhooks", {"name": "Builds"}
+    )
+    yield Hook(guild_env, created.body)
+    token = created.body["token"].encode()
     stored = [guild_env.server.log, *guild_env.server.data.glob("metadata.db*")]
     assert len(stored) > 1
     assert not any(token in file.read_bytes() for file in stored)
@@ -84,9 +86,9 @@ async def test_discord_webhook_posts_edits_and_deletes(hook: Hook) -> None:
     sender.add_file(b"log", "a.txt")
     sender.add_file(still(), "a.png")
     assert (await asyncio.to_thread(sender.execute)).status_code == 200
-    (made,) = await hook.messages()
-    assert (made["author"]["username"], made["embeds"][0]["color"]) == ("CI", 0x03B2F8)
-    assert made["embeds"][0]["thumbnail"]["width"] == 40
+    (created,) = await hook.messages()
+    assert (created["author"]["username"], created["embeds"][0]["color"]) == ("CI", 0x03B2F8)
+    assert created["embeds"][0]["thumbnail"]["width"] == 40
 
     sender.content = "Done"
     assert (await asyncio.to_thread(sender.edit)).status_code == 200
@@ -135,9 +137,12 @@ async def test_slacks_sdk_posts(hook: Hook) -> None:
         ],
     )
     assert (answer.status_code, answer.body) == (200, "ok")
-    (made,) = await hook.messages()
-    assert (made["content"], made["mention_everyone"]) == ("### Deploy\n**Done** @everyone", False)
-    assert made["embeds"][0]["fields"] == [{"name": "A", "value": "b", "inline": True}]
+    (created,) = await hook.messages()
+    assert (created["content"], created["mention_everyone"]) == (
+        "### Deploy\n**Done** @everyone",
+        False,
+    )
+    assert created["embeds"][0]["fields"] == [{"name": "A", "value": "b", "inline": True}]
 
 
 async def test_githubs_deliveries_are_posted_in_both_of_its_forms(hook: Hook) -> None:
@@ -149,7 +154,7 @@ async def test_githubs_deliveries_are_posted_in_both_of_its_forms(hook: Hook) ->
             text, kind = urlencode({"payload": text}), FORM
         assert await hook.send("/github", text, kind, **{"X-GitHub-Event": event}) == (204, "")
     posted = await hook.messages()
-    titles = [each["embeds"][0]["title"] for each in posted]
+    titles = [message["embeds"][0]["title"] for message in posted]
     assert titles == [f"[ann/kiln] {title}" for _, title in SUPPORTED_EVENTS.values()]
     assert schema_errors("[MessageResponse]", posted, "messages") == []
 
@@ -169,7 +174,7 @@ async def test_the_odd_forms_of_scripts_are_taken(hook: Hook) -> None:
         ("/slack", urlencode({"payload": '{"text": "5", "channel": "#a"}'}), FORM, 200),
     ):
         assert (await hook.send(path, body, kind, Authorization="Bot old"))[0] == status, body
-    assert [each["content"] for each in await hook.messages()] == [*"12345"]
+    assert [item["content"] for item in await hook.messages()] == [*"12345"]
     status, text = await hook.send("", '{"username": "' + "x" * 81 + '", "embeds": [7]}', FORM)
     assert (status, json.loads(text)["errors"].keys()) == (400, {"username", "embeds"})
 
@@ -180,9 +185,9 @@ async def test_events_images_and_exports(guild_env: GuildEnv, hook: Hook) -> Non
     place = {"guild_id": str(guild_env.guild), "channel_id": str(guild_env.channel)}
     assert await gateway.event("WEBHOOKS_UPDATE") == place
     await hook.send("", '{"content": "Hello"}', "application/json")
-    told = await gateway.event("MESSAGE_CREATE")
-    assert schema_errors("MessageResponse", told, "event") == []
-    assert (told["author"]["avatar"], "member" in told) == (changed.body["avatar"], False)
+    event = await gateway.event("MESSAGE_CREATE")
+    assert schema_errors("MessageResponse", event, "event") == []
+    assert (event["author"]["avatar"], "member" in event) == (changed.body["avatar"], False)
     read = guild_env.server.admin_call("read_messages", {"channel": str(guild_env.channel)})
     assert read["messages"][-1]["author"] == "Builds"
     assert (await guild_env.ann.post("/users/@me/harvest", {})).status < 300
@@ -193,7 +198,7 @@ async def test_events_images_and_exports(guild_env: GuildEnv, hook: Hook) -> Non
     assert hook.token.encode() not in exported
 
     await guild_env.ann.delete(f"/webhooks/{hook.id}")
-    url = f"{guild_env.server.url}/cdn/avatars/{hook.id}/{told['author']['avatar']}.png"
+    url = f"{guild_env.server.url}/cdn/avatars/{hook.id}/{event['author']['avatar']}.png"
     async with aiohttp.request("GET", url) as image:
         assert (image.status, image.content_type) == (200, "image/png")
 

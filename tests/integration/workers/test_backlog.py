@@ -23,8 +23,8 @@ async def group(
 ) -> AsyncIterator[InProcessCluster]:
     monkeypatch.setattr(backlog, "MAX_IN_FLIGHT", AT_ONCE)
     monkeypatch.setattr(backlog, "CHECK_INTERVAL_S", 3600.0)
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 async def piled_up(

@@ -77,11 +77,11 @@ class Follower:
         """Check that no session missed an event, or got one twice."""
         for life in self.lives:
             assert [seq for seq, _ in life] == list(range(1, len(life) + 1))
-            told = [int(content) for _, content in life if content]
-            assert told == sorted(set(told))
-            if told:
-                due = {each for each in confirmed if told[0] <= each <= told[-1]}
-                assert due <= set(told), sorted(due - set(told))
+            received = [int(content) for _, content in life if content]
+            assert received == sorted(set(received))
+            if received:
+                due = {item for item in confirmed if received[0] <= item <= received[-1]}
+                assert due <= set(received), sorted(due - set(received))
 
 
 class Chaos:
@@ -106,22 +106,22 @@ class Chaos:
         try:
             async with (
                 aiohttp.ClientSession() as http,
-                http.get(f"{self.server.url}/readyz") as answer,
+                http.get(f"{self.server.url}/readyz") as response,
             ):
-                return answer.status == 200
+                return response.status == 200
         except (aiohttp.ClientError, OSError):
             return False
 
     async def round(self, deeds: list[str]) -> str:
         """Do one of `deeds`."""
         now = await self.whole()
-        deed = self.random.choice(deeds)
+        action = self.random.choice(deeds)
         await asyncio.sleep(self.random.random() * 0.3)
         assert self.server.process is not None
-        if deed == "upgrade":
+        if action == "upgrade":
             self.server.process.send_signal(signal.SIGHUP)
             await wait_until(lambda: not {*workers(self.server)} & {*now})
-            return deed
+            return action
         owner, *others = sorted(now, key=lambda pid: pid != leader_pid(self.server))
         victims = {
             "kill owner": [owner],
@@ -129,14 +129,14 @@ class Chaos:
             "kill both": [owner, self.random.choice(others)],
             "stop owner": [owner],
             "stop worker": [self.random.choice(others)],
-        }[deed]
+        }[action]
         for pid in victims:
             left = self.began[pid] + LIVED_S - time.monotonic()
             await asyncio.sleep(max(0.0, left) if len(deeds) > 3 else 0)
         for pid in victims:
-            os.kill(pid, signal.SIGKILL if "kill" in deed else signal.SIGTERM)
+            os.kill(pid, signal.SIGKILL if "kill" in action else signal.SIGTERM)
         await wait_until(lambda: not {*workers(self.server)} & {*victims})
-        return deed
+        return action
 
 
 async def run(server: Server, seed: int, deeds: list[str], rounds: int) -> int:
@@ -155,9 +155,9 @@ async def run(server: Server, seed: int, deeds: list[str], rounds: int) -> int:
         body = {"content": str(number), "nonce": str(number), "enforce_nonce": True}
         while number not in confirmed:
             with suppress(aiohttp.ClientError, OSError):
-                answer = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)
-                assert answer.status in (200, 503), answer.body
-                if answer.status == 200:
+                response = await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)
+                assert response.status in (200, 503), response.body
+                if response.status == 200:
                     confirmed.add(number)
 
     try:

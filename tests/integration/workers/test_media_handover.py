@@ -40,12 +40,12 @@ async def test_media_over_tcp_reaches_the_leader_through_another_worker(
 
     async with open_voice_guild(guild_env) as talk:
         bot = await talk.inside()
-        person, browser = await connect_peer(talk, reach=reach)
+        user, browser = await connect_peer(talk, reach=reach)
         await browser_hears(bot, browser, b"by tcp")
 
         async def said() -> bool:
             browser.say(b"back")
-            return await bot.hear(0.02) == (person.ready["ssrc"], b"back")
+            return await bot.hear(0.02) == (user.ready["ssrc"], b"back")
 
         while True:
             try:

@@ -94,9 +94,9 @@ class Machine(InProcessCluster):
 @pytest.fixture
 async def machine(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[Machine]:
     async with AsyncExitStack() as stack:
-        made = Machine(gateway_env, tmp_path, stack)
-        await made.replace_leader(others=0)
-        yield made
+        created = Machine(gateway_env, tmp_path, stack)
+        await created.replace_leader(others=0)
+        yield created
 
 
 @pytest.mark.parametrize("owners", [1, 2])

@@ -37,15 +37,15 @@ from tests.support.services import postgres
 
 @pytest.fixture
 async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as made:
-        yield made
+    async with in_process_cluster(gateway_env, tmp_path) as created:
+        yield created
 
 
 @pytest.fixture
 async def worker(group: InProcessCluster) -> Follower:
-    made = await group.follower()
-    await made.runtime.load_aggregate(GUILD_ID)
-    return made
+    created = await group.follower()
+    await created.runtime.load_aggregate(GUILD_ID)
+    return created
 
 
 async def read(
@@ -134,7 +134,7 @@ async def test_a_read_waits_for_changes_that_are_on_their_way(
 
 async def test_all_workers_share_one_limit(group: InProcessCluster, worker: Follower) -> None:
     other = await group.follower(2)
-    limits = [(await read(each.runtime)).limit for each in (worker, other, worker)]
+    limits = [(await read(item.runtime)).limit for item in (worker, other, worker)]
     assert [limit.limit - limit.remaining for limit in limits if limit] == [1, 2, 3]
 
 
@@ -165,13 +165,13 @@ async def test_a_read_outlasts_a_broken_wire(group: InProcessCluster, worker: Fo
     await group.say("one")
     in_owner = []
     for questions in (1, 2, 3):
-        wire, asked = worker.line._connection, worker.line._connection._last_request_id
+        wire, requested = worker.line._connection, worker.line._connection._last_request_id
         reading = asyncio.ensure_future(read(worker.runtime))
-        while wire._last_request_id < asked + questions:
+        while wire._last_request_id < requested + questions:
             assert not reading.done()
             await asyncio.sleep(0)
         wire.abort()
-        assert [each["content"] for each in data(await reading)] == ["one"]
+        assert [item["content"] for item in data(await reading)] == ["one"]
         in_owner.append(ran_in_owner(await reading))
         await worker.reconnect()
         await worker.line.wait_synced()
@@ -195,7 +195,7 @@ async def test_a_replica_does_not_outlast_a_change_that_it_missed(
     await worker.reconnect()
     await worker.line.wait_synced()
     rules = await read(worker.runtime, "list_auto_moderation_rules", ANN, guild_id=GUILD_ID)
-    assert [each["name"] for each in data(rules)] == ["r"]
+    assert [item["name"] for item in data(rules)] == ["r"]
 
 
 async def test_a_replica_takes_the_counters_of_threads_from_a_new_leader(
@@ -243,9 +243,9 @@ async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
     for _ in range(replica_demand.REPLICATE_AFTER_READS):
         await read(worker.runtime, who=ANN, channel_id=chat.id)
     await wait_until(lambda: chat.id in worker.runtime.aggregates)
-    home = await group.runtime.load_aggregate(chat.id)
-    async with home.call_state.lock:
-        await group.runtime.commit(home, [bob], (), ())
+    aggregate = await group.runtime.load_aggregate(chat.id)
+    async with aggregate.call_state.lock:
+        await group.runtime.commit(aggregate, [bob], (), ())
     await group.say("first", chat.id)
     await next_event(client, "MESSAGE_CREATE")
     group.gateway_env.clock.seconds += IDLE_TTL_S + 1
@@ -255,7 +255,7 @@ async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
 
 
 async def test_removed_pins_leave_the_list(group: InProcessCluster, worker: Follower) -> None:
-    do, ids = group.gateway_env.call, [await group.say(each) for each in "abc"]
+    do, ids = group.gateway_env.call, [await group.say(item) for item in "abc"]
     for id in ids:
         await do("create_pin", ANN, channel_id=TEXT, message_id=id)
     await do("delete_pin", ANN, channel_id=TEXT, message_id=ids[0])

@@ -29,8 +29,8 @@ async def joined(
 
     def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
         if kind is FrameKind.HELLO:
-            told = LeaderInfo("http://here", has_voice=False, complete=True)
-            wire.send(FrameKind.ANSWER, msgspec.msgpack.encode(told), number)
+            received = LeaderInfo("http://here", has_voice=False, complete=True)
+            wire.send(FrameKind.ANSWER, msgspec.msgpack.encode(received), number)
         else:
             heard(wire, kind, number)
 
@@ -58,8 +58,8 @@ def turn(session_id: str, to: int) -> bytes:
 async def test_an_unexpected_error_ends_a_start_but_no_search_for_the_next_leader(
     gateway_env: GatewayEnv, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    told = msgspec.msgpack.encode(LeaderInfo("http://here", has_voice=False, complete=True))
-    answers, compared = iter((b"?", told, b"?", told)), asyncio.Event()
+    received = msgspec.msgpack.encode(LeaderInfo("http://here", has_voice=False, complete=True))
+    answers, compared = iter((b"?", received, b"?", received)), asyncio.Event()
     wires: list[RpcConnection] = []
 
     def hear(wire: RpcConnection, kind: FrameKind, number: int, data: bytes) -> None:
@@ -120,19 +120,19 @@ async def test_a_session_waits_for_its_events_before_it_leaves_again(
     gateway_env: GatewayEnv, tmp_path: Path
 ) -> None:
     bob = await gateway_env.connect("token12")
-    session, asked = bob.session, asyncio.get_running_loop().create_future()
+    session, requested = bob.session, asyncio.get_running_loop().create_future()
     last = session.last
 
     def take(wire: RpcConnection, kind: FrameKind, number: int) -> None:
         assert kind is FrameKind.TAKE
-        asked.set_result(number)
+        requested.set_result(number)
 
     async with joined(gateway_env, tmp_path, take) as (line, owner):
         moves = line.transfers = SessionTransfers(gateway_env.gateway, 1, line)
         described = msgspec.msgpack.encode([dump_session(gateway_env.gateway, session, [])])
         moved = moves.apply_barrier(TransferBarrier([session.id], 2))  # Another worker has it now.
         coming = asyncio.create_task(moves.adopt(described))
-        number = await asked
+        number = await requested
         assert await owner.request(FrameKind.TAKE, turn(session.id, 1)) == b""
         assert session.id in gateway_env.gateway.sessions
         assert await owner.request(FrameKind.TAKE, turn(session.id, 3)) == b""

@@ -38,7 +38,7 @@ def workers(server: Server) -> list[int]:
     """Return the processes of the leader and the workers, the oldest first."""
     assert server.process is not None
     pid = server.process.pid
-    return [int(each) for each in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
+    return [int(part) for part in Path(f"/proc/{pid}/task/{pid}/children").read_text().split()]
 
 
 def leader_pid(server: Server) -> int:
@@ -67,16 +67,16 @@ def _links(pid: int) -> list[str]:
     """Return what the descriptors of a process lead to. They can close, and the process can end."""
     found: list[str] = []
     with suppress(OSError):
-        for each in Path(f"/proc/{pid}/fd").iterdir():
+        for path in Path(f"/proc/{pid}/fd").iterdir():
             with suppress(OSError):
-                found.append(os.readlink(each))
+                found.append(os.readlink(path))
     return found
 
 
 async def metric(server: Server, name: str) -> int:
     """Return one metric of the whole server."""
-    async with aiohttp.request("GET", f"{server.url}/metrics") as answer:
-        lines = (await answer.text()).splitlines()
+    async with aiohttp.request("GET", f"{server.url}/metrics") as response:
+        lines = (await response.text()).splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith(f"{name} "))
 
 
@@ -97,8 +97,8 @@ async def test_events_reach_sessions_of_every_worker(guild_env: GuildEnv) -> Non
     for number in range(20):
         await guild_env.say(guild_env.ann, str(number))
     for session in sessions:
-        told = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(20)]
-        assert told == [str(number) for number in range(20)]
+        received = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(20)]
+        assert received == [str(number) for number in range(20)]
 
 
 async def test_a_session_resumes_on_any_worker(guild_env: GuildEnv) -> None:
@@ -135,16 +135,16 @@ async def test_a_session_resumes_on_any_worker(guild_env: GuildEnv) -> None:
         heard.append(session.dispatches.pop(0)) if session.dispatches else await asyncio.sleep(0)
     await session.close()
     assert [s for s, _, _ in heard] == list(range(1, len(heard) + 1))
-    told = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
-    assert told == [str(number) for number in range(count)]
+    received = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
+    assert received == [str(number) for number in range(count)]
 
 
 @pytest.fixture
 async def guild_env(server: Server) -> AsyncIterator[GuildEnv]:
     """Create a guild for one test, and close its connections afterwards."""
-    made = GuildEnv(server)
-    yield made
-    for client in made.clients:
+    env = GuildEnv(server)
+    yield env
+    for client in env.clients:
         await client.close()
 
 
@@ -170,8 +170,8 @@ async def test_a_killed_worker_takes_only_its_own_sessions(guild_env: GuildEnv) 
     )
     assert left
     await guild_env.say(guild_env.ann, "after")
-    for each in left:
-        assert (await each.event("MESSAGE_CREATE"))["content"] == "after"
+    for item in left:
+        assert (await item.event("MESSAGE_CREATE"))["content"] == "after"
     assert await connect_many(guild_env, 6)
     assert await metric(guild_env.server, "hearth_worker_crashes_total") == crashes + 1
     assert await metric(guild_env.server, "hearth_workers") == WORKERS
@@ -180,11 +180,11 @@ async def test_a_killed_worker_takes_only_its_own_sessions(guild_env: GuildEnv) 
 @asynccontextmanager
 async def call_of_two(guild_env: GuildEnv) -> AsyncGenerator[list[Caller]]:
     """Let two users talk during the block."""
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
     )
-    people = guild_env.member("cat"), guild_env.member("cat")
-    async with run_call(guild_env.guild, int(made.body["id"]), *people) as callers:
+    users = guild_env.member("cat"), guild_env.member("cat")
+    async with run_call(guild_env.guild, int(created.body["id"]), *users) as callers:
         await wait_for_audio(callers, "127.0.0.1")
         yield callers
 
@@ -194,33 +194,33 @@ async def test_a_call_goes_on_while_the_leader_is_replaced(
     guild_env: GuildEnv, number: int
 ) -> None:
     """Only the workers know that the callers' sessions still exist."""
-    owner = leader_pid(guild_env.server)
+    leader = leader_pid(guild_env.server)
     async with call_of_two(guild_env) as callers:
         before = [caller.bot for caller in callers]
-        os.kill(owner, number)
+        os.kill(leader, number)
         await wait_until(lambda: not any(caller.bot in before for caller in callers))
         await wait_for_audio(callers, "127.0.0.1")
 
 
 async def test_a_caller_who_leaves_between_two_leaders_stays_out(guild_env: GuildEnv) -> None:
-    owner = leader_pid(guild_env.server)
+    leader = leader_pid(guild_env.server)
     async with call_of_two(guild_env) as (staying, leaving):
         before = staying.bot
-        os.kill(owner, signal.SIGSTOP)
+        os.kill(leader, signal.SIGSTOP)
         await leaving.bot.join(None)
-        os.kill(owner, signal.SIGKILL)
+        os.kill(leader, signal.SIGKILL)
         await wait_until(lambda: staying.bot is not before)
-        told = await leaving.bot.own_state()
-        assert told["channel_id"] is None
+        received = await leaving.bot.own_state()
+        assert received["channel_id"] is None
 
 
 async def test_a_voice_socket_gets_a_close_code_if_the_leader_crashes(guild_env: GuildEnv) -> None:
-    made = await guild_env.ann.post(
+    created = await guild_env.ann.post(
         f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
     )
     owner, bot = leader_pid(guild_env.server), VoiceBot(guild_env.ann, guild_env.guild)
     await guild_env.ann.connect()
-    await bot.join(int(made.body["id"]))
+    await bot.join(int(created.body["id"]))
     await bot.dial()
     os.kill(owner, signal.SIGKILL)
     assert await bot.closed() == 4014
@@ -235,10 +235,10 @@ async def test_a_voice_socket_gets_a_close_code_if_the_leader_crashes(guild_env:
 
 async def test_a_disconnection_between_two_leaders_lasts(guild_env: GuildEnv) -> None:
     """The request waits for the next leader, while the caller's worker has the old voice state."""
-    owner = leader_pid(guild_env.server)
+    leader = leader_pid(guild_env.server)
     async with call_of_two(guild_env) as (caller, _):
-        os.kill(owner, signal.SIGTERM)
-        await wait_until(lambda: owner not in workers(guild_env.server))
+        os.kill(leader, signal.SIGTERM)
+        await wait_until(lambda: leader not in workers(guild_env.server))
         place, ann = f"/guilds/{guild_env.guild}", guild_env.ann
         done = await ann.patch(f"{place}/members/{caller.client.id}", {"channel_id": None})
         assert done.status == 200
@@ -251,14 +251,14 @@ async def test_sessions_survive_the_end_of_the_leader(guild_env: GuildEnv) -> No
     """Another leader takes over. No session has a gap, and a request only waits."""
     sessions = await connect_many(guild_env, 12)
     await guild_env.say(guild_env.ann, "before")
-    owner = leader_pid(guild_env.server)
-    assert not connections(guild_env.server)[owner]
-    os.kill(owner, signal.SIGKILL)
+    leader = leader_pid(guild_env.server)
+    assert not connections(guild_env.server)[leader]
+    os.kill(leader, signal.SIGKILL)
     body = {"content": "after", "nonce": "1", "enforce_nonce": True}
     assert (await guild_env.ann.post(f"/channels/{guild_env.channel}/messages", body)).status == 200
     for session in sessions:
-        told = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(2)]
-        assert told == ["before", "after"]
+        received = [(await session.event("MESSAGE_CREATE"))["content"] for _ in range(2)]
+        assert received == ["before", "after"]
         assert [s for s, _, _ in session.dispatches] == list(range(1, len(session.dispatches) + 1))
 
 
@@ -267,8 +267,8 @@ async def follow(guild_env: GuildEnv, session: Gateway, last: asyncio.Future[str
     heard: list[Any] = []
 
     def ended() -> bool:
-        said = [d["content"] for _, name, d in session.dispatches if name == "MESSAGE_CREATE"]
-        return last.done() and last.result() in said
+        reported = [d["content"] for _, name, d in session.dispatches if name == "MESSAGE_CREATE"]
+        return last.done() and last.result() in reported
 
     while True:
         await wait_until(lambda: ended() or session.socket.closed)  # noqa: B023
@@ -334,12 +334,12 @@ async def test_an_upgrade_replaces_every_worker_and_loses_no_session(guild_env: 
             count += 1
         await guild_env.say(guild_env.ann, str(count))
         last.set_result(str(count))
-    for each in following:
-        heard = each.result()
+    for item in following:
+        heard = item.result()
         assert [s for s, _, _ in heard] == list(range(1, len(heard) + 1))
-        told = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
-        assert told == [str(number) for number in range(count + 1)]
-    assert [each.result() for each in knocking] == [0] * len(knocking)
+        received = [d["content"] for _, name, d in heard if name == "MESSAGE_CREATE"]
+        assert received == [str(number) for number in range(count + 1)]
+    assert [item.result() for item in knocking] == [0] * len(knocking)
     await wait_until(
         lambda: f"workers replaced count={WORKERS}" in guild_env.server.log.read_text()
     )

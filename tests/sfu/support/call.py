@@ -58,8 +58,8 @@ class Call(SfuRig):
         return self._loop.time() - began
 
     def close(self) -> None:
-        for each in self.closing:
-            each.close()
+        for item in self.closing:
+            item.close()
         for peer in self.peers:
             peer.close()
         self.sfu.close()
@@ -69,19 +69,19 @@ def virtual(test: Callable[[Call], Awaitable[None]]) -> Callable[[], None]:
     """Run a test with a call on an event loop with virtual time."""
 
     async def work() -> None:
-        told = RecordingListener()
-        sfu = Sfu(told)
+        listener = RecordingListener()
+        sfu = Sfu(listener)
         await sfu.open("127.0.0.1", 0)
         await sfu.load_webrtc()
-        call = Call(sfu, told)
+        call = Call(sfu, listener)
         try:
             await test(call)
         finally:
             call.close()
 
     def outer() -> None:
-        made: Coroutine[object, object, None] = work()
-        run(made)
+        created: Coroutine[object, object, None] = work()
+        run(created)
 
     outer.__name__, outer.__doc__ = test.__name__, test.__doc__
     return outer

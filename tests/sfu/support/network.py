@@ -70,35 +70,35 @@ class LossyRelay:
 
         This happens when a client changes its network or a router restarts.
         """
-        for each in self._behind.values():
-            self._loop.remove_reader(each.fileno())
-            each.close()
+        for item in self._behind.values():
+            self._loop.remove_reader(item.fileno())
+            item.close()
         self._behind.clear()
 
     @staticmethod
     def _socket() -> socket.socket:
-        made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+        created = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         for option in (socket.SO_RCVBUF, socket.SO_SNDBUF):
-            made.setsockopt(socket.SOL_SOCKET, option, 1 << 21)
-        made.setblocking(False)
-        made.bind(("127.0.0.1", 0))
-        return made
+            created.setsockopt(socket.SOL_SOCKET, option, 1 << 21)
+        created.setblocking(False)
+        created.bind(("127.0.0.1", 0))
+        return created
 
     def _come(self) -> None:
         with contextlib.suppress(BlockingIOError):
             for _ in range(64):
-                data, person = self._front.recvfrom(2048)
-                behind = self._behind.get(person)
+                data, user = self._front.recvfrom(2048)
+                behind = self._behind.get(user)
                 if behind is None:
-                    behind = self._behind[person] = self._socket()
-                    self._loop.add_reader(behind.fileno(), self._back, behind, person)
+                    behind = self._behind[user] = self._socket()
+                    self._loop.add_reader(behind.fileno(), self._back, behind, user)
                 self._pass(self.up, data, behind, self.target)
 
-    def _back(self, behind: socket.socket, person: SocketAddress) -> None:
+    def _back(self, behind: socket.socket, user: SocketAddress) -> None:
         with contextlib.suppress(BlockingIOError):
             for _ in range(64):
                 data, _ = behind.recvfrom(2048)
-                self._pass(self.down, data, self._front, person)
+                self._pass(self.down, data, self._front, user)
 
     def _pass(self, path: NetworkPath, data: bytes, by: socket.socket, to: SocketAddress) -> None:
         now = self._loop.time()

@@ -256,7 +256,7 @@ class TestPeer:
         for part in answer.split("\r\nm=")[1:]:
             mid = re.search(r"a=mid:(\S+)", part)
             assert mid is not None
-            ssrcs = dict.fromkeys(int(each) for each in re.findall(r"a=ssrc:(\d+)", part))
+            ssrcs = dict.fromkeys(int(item) for item in re.findall(r"a=ssrc:(\d+)", part))
             self.slot_ssrcs[mid[1]] = tuple(ssrcs)
         self.check()
 
@@ -316,8 +316,8 @@ class TestPeer:
         name = self._connection.get_selected_srtp_profile()
         profile = next(profile for profile in PROFILES if profile.name == name)
         key, salt = profile.key_bytes, profile.salt_bytes
-        made = self._connection.export_keying_material(b"EXTRACTOR-dtls_srtp", 2 * (key + salt))
-        keys, salts = made[: 2 * key], made[2 * key :]
+        created = self._connection.export_keying_material(b"EXTRACTOR-dtls_srtp", 2 * (key + salt))
+        keys, salts = created[: 2 * key], created[2 * key :]
         self._tx = SrtpSession(profile, keys[:key] + salts[:salt], inbound=False)
         self._rx = SrtpSession(profile, keys[key:] + salts[salt:], inbound=True)
         self.connected.set()

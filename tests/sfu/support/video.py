@@ -164,8 +164,8 @@ class VideoReceiver:
         if peek.keyframe and number > self._pointer + 1:
             # Earlier packets are useless after a keyframe.
             self._pointer = number - 1
-            self._missing = {each: at for each, at in self._missing.items() if each > number}
-            self._got = {each: got for each, got in self._got.items() if each >= number}
+            self._missing = {item: at for item, at in self._missing.items() if item > number}
+            self._got = {item: got for item, got in self._got.items() if item >= number}
         while self._pointer >= 0 and self._pointer + 1 in self._got:
             self._pointer += 1
             self._stuck_since = now
@@ -222,7 +222,7 @@ class VideoReceiver:
 
     def longest_gap(self, since: float) -> float:
         """Return the longest time without a frame, from `since` to now."""
-        times = [since, *(each.at for each in self.shown if each.at > since), self._loop.time()]
+        times = [since, *(item.at for item in self.shown if item.at > since), self._loop.time()]
         return max(b - a for a, b in itertools.pairwise(times))
 
     def close(self) -> None:

@@ -79,9 +79,9 @@ class NetworkNamespace:
         with self._asking:
             self._line.send(kind.encode())
             _, [descriptor], *_ = socket.recv_fds(self._line, 8, 1)
-        made = socket.socket(fileno=descriptor)
-        made.setblocking(False)
-        return made
+        created = socket.socket(fileno=descriptor)
+        created.setblocking(False)
+        return created
 
     def cut(self) -> None:
         """Drop all of the machine's traffic without closing its connections."""
@@ -210,9 +210,9 @@ class NamespaceBridge:
             with suppress(OSError):
                 data, client = outside.recvfrom(65536)
                 if client not in inside:
-                    made = inside[client] = machine.socket("udp")
-                    self._datagrams.append(made)
-                    self._loop.add_reader(made, _forward, made, outside, client)
+                    created = inside[client] = machine.socket("udp")
+                    self._datagrams.append(created)
+                    self._loop.add_reader(created, _forward, created, outside, client)
                 inside[client].sendto(data, place)
 
         self._loop.add_reader(outside, enter)
@@ -257,7 +257,7 @@ class NamespaceBridge:
             self._refused.discard(place)
             return
         self._refused.add(place)
-        await self._end([task for task, each in self._carrying.items() if each == place])
+        await self._end([task for task, item in self._carrying.items() if item == place])
 
     async def _close(self) -> None:
         for server in self._servers:

@@ -75,9 +75,9 @@ class Node(Server):
             timeout = aiohttp.ClientTimeout(total=within_s)
             async with (
                 aiohttp.ClientSession(timeout=timeout) as http,
-                http.get(self.url + path) as answer,
+                http.get(self.url + path) as response,
             ):
-                return answer.status, await answer.text()
+                return response.status, await response.text()
         except (aiohttp.ClientError, TimeoutError):
             return 0, ""
 
@@ -110,11 +110,11 @@ class Node(Server):
 def _descendants(pid: int) -> list[int]:
     """Return all processes that a process has started, and those that they have started."""
     try:
-        told = Path(f"/proc/{pid}/task/{pid}/children").read_text()
+        received = Path(f"/proc/{pid}/task/{pid}/children").read_text()
     except (FileNotFoundError, ProcessLookupError):
         return []
-    children = [int(each) for each in told.split()]
-    return [*children, *(each for child in children for each in _descendants(child))]
+    children = [int(item) for item in received.split()]
+    return [*children, *(item for child in children for item in _descendants(child))]
 
 
 async def cluster(
@@ -128,7 +128,7 @@ async def cluster(
     assert await places.change(Voters(2, tuple(addresses[:voters])))
     await places.close()
     env = {
-        "HEARTH_CLUSTER_NODES": ",".join(f"{each.host}:{port}" for each in addresses[:3]),
+        "HEARTH_CLUSTER_NODES": ",".join(f"{item.host}:{port}" for item in addresses[:3]),
         "HEARTH_STORAGE_METADATA": database,
         "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
         **settings(s3.place()),
@@ -181,12 +181,12 @@ async def retry_at_leader(
     while True:
         who.server = await wait_for_leader(nodes)
         try:
-            answer = await who.call(method, path, timeout=timeout, **more)
+            response = await who.call(method, path, timeout=timeout, **more)
         except (aiohttp.ClientError, TimeoutError):
             continue
-        if answer.status < 300:
-            return answer.body
-        assert answer.status >= 500, answer.body
+        if response.status < 300:
+            return response.body
+        assert response.status >= 500, response.body
 
 
 async def try_post(node: Node, who: Client, place: str) -> int:
@@ -195,8 +195,8 @@ async def try_post(node: Node, who: Client, place: str) -> int:
     try:
         async with (
             aiohttp.ClientSession(headers=headers) as http,
-            http.post(f"{node.url}/api/v10{place}", json={"content": "late"}) as answer,
+            http.post(f"{node.url}/api/v10{place}", json={"content": "late"}) as response,
         ):
-            return answer.status
+            return response.status
     except aiohttp.ClientError:
         return 0

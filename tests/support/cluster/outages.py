@@ -178,15 +178,15 @@ class ClusterGuild:
         region = None if is_owner else without.env["HEARTH_CLUSTER_REGION"]
         await self._insist("PATCH", f"/channels/{self._voice_channel}", rtc_region=region)
         pairs = zip((node for node in self.nodes if node is not without), self.people, strict=False)
-        people = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
+        users = [Client(node, who.id, who.token, name=who.name) for node, who in pairs]
         hosts = [node.host for node in self.nodes]
         async with AsyncExitStack() as stack:
             at = self.guild, self._voice_channel
-            callers = await stack.enter_async_context(run_call(*at, *people, stay=True))
+            callers = await stack.enter_async_context(run_call(*at, *users, stay=True))
             for who in self.people[len(self.nodes) :] if self.proxy else ():
-                person = Client(self.proxy, who.id, who.token, name=who.name)
+                user = Client(self.proxy, who.id, who.token, name=who.name)
                 callers.extend(
-                    await stack.enter_async_context(run_call(*at, person, kind=ReconnectingCaller))
+                    await stack.enter_async_context(run_call(*at, user, kind=ReconnectingCaller))
                 )
                 await wait_until(lambda: callers[-1].bot.state)
             # After the last failure, the room can still be about to leave the new leader.

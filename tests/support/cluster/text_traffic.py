@@ -67,15 +67,15 @@ class FailoverClient:
             try:
                 async with (
                     asyncio.timeout(REQUEST_TIMEOUT_S),
-                    http.request(method, url, **more) as answer,
+                    http.request(method, url, **more) as response,
                 ):
-                    body = await answer.json()
+                    body = await response.json()
             except (aiohttp.ClientError, TimeoutError) as error:
                 await self.move(error)
                 continue
-            if answer.status == 200:
+            if response.status == 200:
                 return body
-            assert answer.status == 503, (url, answer.status, body)
+            assert response.status == 503, (url, response.status, body)
             await self.move(body)
 
     async def history(self, http: aiohttp.ClientSession) -> list[tuple[str, str]]:
@@ -83,7 +83,7 @@ class FailoverClient:
         found: list[tuple[str, str]] = []
         query = {"limit": "100", "after": "0"}
         while page := await self.retry_request(http, "GET", params=query):
-            found += [(each["id"], each["content"]) for each in reversed(page)]
+            found += [(item["id"], item["content"]) for item in reversed(page)]
             query["after"] = page[0]["id"]
         return found
 
@@ -203,12 +203,12 @@ class Traffic:
 
     def pause_s(self, failed: Server) -> float:
         """Return the longest time without an answer or an event, for clients of other nodes."""
-        return _longest_s([each for each in self._staying if each.first is not failed])
+        return _longest_s([item for item in self._staying if item.first is not failed])
 
     def proxied_pauses_s(self) -> tuple[float, float]:
         """Return the same for all writers, and for all listeners, that use the proxy."""
         writers, listeners = (
-            [each for each in kind if each.first is self._proxy]
+            [item for item in kind if item.first is self._proxy]
             for kind in (self.writers, self.listeners)
         )
         return _longest_s(writers), _longest_s(listeners)
@@ -221,9 +221,9 @@ class Traffic:
 
     def __str__(self) -> str:
         return "\n".join(
-            f"{type(each).__name__} at {each.node.data.name}: {len(each.times)} messages,"
-            f" last failure {each.trouble}"
-            for each in (*self.writers, *self.listeners)
+            f"{type(item).__name__} at {item.node.data.name}: {len(item.times)} messages,"
+            f" last failure {item.trouble}"
+            for item in (*self.writers, *self.listeners)
         )
 
     async def _write(self, writer: FailoverClient, http: aiohttp.ClientSession) -> None:
@@ -231,9 +231,9 @@ class Traffic:
         while not self._over:
             content, sent = f"m{next(_numbers)}", time.monotonic()
             body = {"content": content, "nonce": content, "enforce_nonce": True}
-            made = await writer.retry_request(http, "POST", json=body)
+            created = await writer.retry_request(http, "POST", json=body)
             writer.times.append(time.monotonic())
-            self.posts.append(Post(made["id"], content, sent, writer.times[-1]))
+            self.posts.append(Post(created["id"], content, sent, writer.times[-1]))
             await asyncio.sleep(POST_INTERVAL_S)
 
     async def flows(self, without: Server | None = None) -> None:
@@ -241,10 +241,10 @@ class Traffic:
 
         If the node `without` is away, only clients count that stay at other nodes.
         """
-        others = [each for each in self._staying if each.first is not without]
+        others = [item for item in self._staying if item.first is not without]
         for kind in (self.writers, self.listeners):
-            counted = [each for each in kind if without is None or each in others]
-            due = [(each.times, len(each.times) + 2) for each in counted]
+            counted = [item for item in kind if without is None or item in others]
+            due = [(item.times, len(item.times) + 2) for item in counted]
             await wait_until(lambda due=due: all(len(times) >= least for times, least in due))
 
     def _check_history(self, history: list[tuple[str, str]]) -> None:
@@ -261,10 +261,12 @@ class Traffic:
         assert session.numbers == numbers, (
             f"{session.id}: {describe_difference(session.numbers, numbers)}"
         )
-        told = session.messages
-        starts = (at for at, p in enumerate(self.posts) if p.id in told or p.sent > session.begun)
-        due = [post.id for post in self.posts[next(starts, 0) :]][: len(told)]
-        assert told == due, f"session {session.id}: {describe_difference(told, due)}"
+        received = session.messages
+        starts = (
+            at for at, p in enumerate(self.posts) if p.id in received or p.sent > session.begun
+        )
+        due = [post.id for post in self.posts[next(starts, 0) :]][: len(received)]
+        assert received == due, f"session {session.id}: {describe_difference(received, due)}"
 
 
 def _longest_s(clients: Sequence[FailoverClient]) -> float:

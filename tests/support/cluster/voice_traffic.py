@@ -42,14 +42,14 @@ class Caller:
         while True:
             talking = asyncio.create_task(self._talk(self.bot))
             try:
-                told = await self.client.event("VOICE_SERVER_UPDATE", math.inf)
+                event = await self.client.event("VOICE_SERVER_UPDATE", math.inf)
             except TimeoutError:  # The gateway has closed.
                 return
             finally:
                 await _cancel(talking)
                 await self.bot.close()
             state, self.bot = self.bot.state, VoiceBot(self.client, self.bot.guild)
-            self.bot.state, self.bot.server = state, told
+            self.bot.state, self.bot.server = state, event
 
     async def stay(self, channel: int) -> None:
         """Like `run`, but log in and join again if the session ends, or sound does not return."""
@@ -133,11 +133,11 @@ class ReconnectingCaller(Caller):
         wish = {"token": self.client.token, "properties": {}}
         await gateway.send_json({"op": 6 if self._session else 2, "d": wish | self._session})
         while (frame := await gateway.receive()).type is aiohttp.WSMsgType.TEXT:
-            told = frame.json()
-            name, d = told.get("t"), told["d"]
-            if told["op"] == 7:
+            received = frame.json()
+            name, d = received.get("t"), received["d"]
+            if received["op"] == 7:
                 return
-            if told["op"] == 9:
+            if received["op"] == 9:
                 self._session = {}
                 self.returns += 1
                 await gateway.send_json({"op": 2, "d": wish})
@@ -153,7 +153,7 @@ class ReconnectingCaller(Caller):
                 self.bot.state, self.bot.server = self._state, d
                 self._talking = asyncio.create_task(self._connect(self.bot))
             if name:
-                self._session["seq"] = told["s"]
+                self._session["seq"] = received["s"]
 
     async def _join(self) -> None:
         assert self._gateway is not None
@@ -192,7 +192,7 @@ class ReconnectingCaller(Caller):
 
 
 def _last_number(bot: VoiceBot) -> int:
-    return max((each.get("seq", -1) for each in bot.told), default=-1)
+    return max((event.get("seq", -1) for event in bot.told), default=-1)
 
 
 async def wait_for_audio(callers: Sequence[Caller], *hosts: str) -> None:

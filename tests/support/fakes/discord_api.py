@@ -52,8 +52,8 @@ class DiscordApiError(Exception):
         self.status, self.body = status, {"message": message, "code": code, **more}
 
 
-def _id(each: Object) -> int:
-    return int(each["id"])
+def _id(item: Object) -> int:
+    return int(item["id"])
 
 
 @cache
@@ -149,7 +149,7 @@ class FakeDiscord:
 
     def misbehave(self, every: int = 7) -> None:
         """Fail one request in `every`, cycling through all faults."""
-        self.faults = cycle([each for fault in FAULTS for each in [None] * (every - 1) + [fault]])
+        self.faults = cycle([item for fault in FAULTS for item in [None] * (every - 1) + [fault]])
 
     def code_for(self, name: str, redirect_uri: str) -> str:
         """Return the code with which a user comes back from the login page."""
@@ -162,7 +162,7 @@ class FakeDiscord:
     def applications(self) -> tuple[web.Application, web.Application]:
         """Return the API and the file host."""
         api, files = web.Application(), web.Application()
-        for name, facts in sorted(FACTS["operations"].items(), key=lambda each: each[1]["path"]):
+        for name, facts in sorted(FACTS["operations"].items(), key=lambda item: item[1]["path"]):
             if hasattr(self, name):
                 path = f"/api/v10{facts['path']}"
                 api.router.add_route(facts["method"], path, partial(self._serve, name))
@@ -237,8 +237,8 @@ class FakeDiscord:
         headers["X-RateLimit-Scope"] = "global" if everywhere else "user" if over else "shared"
         if everywhere:
             headers["X-RateLimit-Global"] = "true"
-        more = {"retry_after": wait_s, "global": everywhere}
-        raise DiscordApiError(429, 0, "You are being rate limited.", **more)
+        extra = {"retry_after": wait_s, "global": everywhere}
+        raise DiscordApiError(429, 0, "You are being rate limited.", **extra)
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         self.requests["file"] += 1
@@ -284,8 +284,8 @@ class FakeDiscord:
             return web.json_response({"error": "invalid_grant"}, status=400)
         token = secrets.token_hex(12)
         self._bearers[f"Bearer {token}"] = user
-        more = {"expires_in": 604800, "refresh_token": secrets.token_hex(12), "scope": "identify"}
-        return web.json_response({"access_token": token, "token_type": "Bearer", **more})
+        extra = {"expires_in": 604800, "refresh_token": secrets.token_hex(12), "scope": "identify"}
+        return web.json_response({"access_token": token, "token_type": "Bearer", **extra})
 
     # The operations, by their names in the description
 
@@ -332,7 +332,7 @@ class FakeDiscord:
     def get_active_guild_threads(self) -> Object:
         self._require("")
         active = [t for t in self._threads(archived=False) if self._permissions(t) & bits("view")]
-        return build_object("ThreadsResponse", threads=[self._shown(each) for each in active])
+        return build_object("ThreadsResponse", threads=[self._shown(thread) for thread in active])
 
     def list_public_archived_threads(self, channel_id: str, **query: Any) -> Object:
         return self._archived(self._channel(channel_id, "history"), (10, 11), **query)
@@ -373,17 +373,17 @@ class FakeDiscord:
         else:
             start = bisect_right(history, after, key=_id)
             page = history[start : start + limit]
-        return [self._message(channel_id, each) for each in reversed(page)]
+        return [self._message(channel_id, item) for item in reversed(page)]
 
     def list_pins(self, channel_id: str, before: str = "9", limit: int = 50) -> Object:
         self._channel(channel_id, "history")
-        pinned = [each for each in self.community.messages[channel_id] if each.get("pinned")]
+        pinned = [item for item in self.community.messages[channel_id] if item.get("pinned")]
         items = [
             {
-                "pinned_at": timestamp_of(each["id"], 1000),
-                "message": self._message(channel_id, each),
+                "pinned_at": timestamp_of(item["id"], 1000),
+                "message": self._message(channel_id, item),
             }
-            for each in reversed(pinned)
+            for item in reversed(pinned)
         ]
         items = [item for item in items if item["pinned_at"] < before]
         return {"items": items[:limit], "has_more": len(items) > limit}
@@ -419,7 +419,7 @@ class FakeDiscord:
                 "retry_after": 2,
             }
         readable = [c for c in self._channels.values() if self._permissions(c) & bits("history")]
-        total = sum(len(self.community.messages[each["id"]]) for each in readable)
+        total = sum(len(self.community.messages[item["id"]]) for item in readable)
         return build_object("GuildSearchResponse", total_results=total)
 
     def create_dm(self, body: Object) -> Object:
@@ -474,7 +474,7 @@ class FakeDiscord:
             granted = self._permissions(self._channels[channel["parent_id"]])
             return granted if channel["type"] != 12 or granted & bits("manage_threads") else 0
         rules = {overwrite["id"]: overwrite for overwrite in channel["permission_overwrites"]}
-        for rule in filter(None, (rules.get(each["id"]) for each in (*roles, self.bot))):
+        for rule in filter(None, (rules.get(item["id"]) for item in (*roles, self.bot))):
             granted = granted & ~int(rule["deny"]) | int(rule["allow"])
         return granted if granted & bits("view") else 0
 
@@ -514,7 +514,7 @@ class FakeDiscord:
 
         found = [t for t in self._threads(archived=True) if t["parent_id"] == channel["id"]]
         found = [t for t in found if t["type"] in kinds and closed(t) < before]
-        page = [self._shown(each) for each in sorted(found, key=closed, reverse=True)[:limit]]
+        page = [self._shown(item) for item in sorted(found, key=closed, reverse=True)[:limit]]
         return build_object("ThreadsResponse", threads=page, has_more=len(found) > limit)
 
     def _message(self, channel_id: str, message: Object) -> Object:
@@ -595,7 +595,7 @@ async def fake_discord(
 ) -> AsyncIterator[FakeDiscord]:
     """Serve a community on two ports of this machine, in the current event loop."""
     discord = FakeDiscord(community or sample())
-    runners = [web.AppRunner(each, access_log=None) for each in discord.applications()]
+    runners = [web.AppRunner(item, access_log=None) for item in discord.applications()]
     try:
         for runner, number in zip(runners, (port, port and port + 1), strict=True):
             await runner.setup()

@@ -131,13 +131,13 @@ class PushService:
         socket = web.WebSocketResponse(protocols=("push-notification",))
         await socket.prepare(request)
         async for message in socket:
-            told = json.loads(message.data)
-            kind, channel = told.get("messageType"), told.get("channelID", "")
+            result = json.loads(message.data)
+            kind, channel = result.get("messageType"), result.get("channelID", "")
             answer: dict[str, Any] = {"messageType": kind, "channelID": channel, "status": 200}
-            if not told:
+            if not result:
                 answer = {}  # A ping.
             elif kind == "hello":
-                uaid = told.get("uaid") or uuid.uuid4().hex
+                uaid = result.get("uaid") or uuid.uuid4().hex
                 answer = {"messageType": "hello", "uaid": uaid, "status": 200}
                 answer |= {"use_webpush": True, "broadcasts": {}}
             elif kind == "register":
@@ -147,7 +147,7 @@ class PushService:
                 self.channels.pop(channel, None)
             else:
                 if kind in ("ack", "nack"):
-                    self.acks.put_nowait(told)
+                    self.acks.put_nowait(result)
                 continue
             await socket.send_json(answer)
         return socket
@@ -182,10 +182,10 @@ class FakeFcm:
 
     async def _token(self, request: web.Request) -> web.Response:
         form = await request.post()
-        said, _, signature = str(form["assertion"]).rpartition(".")
+        reported, _, signature = str(form["assertion"]).rpartition(".")
         public = self._key.public_key()
-        public.verify(b64url_decode(signature), said.encode(), padding.PKCS1v15(), SHA256())
-        head, claims = (json.loads(b64url_decode(part)) for part in said.split("."))
+        public.verify(b64url_decode(signature), reported.encode(), padding.PKCS1v15(), SHA256())
+        head, claims = (json.loads(b64url_decode(part)) for part in reported.split("."))
         assert head["alg"] == "RS256"
         assert (claims["iss"], claims["scope"]) == ("push@den.example", self.SCOPE)
         assert claims["aud"] == str(request.url)

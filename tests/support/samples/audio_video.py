@@ -8,11 +8,11 @@ import wave
 def wav(seconds: float = 1.5, rate: int = 8000) -> bytes:
     """Return silence as WAV."""
     out = io.BytesIO()
-    with wave.open(out, "wb") as made:
-        made.setnchannels(1)
-        made.setsampwidth(2)
-        made.setframerate(rate)
-        made.writeframes(bytes(2 * int(seconds * rate)))
+    with wave.open(out, "wb") as created:
+        created.setnchannels(1)
+        created.setsampwidth(2)
+        created.setframerate(rate)
+        created.writeframes(bytes(2 * int(seconds * rate)))
     return out.getvalue()
 
 

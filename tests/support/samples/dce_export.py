@@ -111,9 +111,9 @@ def write_channel(path: Path, channel: Data, messages: Iterable[Data], **head: A
     count = 0
     with path.open("w", encoding="utf-8") as out:
         out.write(_indented(start).removesuffix("\n}") + ',\n  "messages": [')
-        for count, each in enumerate(messages, 1):
+        for count, item in enumerate(messages, 1):
             out.write(",\n    " if count > 1 else "\n    ")
-            out.write(_indented(each).replace("\n", "\n    "))
+            out.write(_indented(item).replace("\n", "\n    "))
         out.write(f'\n  ],\n  "messageCount": {count}\n}}')
     return path
 
@@ -150,21 +150,21 @@ def write_export(
     def said(channel_id: int, number: int, count: int) -> Iterator[Data]:
         for place in range(count):
             id, text = id_at(place) + number, " ".join(rng.choices(words, k=rng.randrange(1, 24)))
-            each, other, luck = (
+            item, other, luck = (
                 message(id, rng.choice(authors), text),
                 rng.choice(authors),
                 rng.random(),
             )
             if luck < 0.1 and place:
                 before = {"messageId": str(id_at(place - 1) + number), "channelId": str(channel_id)}
-                each |= {"type": "Reply", "reference": before | {"guildId": str(GUILD_ID)}}
+                item |= {"type": "Reply", "reference": before | {"guildId": str(GUILD_ID)}}
             elif luck < 0.15:
-                each |= {"content": f"<@{other['id']}> {text}", "mentions": [other]}
+                item |= {"content": f"<@{other['id']}> {text}", "mentions": [other]}
             elif luck < 0.2:
-                each["reactions"] = [{"emoji": emoji("👍"), "count": 1, "users": [other]}]
+                item["reactions"] = [{"emoji": emoji("👍"), "count": 1, "users": [other]}]
             if file_every and place % file_every == 0:
-                each["attachments"] = [attachment(id + 1000, image)]
-            yield each
+                item["attachments"] = [attachment(id + 1000, image)]
+            yield item
 
     counts: dict[int, int] = {}
     for number in range(channels):

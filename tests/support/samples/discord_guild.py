@@ -216,8 +216,8 @@ class _Builder:
             )
 
     def add_people(self, more: int) -> None:
-        people = USERS | {f"guest{number}": "member" for number in range(more)}
-        for name, roles in (people | {"importer": "importer", "hal": None, "ivy": None}).items():
+        users = USERS | {f"guest{number}": "member" for number in range(more)}
+        for name, roles in (users | {"importer": "importer", "hal": None, "ivy": None}).items():
             id = self.new_id()
             user = self.it.users[name] = build_object(
                 "UserResponse", id=id, username=name, discriminator="0", global_name=name.title()
@@ -229,7 +229,7 @@ class _Builder:
                     "GuildMemberResponse",
                     user=user,
                     nick="Bobby" if name == "bob" else None,
-                    roles=[self.it.roles[each]["id"] for each in roles.split()],
+                    roles=[self.it.roles[part]["id"] for part in roles.split()],
                     joined_at=timestamp_of(id),
                 )
         self.it.users["importer"]["bot"] = True
@@ -291,8 +291,8 @@ class _Builder:
             available=True,
             guild_id=self.guild_id,
         )
-        for each in emojis:
-            self.it.files[f"/emojis/{each['id']}.{'gif' if each['animated'] else 'png'}"] = None
+        for emoji in emojis:
+            self.it.files[f"/emojis/{emoji['id']}.{'gif' if emoji['animated'] else 'png'}"] = None
         self.it.files[f"/stickers/{sticker['id']}.png"] = None
         self.it.guild = build_object(
             "GuildWithCountsResponse",

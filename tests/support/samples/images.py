@@ -28,9 +28,9 @@ def noise(width: int, height: int) -> bytes:
 
 def animation(kind: str = "gif", frames: int = 3, width: int = 24, height: int = 16) -> bytes:
     """Return an animation of a few different frames."""
-    made = [Image.new("RGB", (width, height), (80 * i, 20, 250 - 80 * i)) for i in range(frames)]
+    created = [Image.new("RGB", (width, height), (80 * i, 20, 250 - 80 * i)) for i in range(frames)]
     out = BytesIO()
-    made[0].save(out, kind, save_all=True, append_images=made[1:], duration=70, loop=0)
+    created[0].save(out, kind, save_all=True, append_images=created[1:], duration=70, loop=0)
     return out.getvalue()
 
 
@@ -40,8 +40,8 @@ def photograph(kind: str = "jpeg", orientation: int = 1) -> bytes:
     exif[0x0112] = orientation
     exif[0x013B] = SECRET.decode()
     exif.get_ifd(GPS_IFD)[1] = "N"
-    more: dict[str, Any] = {"comment": SECRET} if kind == "jpeg" else {}
-    return still(kind, exif=exif.tobytes(), **more)
+    extra: dict[str, Any] = {"comment": SECRET} if kind == "jpeg" else {}
+    return still(kind, exif=exif.tobytes(), **extra)
 
 
 def phone_photo(orientation: int = 6, width: int = 400, height: int = 300) -> bytes:

@@ -111,8 +111,8 @@ def _command(folder: Path) -> list[str]:
         "java", "-Xms384M", "-Xmx768M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto", "-XX:-UsePerfData",
         "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
-        *(f"--add-exports={each}=ALL-UNNAMED" for each in _EXPORTS.split()),
-        *(f"--add-opens={each}=ALL-UNNAMED" for each in _OPENS.split()),
+        *(f"--add-exports={part}=ALL-UNNAMED" for part in _EXPORTS.split()),
+        *(f"--add-opens={part}=ALL-UNNAMED" for part in _OPENS.split()),
         f"-javaagent:{PROGRAMS}/jamm-0.4.0.jar",
         *(f"-D{name}={value}" for name, value in properties.items()),
         "-cp", f"{folder}:{PROGRAMS}/*", "org.apache.cassandra.service.CassandraDaemon",
@@ -183,20 +183,20 @@ def port() -> int:
     atexit.register(users.close)
     with (FOLDER / "start").open("w") as start:
         fcntl.flock(start, fcntl.LOCK_EX)
-        told, failure = FOLDER / "port", FOLDER / "failure"
-        if told.exists() and is_listening(int(told.read_text())):
-            return int(told.read_text())
-        told.unlink(missing_ok=True)
+        received, failure = FOLDER / "port", FOLDER / "failure"
+        if received.exists() and is_listening(int(received.read_text())):
+            return int(received.read_text())
+        received.unlink(missing_ok=True)
         failure.unlink(missing_ok=True)
         # The watchdog outlives this process.
         command = ["setsid", "--fork", sys.executable, "-m", "tests.support.services.cassandra"]
         subprocess.run(command, cwd=ROOT, check=True)
         end = time.monotonic() + START_TIMEOUT_S
-        while not told.exists():
+        while not received.exists():
             assert not failure.exists(), failure.read_text()
             assert time.monotonic() < end, "Cassandra does not start"
             time.sleep(0.1)
-        return int(told.read_text())
+        return int(received.read_text())
 
 
 @cache
@@ -206,8 +206,10 @@ def shared_connection() -> "CassandraConnection":
     from hearth.store.cassandra.connection import CassandraConnection
     from hearth.store.cassandra.url import KeyspaceLocation
 
-    made = CassandraConnection(KeyspaceLocation(("127.0.0.1",), f"t{secrets.token_hex(6)}", port()))
-    made.execute_ddl(
+    created = CassandraConnection(
+        KeyspaceLocation(("127.0.0.1",), f"t{secrets.token_hex(6)}", port())
+    )
+    created.execute_ddl(
         "CREATE KEYSPACE {} WITH replication ="
         " {{'class': 'SimpleStrategy', 'replication_factor': 1}}"
     )
@@ -215,11 +217,11 @@ def shared_connection() -> "CassandraConnection":
     def drop() -> None:
         # Other test processes can use the server for hours, and each keyspace takes memory there.
         with suppress(StorageUnavailableError):
-            made.execute_ddl("DROP KEYSPACE {}")
-        made.close()
+            created.execute_ddl("DROP KEYSPACE {}")
+        created.close()
 
     atexit.register(drop)
-    return made
+    return created
 
 
 def address() -> str:

@@ -97,8 +97,8 @@ def _wait_ready(port: int, log: Path) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asking:
         asking.settimeout(0.2)
         while time.monotonic() < until:
-            asked = stun.Message(stun.Method.BINDING, stun.Class.REQUEST)
-            asking.sendto(bytes(asked), ("127.0.0.1", port))
+            requested = stun.Message(stun.Method.BINDING, stun.Class.REQUEST)
+            asking.sendto(bytes(requested), ("127.0.0.1", port))
             try:
                 asking.recv(2048)
             except OSError:

@@ -53,9 +53,9 @@ class OidcProvider:
         """Log in as a user does, and return what their client then sends to Hearth."""
         async with (
             aiohttp.ClientSession() as http,
-            http.post(started["url"], data={"sub": subject}, allow_redirects=False) as answer,
+            http.post(started["url"], data={"sub": subject}, allow_redirects=False) as response,
         ):
-            back = URL(answer.headers["Location"])
+            back = URL(response.headers["Location"])
         assert str(back.with_query(None)) == started["redirect_uri"]
         return {"ticket": started["ticket"], "provider": back.name, **back.query}
 
@@ -106,12 +106,12 @@ class OidcProvider:
 def provider() -> Iterator[OidcProvider]:
     """Run a provider in a thread."""
     with patch.dict(os.environ, AUTHLIB_INSECURE_TRANSPORT="1"):  # It has no certificate.
-        made = OidcProvider()
-        thread = Thread(target=made.server.serve_forever, args=(0.05,))
+        created = OidcProvider()
+        thread = Thread(target=created.server.serve_forever, args=(0.05,))
         thread.start()
         try:
-            yield made
+            yield created
         finally:
-            made.server.shutdown()
+            created.server.shutdown()
             thread.join()
-            made.server.server_close()
+            created.server.server_close()

@@ -44,7 +44,7 @@ def patch_config(recipe: str, *changes: tuple[str, str]) -> str:
 def _upstream(role: str, servers: Sequence[Server]) -> tuple[str, str]:
     """Return the change that names all servers with a role in an upstream of nginx."""
     able = [server for server in servers if role in server.env.get("HEARTH_CLUSTER_ROLES", role)]
-    lines = "".join(rf"server {each.host}:{each.port}\2" for each in able)
+    lines = "".join(rf"server {item.host}:{item.port}\2" for item in able)
     return rf"(?s)(upstream hearth_{role} .*?)server 127\.0\.0\.1:8080(.*?;)", rf"\1{lines}"
 
 
@@ -127,18 +127,18 @@ class Proxy:
         self.server = servers[0]
         self._sockets: list[socket.socket] = []
         self.port = port or reserve_port()
-        made = {"certificate": "", "key": ""}
+        created = {"certificate": "", "key": ""}
         if tls:
             done = hearth("admin", "--data", folder / "certificates", "cert", "--json")
-            made = json.loads(done.stdout)
-            self.authority: str = made["ca"]
+            created = json.loads(done.stdout)
+            self.authority: str = created["ca"]
             self.trust = ssl.create_default_context(cafile=self.authority)
-        command = recipe(folder, servers, self.port, made["certificate"], made["key"])
+        command = recipe(folder, servers, self.port, created["certificate"], created["key"])
         command[0] = program(recipe)
         env = {**os.environ, "XDG_DATA_HOME": str(folder), "XDG_CONFIG_HOME": str(folder)}
         log = self.log = folder / f"{recipe.__name__}.log"
-        with log.open("wb") as told:
-            self.process = subprocess.Popen(command, stdout=told, stderr=told, env=env)
+        with log.open("wb") as received:
+            self.process = subprocess.Popen(command, stdout=received, stderr=received, env=env)
         while True:
             try:
                 socket.create_connection(("127.0.0.1", self.port)).close()
@@ -165,9 +165,9 @@ class Proxy:
 
     async def hang_up(self) -> None:
         """End the connections of closed clients. The end of TLS could outlast the event loop."""
-        for each in self._sockets:
+        for item in self._sockets:
             with suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
+                item.shutdown(socket.SHUT_RDWR)
         await wait_until(lambda: all(socket.fileno() < 0 for socket in self._sockets))
 
     def stop(self) -> None:

@@ -85,9 +85,9 @@ class SeaweedServer:
         """Set the rule that a remedy of `hearth doctor files` names."""
         (rule,) = json.loads(advice.split("'")[1])["CORSRules"]
         fields = "".join(
-            f"<Allowed{name}>{each}</Allowed{name}>"
+            f"<Allowed{name}>{item}</Allowed{name}>"
             for name in ("Origin", "Method", "Header")
-            for each in rule[f"Allowed{name}s"]
+            for item in rule[f"Allowed{name}s"]
         )
         text = f"<CORSConfiguration><CORSRule>{fields}</CORSRule></CORSConfiguration>"
         self._put(f"/{place.bucket}", {"cors": ""}, text)

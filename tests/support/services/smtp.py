@@ -63,8 +63,8 @@ class Mailbox:
 
     async def next(self, subject: str) -> EmailMessage:
         """Wait for an email whose subject has this text, and take it out."""
-        await wait_until(lambda: any(subject in letter["Subject"] for letter in self.letters))
-        found = next(letter for letter in self.letters if subject in letter["Subject"])
+        await wait_until(lambda: any(subject in email["Subject"] for email in self.letters))
+        found = next(email for email in self.letters if subject in email["Subject"])
         self.letters.remove(found)
         return found
 
@@ -87,13 +87,13 @@ def link_in(letter: EmailMessage) -> str:
 async def mailbox(port: int = 0, **more: Any) -> AsyncGenerator[Mailbox]:
     """Run a mail server in this event loop."""
     box = Mailbox()
-    made = await asyncio.get_running_loop().create_server(
+    created = await asyncio.get_running_loop().create_server(
         lambda: SMTP(box, hostname="mail.test", authenticator=box.authenticate, **more),
         "127.0.0.1",
         port,
     )
-    box.port = made.sockets[0].getsockname()[1]
+    box.port = created.sockets[0].getsockname()[1]
     try:
         yield box
     finally:
-        made.close()
+        created.close()

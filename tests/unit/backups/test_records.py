@@ -39,7 +39,7 @@ def nights(count: int) -> list[BackupRecord]:
 
 
 def test_two_years_leave_days_weeks_and_months() -> None:
-    assert [f"{each.made_at:%m-%d}" for each in nights(730)] == [
+    assert [f"{item.made_at:%m-%d}" for item in nights(730)] == [
         *("01-31", "02-28", "03-31", "04-30", "05-31", "06-30", "07-31", "08-31", "09-30"),
         *("10-31", "11-30", "12-12", "12-19", *(f"12-{day}" for day in range(25, 32))),
     ]
@@ -118,5 +118,5 @@ def test_wrong_settings_are_explained_without_secrets(key: str, value: str, said
 )
 def test_the_doctor_judges_ages(records: list[BackupRecord], day: int, states: list[str]) -> None:
     found = evaluate_backups(BackupsConfig(place="/b"), records, START.timestamp() + day * 86_400)
-    assert [each.state for each in found] == states
-    assert all(each.todo for each in found if each.state != "ok")
+    assert [item.state for item in found] == states
+    assert all(item.todo for item in found if item.state != "ok")

@@ -119,8 +119,8 @@ def test_the_unusual_values_of_libraries_are_accepted() -> None:
     nothing = dict.fromkeys(("options", "contexts", "name_localizations", "nsfw", "type", "id"))
     unused = {"choices": [], "options": [], "channel_types": [], "autocomplete": False}
     unused |= {"required": False, "min_value": None, "name_localizations": {"de": None}}
-    more = {"default_permission": True, "integration_types": [], "dm_permission": None}
-    assert built(named(**nothing, **more)) == built(named())
+    extra = {"default_permission": True, "integration_types": [], "dm_permission": None}
+    assert built(named(**nothing, **extra)) == built(named())
     option = named(type=4, max_value=6.0, min_length=0, **unused)
     shown = msgspec.to_builtins(command_object(built(having(option))))
     assert json.dumps(shown["options"]) == json.dumps([{"type": 4, **named(), "max_value": 6}])
@@ -172,7 +172,7 @@ def checked(values: dict[str, Any], focused: str | None = None) -> ParsedArgumen
 
 def values_of(arguments: ParsedArguments) -> dict[str, Any]:
     inner = msgspec.to_builtins(arguments.options)[0]["options"][0]["options"]
-    return {each["name"]: each["value"] for each in inner}
+    return {item["name"]: item["value"] for item in inner}
 
 
 def test_values_get_the_type_of_their_option() -> None:

@@ -63,7 +63,7 @@ def wrong(call: Callable[..., object], *args: Any, **more: Any) -> dict[str, str
 
 
 def marked(*values: str) -> list[Json]:
-    return [each | {"default": True} for each in options(*values)]
+    return [item | {"default": True} for item in options(*values)]
 
 
 IN_A_ROW: list[tuple[Json, str, str]] = [
@@ -171,7 +171,7 @@ def test_a_sender_without_interactions_has_links_and_layout_only() -> None:
 
 def test_numbers_follow_the_order_and_skip_those_that_are_taken() -> None:
     shown = msgspec.json.decode(stored(container(section(button(id=2), text(id=0))), text(id=4)))
-    found = [(each["type"], each["id"]) for _, each in walk_stored(shown)]
+    found = [(item["type"], item["id"]) for _, item in walk_stored(shown)]
     assert found == [(17, 1), (9, 3), (10, 5), (2, 2), (10, 4)]
 
 
@@ -260,7 +260,7 @@ def test_only_offered_values_pass(kind: int, name: str, values: Any, path: str) 
 
 
 def submit(form: Json, *inputs: Json) -> Any:
-    parts = decode(SubmittedParts, encode([{"type": 18, "component": each} for each in inputs]))
+    parts = decode(SubmittedParts, encode([{"type": 18, "component": item} for item in inputs]))
     return validate_modal_submission(form, parts, OFFERED)
 
 

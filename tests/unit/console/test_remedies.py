@@ -58,11 +58,11 @@ def test_each_check_has_a_remedy() -> None:
 def test_the_server_gives_each_advice_with_its_own_button() -> None:
     advice = re.findall(r'\{ advice: "(\w+)"', (PAGES / "server/remedies.ts").read_text())
     assert {"", *advice} == set(get_args(get_type_hints(Finding)["advice"]))
-    checks = "".join(each.read_text() for each in (ROOT / "hearth/commands/doctor").glob("*.py"))
-    assert [each for each in advice if not re.search(f'advice=.*"{each}"', checks)] == []
+    checks = "".join(item.read_text() for item in (ROOT / "hearth/commands/doctor").glob("*.py"))
+    assert [item for item in advice if not re.search(f'advice=.*"{item}"', checks)] == []
 
 
 def test_each_setting_has_a_field() -> None:
-    forms = "".join(each.read_text() for each in (PAGES / "server").glob("*.tsx"))
+    forms = "".join(path.read_text() for path in (PAGES / "server").glob("*.tsx"))
     forms += (PAGES / "server" / "places.ts").read_text()
     assert [name for name in EDITABLE_SETTINGS if f'"{name}"' not in forms] == []

@@ -37,7 +37,7 @@ def test_the_console_chooses_no_file_no_signing_key_and_not_its_own_listener() -
     assert not closed & {*EDITABLE_SETTINGS}
     # These two are hidden in errors only because users paste secrets into them by mistake.
     shown = {"updates.url", "backups.public_keys"}
-    assert {".".join(each) for each in SECRET_SETTINGS} & {*EDITABLE_SETTINGS} - shown == {
+    assert {".".join(item) for item in SECRET_SETTINGS} & {*EDITABLE_SETTINGS} - shown == {
         *WRITE_ONLY_SETTINGS
     }
 
@@ -81,7 +81,7 @@ def test_a_command_that_reads_them_creates_no_database(tmp_path: Path) -> None:
     (tmp_path / "key").write_bytes(bytes(32))
     config = load(None, {}, {"server.data": str(tmp_path)})
     assert load_stored_settings(config) == config
-    assert [each.name for each in tmp_path.iterdir()] == ["key"]
+    assert [path.name for path in tmp_path.iterdir()] == ["key"]
 
 
 def test_statistics_of_many_weeks_take_bounded_space() -> None:
@@ -98,7 +98,7 @@ def test_minutes_join_their_period_and_gaps_stay() -> None:
     history = StatisticsHistory()
     history.add(MINUTE, 6030)
     history.add(replace(MINUTE, online=7, free_bytes=3), 6210)
-    assert [each.at_s for each in history.series(60, 6300)] == [6000, 6180]
+    assert [item.at_s for item in history.series(60, 6300)] == [6000, 6180]
     (both,) = history.series(600, 6300)
     assert (both.minutes, both.online, both.messages, both.free_bytes) == (2, 7, 4, 3)
     assert history.series(60, 6300 + 3600) == history.series(60, 5000) == []

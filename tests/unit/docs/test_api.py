@@ -48,13 +48,13 @@ def needs(operation: Operation) -> str:
 def rows(operations: Iterable[Operation], columns: list[str]) -> str:
     """Return a table of operations with these columns."""
     show = {
-        "operation": lambda each: f"`{each.name}`",
-        "request": lambda each: f"`{each.method} {each.path}`",
-        "opcode": lambda each: str(each.op),
+        "operation": lambda item: f"`{item.name}`",
+        "request": lambda item: f"`{item.method} {item.path}`",
+        "opcode": lambda item: str(item.op),
         "callers": describe_callers,
         "permission": needs,
         "limit": rate,
-        "description": lambda each: each.summary,
+        "description": lambda item: item.summary,
     }
     lines = [f"| {' | '.join(columns).title()} |", f"|{'---|' * len(columns)}"]
     lines += [
@@ -68,11 +68,11 @@ def page() -> str:
     operations = list(OPERATIONS.values())
     http = sorted(
         (operation for operation in operations if operation.path),
-        key=lambda each: (each.path, each.method),
+        key=lambda item: (item.path, item.method),
     )
     commands = sorted(
         (operation for operation in operations if operation.op is not None),
-        key=lambda each: each.op or 0,
+        key=lambda item: item.op or 0,
     )
     parts = [INTRODUCTION, "## Routes under `/api/v10`\n"]
     columns = ["request", "operation", "callers", "permission", "limit", "description"]

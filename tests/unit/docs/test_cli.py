@@ -16,8 +16,8 @@ def commands(command: click.Command, path: tuple[str, ...]) -> Iterator[tuple[st
     """Return every command and group below `command`, by its full name."""
     yield " ".join(path), command
     if isinstance(command, click.Group):
-        for name, each in command.commands.items():
-            yield from commands(each, (*path, name))
+        for name, item in command.commands.items():
+            yield from commands(item, (*path, name))
 
 
 COMMANDS = dict(commands(main, ("hearth",)))

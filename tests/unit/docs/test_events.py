@@ -73,9 +73,9 @@ def test_the_docs_have_the_events_of_the_gateway_itself() -> None:
     text = DOCS.read_text()
     folder = Path(hearth.net.gateway.__file__).parent
     source = "".join(path.read_text() for path in folder.rglob("*.py"))
-    made = set(re.findall(r'Payload\.from_json\(\s*"([A-Z_]+)"', source))
-    assert made >= {"READY", "RESUMED", "GUILD_CREATE", "GUILD_MEMBERS_CHUNK", "RATE_LIMITED"}
-    for name in made:
+    created = set(re.findall(r'Payload\.from_json\(\s*"([A-Z_]+)"', source))
+    assert created >= {"READY", "RESUMED", "GUILD_CREATE", "GUILD_MEMBERS_CHUNK", "RATE_LIMITED"}
+    for name in created:
         assert f"`{name}`" in text, name
 
 

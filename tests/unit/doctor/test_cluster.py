@@ -26,16 +26,16 @@ def last_with(**change: Any) -> list[NodeStatus]:
 def test_a_node_without_jobs_need_not_be_able_to_take_over() -> None:
     *others, last = last_with(roles=("gateway",))
     found = evaluate_cluster(replace(WELL, nodes=[*others, replace(last, able=False)]), ADDRESSES)
-    assert {each.state for each in found} == {"ok"}
+    assert {item.state for item in found} == {"ok"}
 
 
 def test_missing_and_single_roles_are_named() -> None:
     roles = [("rest", "jobs", "voice"), ("rest", "jobs"), ("rest",)]
-    nodes = [replace(NODES[i], work=replace(WORK, roles=each)) for i, each in enumerate(roles)]
+    nodes = [replace(NODES[i], work=replace(WORK, roles=item)) for i, item in enumerate(roles)]
     assert [
-        (each.state, each.text)
-        for each in evaluate_cluster(replace(WELL, nodes=nodes), ())
-        if each.todo
+        (item.state, item.text)
+        for item in evaluate_cluster(replace(WELL, nodes=nodes), ())
+        if item.todo
     ] == [
         ("trouble", "No node has the role gateway: clients cannot connect."),
         ("warning", "Only one node has the role voice. If it fails, nobody can talk in calls."),
@@ -44,8 +44,8 @@ def test_missing_and_single_roles_are_named() -> None:
 
 def test_a_cluster_without_problems_needs_nothing() -> None:
     found = evaluate_cluster(WELL, ADDRESSES)
-    assert {each.state for each in found} == {"ok"}
-    assert not any(each.todo for each in found)
+    assert {item.state for item in found} == {"ok"}
+    assert not any(item.todo for item in found)
 
 
 @pytest.mark.parametrize(
@@ -82,9 +82,9 @@ def test_each_problem_has_a_remedy(
     change: dict[str, Any], subject: str, state: str, todo: str
 ) -> None:
     [found] = [
-        each
-        for each in evaluate_cluster(replace(WELL, **change), ADDRESSES)
-        if each.subject == subject
+        finding
+        for finding in evaluate_cluster(replace(WELL, **change), ADDRESSES)
+        if finding.subject == subject
     ]
     assert found.state == state
     assert todo in found.todo

@@ -85,7 +85,7 @@ def test_the_stun_server_reports_the_public_address() -> None:
 def test_each_route_is_reported() -> None:
     near, far = MediaRoute("udp", "10.0.0.7", 1), MediaRoute("tcp", "2001:db8::7", 2)
     found = check_routes([(near, 1.5), (near, "no answer came"), (far, "no route")], {"10.0.0.7"})
-    assert [each.state for each in found] == ["ok", "trouble", "warning"]
+    assert [item.state for item in found] == ["ok", "trouble", "warning"]
     assert "TCP [2001:db8::7]:2 does not answer from here: no route." in found[2].text
 
 
@@ -102,7 +102,7 @@ def certified(folder: Path, begins: int, ends: int, *names: str) -> Config:
     """Return settings with a self-signed certificate that ends after this many days."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "test")])
-    made = (
+    created = (
         x509.CertificateBuilder(name, name, key.public_key(), 7)
         .not_valid_before(NOW + timedelta(days=begins))
         .not_valid_after(NOW + timedelta(days=ends))
@@ -110,7 +110,7 @@ def certified(folder: Path, begins: int, ends: int, *names: str) -> Config:
         .sign(key, hashes.SHA256())
     )
     file = folder / "certificate.pem"
-    file.write_bytes(made.public_bytes(serialization.Encoding.PEM))
+    file.write_bytes(created.public_bytes(serialization.Encoding.PEM))
     http = HttpConfig(public_url="https://chat.example.org")
     return Config(http=http, tls=TlsConfig(certificate=file, key=file))
 
@@ -132,7 +132,7 @@ def test_certificates_are_checked(
 ) -> None:
     """The last warning says that the certificate is self-signed."""
     found = check_certificate(certified(tmp_path, begins, ends, name), NOW.timestamp())
-    assert [each.state for each in found] == states
+    assert [item.state for item in found] == states
     assert "does not trust" in found[-1].text
 
 
@@ -147,7 +147,7 @@ def test_certificates_are_checked(
     ],
 )
 def test_a_missing_certificate_is_reported(http: HttpConfig, state: str) -> None:
-    assert [each.state for each in check_certificate(Config(http=http), 0)] == [state]
+    assert [finding.state for finding in check_certificate(Config(http=http), 0)] == [state]
 
 
 def test_unreadable_certificate_files_are_reported(tmp_path: Path) -> None:

@@ -31,10 +31,10 @@ def test_a_domain_with_https_is_a_contact(url: str, contact: str | None) -> None
 
 
 def test_missing_https_and_contact_are_reported() -> None:
-    assert [each.state for each in check_https(load(None, {}))] == ["warning"]
+    assert [finding.state for finding in check_https(load(None, {}))] == ["warning"]
     assert check_https(load(None, {"HEARTH_HTTP_PUBLIC_URL": "https://chat.example.org"})) == []
-    assert [each.state for each in check_contact(None)] == ["warning"]
-    assert [each.state for each in check_contact("mailto:ann@example.org")] == ["ok"]
+    assert [finding.state for finding in check_contact(None)] == ["warning"]
+    assert [finding.state for finding in check_contact("mailto:ann@example.org")] == ["ok"]
 
 
 def test_a_wrong_service_account_is_reported(tmp_path: Path) -> None:
@@ -56,9 +56,9 @@ def test_a_wrong_service_account_is_reported(tmp_path: Path) -> None:
 
 
 def test_each_result_says_what_to_do() -> None:
-    assert [each.state for each in check_devices("ann", [])] == ["trouble"]
+    assert [item.state for item in check_devices("ann", [])] == ["trouble"]
     base = {"name": "phone", "provider": "gcm", "reason": "No."}
     results = ("sent", "gone", "later", "refused")
     found = check_devices("ann", [{**base, "result": result} for result in results])
-    assert [each.state for each in found] == ["ok", "trouble", "trouble", "trouble"]
-    assert len({each.todo for each in found}) == 4
+    assert [item.state for item in found] == ["ok", "trouble", "trouble", "trouble"]
+    assert len({item.todo for item in found}) == 4

@@ -28,7 +28,7 @@ def test_the_disk_is_judged(
     total: int, free: int, files: int, flag: int, expected: list[tuple[str, str]]
 ) -> None:
     disk = os.statvfs_result((MB, MB, total, free, free, 9000, files, files, flag, 255))
-    assert [each[:2] for each in evaluate_disk(Path("/data"), disk, 200 * MB)] == expected
+    assert [item[:2] for item in evaluate_disk(Path("/data"), disk, 200 * MB)] == expected
 
 
 def test_a_nearly_full_message_log_is_a_warning() -> None:
@@ -40,7 +40,7 @@ def test_memory_counts_the_limit_of_the_service(tmp_path: Path) -> None:
     def states(name: str, text: str) -> list[str]:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
-        return [each.state for each in evaluate_memory(tmp_path, 7)]
+        return [item.state for item in evaluate_memory(tmp_path, 7)]
 
     group = "sys/fs/cgroup/system.slice"
     assert states("proc/7/cgroup", "0::/system.slice/hearth.service\n") == ["warning"]

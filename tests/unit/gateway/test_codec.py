@@ -148,19 +148,19 @@ def test_compressed_blocks_do_not_depend_on_earlier_data() -> None:
 @pytest.mark.parametrize("encoding", Encoding)
 def test_frames_stay_within_the_size_limit(encoding: Encoding) -> None:
     payloads = [Payload.from_json("X", data_of(size)) for size in (100, 100, 300, 5000, 10)]
-    each = [codec.encode_frame(payload, 5 + i, encoding) for i, payload in enumerate(payloads)]
+    item = [codec.encode_frame(payload, 5 + i, encoding) for i, payload in enumerate(payloads)]
     for count in range(1, 6):
-        exact = sum(map(len, each[:count]))
+        exact = sum(map(len, item[:count]))
         if encoding is ZLIB:
             exact = sum(payload.size for payload in payloads[:count])
-        assert codec.encode_frames(payloads, 5, encoding, exact) == (b"".join(each[:count]), count)
+        assert codec.encode_frames(payloads, 5, encoding, exact) == (b"".join(item[:count]), count)
         more = max(count - 1, 1)
         assert codec.encode_frames(payloads, 5, encoding, exact - 1) == (
-            b"".join(each[:more]),
+            b"".join(item[:more]),
             more,
         )
-    assert codec.encode_frames(payloads, 8, encoding, 1, start=3) == (each[3], 1)
-    assert codec.encode_frames(payloads, 9, encoding, 1, start=4) == (each[4], 1)
+    assert codec.encode_frames(payloads, 8, encoding, 1, start=3) == (item[3], 1)
+    assert codec.encode_frames(payloads, 9, encoding, 1, start=4) == (item[4], 1)
     assert codec.encode_frames(payloads, 10, encoding, 1, start=5) == (b"", 0)
     assert codec.encode_frames([], 1, encoding, 1) == (b"", 0)
 
@@ -260,8 +260,8 @@ def test_random_payloads_round_trip(
         piece, count = codec.encode_frames(payloads, first_s + start, encoding, limit_bytes, start)
         assert count >= 1
         # Payloads that are compressed one by one can each be some bytes longer than plain ones.
-        more = 40 * count if encoding is ZLIB else 0
-        assert count == 1 or len(piece) <= limit_bytes + more
+        extra = 40 * count if encoding is ZLIB else 0
+        assert count == 1 or len(piece) <= limit_bytes + extra
         stream += piece
         start += count
     assert read(stream, encoding) == [

@@ -94,106 +94,109 @@ def seers(room: GuildSessions, channel_id: int) -> set[int]:
 
 def test_members_with_equal_roles_share_a_cohort() -> None:
     snapshot = guild()
-    den = room(snapshot)
-    bob, dan = den.join(session(BOB), snapshot), den.join(session(DAN), snapshot)
-    cat, ann = den.join(session(CAT), snapshot), den.join(session(ANN), snapshot)
+    sessions = room(snapshot)
+    bob, dan = sessions.join(session(BOB), snapshot), sessions.join(session(DAN), snapshot)
+    cat, ann = sessions.join(session(CAT), snapshot), sessions.join(session(ANN), snapshot)
     assert bob is dan
     assert len({id(bob), id(cat), id(ann)}) == 3
-    assert seers(den, OPEN) == {ANN, BOB, CAT, DAN}
-    assert seers(den, SECRET) == {ANN, CAT}
-    assert den.viewers(999) == []
-    assert {one.user_id for one in den.sessions()} == {ANN, BOB, CAT, DAN}
+    assert seers(sessions, OPEN) == {ANN, BOB, CAT, DAN}
+    assert seers(sessions, SECRET) == {ANN, CAT}
+    assert sessions.viewers(999) == []
+    assert {one.user_id for one in sessions.sessions()} == {ANN, BOB, CAT, DAN}
 
 
 def test_joining_again_changes_nothing() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     bob = session(BOB)
-    assert den.join(bob, snapshot) is den.join(bob, snapshot)
+    assert sessions.join(bob, snapshot) is sessions.join(bob, snapshot)
     assert bob.guilds == [GUILD]
-    assert list(den.sessions()) == [bob]
+    assert list(sessions.sessions()) == [bob]
 
 
 def test_a_cohort_is_removed_with_its_last_session() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     bob, other, dan = session(BOB), session(BOB), session(DAN)
     for one in (bob, other, dan):
-        den.join(one, snapshot)
-    assert seers(den, OPEN) == {BOB, DAN}
-    den.leave(bob)
-    den.leave(bob)
-    assert list(den.sessions()) == [other, dan]
+        sessions.join(one, snapshot)
+    assert seers(sessions, OPEN) == {BOB, DAN}
+    sessions.leave(bob)
+    sessions.leave(bob)
+    assert list(sessions.sessions()) == [other, dan]
     assert bob.guilds == []
-    den.leave(other)
-    den.leave(dan)
-    assert (den.cohorts, other.cohorts, seers(den, OPEN)) == ({}, (), set())
+    sessions.leave(other)
+    sessions.leave(dan)
+    assert (sessions.cohorts, other.cohorts, seers(sessions, OPEN)) == ({}, (), set())
 
 
 def test_a_role_change_moves_only_the_sessions_of_that_user() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     for user_id in (BOB, BOB, DAN):
-        den.join(session(user_id), snapshot)
+        sessions.join(session(user_id), snapshot)
     after = with_member(snapshot, BOB, roles=(MODS,))
-    assert turned(den, after, [BOB, CAT], anybody=False) == [(BOB, [SECRET], [])] * 2
-    assert seers(den, SECRET) == {BOB}
-    assert turned(den, snapshot, [BOB], anybody=False) == [(BOB, [], [SECRET])] * 2
-    assert seers(den, SECRET) == set()
+    assert turned(sessions, after, [BOB, CAT], anybody=False) == [(BOB, [SECRET], [])] * 2
+    assert seers(sessions, SECRET) == {BOB}
+    assert turned(sessions, snapshot, [BOB], anybody=False) == [(BOB, [], [SECRET])] * 2
+    assert seers(sessions, SECRET) == set()
 
 
 def test_a_role_without_new_channels_sends_no_events() -> None:
     snapshot = guild()
-    den = room(snapshot)
-    bob = den.join(session(BOB), snapshot)
+    sessions = room(snapshot)
+    bob = sessions.join(session(BOB), snapshot)
     after = with_member(snapshot, BOB, roles=(BOTS,))
-    assert turned(den, after, [BOB], anybody=False) == []
-    assert len(den.cohorts) == 1
-    assert bob not in den.cohorts.values()
+    assert turned(sessions, after, [BOB], anybody=False) == []
+    assert len(sessions.cohorts) == 1
+    assert bob not in sessions.cohorts.values()
 
 
 def test_a_member_overwrite_creates_a_separate_cohort() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     for user_id in (ANN, BOB, CAT, DAN):
-        den.join(session(user_id), snapshot)
+        sessions.join(session(user_id), snapshot)
     own = Overwrite(DAN, 1, int(P.VIEW_CHANNEL), 0)
     secret = snapshot.channels[SECRET]
     after = with_channel(snapshot, replace(secret, overwrites=(*secret.overwrites, own)))
-    assert turned(den, after, [], anybody=True) == [(DAN, [SECRET], [])]
-    assert seers(den, SECRET) == {ANN, CAT, DAN}
-    assert turned(den, snapshot, [], anybody=True) == [(DAN, [], [SECRET])]
-    assert seers(den, SECRET) == {ANN, CAT}
+    assert turned(sessions, after, [], anybody=True) == [(DAN, [SECRET], [])]
+    assert seers(sessions, SECRET) == {ANN, CAT, DAN}
+    assert turned(sessions, snapshot, [], anybody=True) == [(DAN, [], [SECRET])]
+    assert seers(sessions, SECRET) == {ANN, CAT}
 
 
 def test_a_deleted_channel_is_lost_by_everyone_who_saw_it() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     for user_id in (ANN, BOB, CAT):
-        den.join(session(user_id), snapshot)
+        sessions.join(session(user_id), snapshot)
     gone = replace(snapshot, channels={OPEN: snapshot.channels[OPEN]})
-    assert turned(den, gone, [], anybody=True) == [(ANN, [], [SECRET]), (CAT, [], [SECRET])]
-    assert turned(den, snapshot, [], anybody=True) == [(ANN, [SECRET], []), (CAT, [SECRET], [])]
+    assert turned(sessions, gone, [], anybody=True) == [(ANN, [], [SECRET]), (CAT, [], [SECRET])]
+    assert turned(sessions, snapshot, [], anybody=True) == [
+        (ANN, [SECRET], []),
+        (CAT, [SECRET], []),
+    ]
 
 
 def test_deleting_a_role_regroups_its_members() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     for user_id in (BOB, CAT):
-        den.join(session(user_id), snapshot)
+        sessions.join(session(user_id), snapshot)
     roles = {i: role for i, role in snapshot.roles.items() if i != MODS}
     after = replace(with_member(snapshot, CAT, roles=()), roles=roles)
-    assert turned(den, after, [CAT], anybody=True) == [(CAT, [], [SECRET])]
-    assert len(den.cohorts) == 1
+    assert turned(sessions, after, [CAT], anybody=True) == [(CAT, [], [SECRET])]
+    assert len(sessions.cohorts) == 1
 
 
 def test_a_new_owner_sees_everything() -> None:
     snapshot = guild()
-    den = room(snapshot)
+    sessions = room(snapshot)
     for user_id in (ANN, BOB, DAN):
-        den.join(session(user_id), snapshot)
+        sessions.join(session(user_id), snapshot)
     after = replace(snapshot, guild=replace(snapshot.guild, owner_id=BOB))
-    assert turned(den, after, [], anybody=True) == [(ANN, [], [SECRET]), (BOB, [SECRET], [])]
+    assert turned(sessions, after, [], anybody=True) == [(ANN, [], [SECRET]), (BOB, [SECRET], [])]
 
 
 def test_visible_channels_match_resolve_after_random_changes() -> None:

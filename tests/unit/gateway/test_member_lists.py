@@ -340,13 +340,15 @@ class RandomActions:
             client: {place.id(i) for i in there.channels if place.sees(client.user_id, i)}
             for client in self.clients
         }
-        for told in self.followed.flush(place, self.away):
-            for client in told.to:
+        for received in self.followed.flush(place, self.away):
+            for client in received.to:
                 assert client not in self.away
-                if told.name != "PRESENCE_UPDATE":
+                if received.name != "PRESENCE_UPDATE":
                     wish = self.followed.subscriptions[client]
-                    assert told.d["id"] in visible[client] & {place.id(i) for i in wish.channels}
-                client.take(told)
+                    assert received.d["id"] in visible[client] & {
+                        place.id(i) for i in wish.channels
+                    }
+                client.take(received)
         known: dict[int, tuple[list[Any], list[Any]]] = {}
         for client in self.clients:
             wish = self.followed.subscriptions.get(client)
@@ -496,10 +498,10 @@ def big() -> tuple[MemoryGuild, MemberListTracker, Client, Client]:
 def tell(place: MemoryGuild, followed: MemberListTracker) -> list[str]:
     """Run an update, and return the names of the sent events."""
     events = followed.flush(place, ())
-    for told in events:
-        for client in told.to:
-            client.take(told)
-    return [told.name for told in events]
+    for received in events:
+        for client in received.to:
+            client.take(received)
+    return [received.name for received in events]
 
 
 def show(place: MemoryGuild, followed: MemberListTracker, user_id: int, status: str) -> None:

@@ -70,15 +70,15 @@ class Wire:
         taken, self.held = self.held[:most], self.held[most:]
         bodies, rest = split(taken)
         self.held = rest + self.held
-        told: list[dict[str, Any]] = []
+        received: list[dict[str, Any]] = []
         for body in bodies:
             if self.inflate is not None:
                 body = self.inflate.decompress(body)
-            told.append(msgspec.json.decode(body))
-        if told and not self.greeted:
-            assert told.pop(0)["op"] == HELLO
+            received.append(msgspec.json.decode(body))
+        if received and not self.greeted:
+            assert received.pop(0)["op"] == HELLO
             self.greeted = True
-        return told
+        return received
 
 
 class Sessions(RuleBasedStateMachine):
@@ -121,9 +121,9 @@ class Sessions(RuleBasedStateMachine):
 
     def take(self, most: int) -> None:
         assert self.wire is not None
-        for told in self.wire.read(most):
-            assert told["s"] == self.seen + 1, "a gap or a double"
-            assert told["d"]["number"] == told["s"]
+        for received in self.wire.read(most):
+            assert received["s"] == self.seen + 1, "a gap or a double"
+            assert received["d"]["number"] == received["s"]
             self.seen += 1
 
     alive = precondition(lambda self: not self.lost)
@@ -243,7 +243,7 @@ def test_events_are_written_in_pieces(attached: tuple[Session, Wire]) -> None:
         session.push(payload(number, 1000))
     session.flush()
     assert session.unsent == 0
-    assert [told["s"] for told in wire.read(10**9)] == list(range(1, 101))
+    assert [received["s"] for received in wire.read(10**9)] == list(range(1, 101))
     assert wire.most <= module.MAX_WRITE_BYTES
 
 
@@ -261,22 +261,22 @@ def test_a_full_buffer_stops_further_writes(attached: tuple[Session, Wire]) -> N
 
 def test_deferred_events_are_built_when_they_are_sent(attached: tuple[Session, Wire]) -> None:
     session, wire = attached
-    made: list[int] = []
+    created: list[int] = []
 
     def late() -> Payload:
-        made.append(1)
+        created.append(1)
         return payload(1)
 
     event = LazyPayload(late)
     session.push(event)
     assert event.size == 0
     assert session.trim()
-    assert made == []
+    assert created == []
     session.flush()
     assert event.payload is event.payload
     assert event.size == event.payload.size > 0
-    assert made == [1]
-    assert [told["d"]["number"] for told in wire.read(10**9)] == [1]
+    assert created == [1]
+    assert [received["d"]["number"] for received in wire.read(10**9)] == [1]
 
 
 def test_acknowledged_events_are_removed() -> None:
@@ -332,6 +332,6 @@ def test_stored_events_are_limited_by_size() -> None:
 def test_a_session_knows_its_shard_and_client() -> None:
     session = make(shard=(1, 2), client="mobile")
     assert (session.shard, session.client, session.is_user) == ((1, 2), "mobile", False)
-    person = Session("def", 1, b"token", intents=1, bot=False)
-    assert person.is_user
-    assert person.presence is module.ONLINE
+    user = Session("def", 1, b"token", intents=1, bot=False)
+    assert user.is_user
+    assert user.presence is module.ONLINE

@@ -80,7 +80,7 @@ def test_cleaning_twice_changes_nothing(name: str) -> None:
     assert clean_name(once) == once
     assert once == once.strip()
     channel = text_channel_name(once)
-    assert not any(each.isspace() for each in channel)
+    assert not any(item.isspace() for item in channel)
     assert text_channel_name(channel) == channel
 
 

@@ -44,7 +44,7 @@ def test_a_wrong_list_is_rejected_with_its_cause(data: bytes, text: str) -> None
 
 @pytest.mark.parametrize("row", ["{}", "guest 7;{}", f"{{}},{A}"])
 def test_only_distinct_users_count_toward_the_limit(row: str) -> None:
-    lines = [row.format(each) for each in ("user_id", A, *range(A, A + MAX_USERS + 1))]
+    lines = [row.format(item) for item in ("user_id", A, *range(A, A + MAX_USERS + 1))]
     with pytest.raises(InvalidTargetListError, match="10,000 users"):
         read_user_ids("\n".join(lines).encode())
     lines[-1] = f"# {lines[-1]}"

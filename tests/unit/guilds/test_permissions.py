@@ -594,10 +594,10 @@ def private(kind: int, *recipients: int, owner: int | None = None) -> tuple[Snap
         guild=None,
         channels={70: channel},
         roles={},
-        members={each.user_id: as_member(each) for each in known},
+        members={item.user_id: as_member(item) for item in known},
         users={},
         presences={},
-        recipients={each.user_id: each for each in known},
+        recipients={item.user_id: item for item in known},
     ), channel
 
 

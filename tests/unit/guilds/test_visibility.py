@@ -156,8 +156,8 @@ def test_reported_changes_match_resolve():
         if rng.random() < 0.5:
             # Only the overwrites change. The channels keep their indices.
             channels = {
-                id: msgspec.structs.replace(each, overwrites=each.overwrites[1:])
-                for id, each in before.channels.items()
+                id: msgspec.structs.replace(item, overwrites=item.overwrites[1:])
+                for id, item in before.channels.items()
             }
             after = msgspec.structs.replace(before, channels=channels)
         else:

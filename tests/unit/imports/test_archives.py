@@ -245,7 +245,7 @@ def listed(data: bytes, size: int = 7) -> tuple[list[Item], JsonListReader[Item]
     pieces: Iterator[bytes] = (data[at : at + size] for at in range(0, len(data), size))
     items = JsonListReader(pieces, Item)
     assert items.read_header("items") == {"head": {"a": "b"}}
-    return [each for page in items.pages() for each in page], items
+    return [item for page in items.pages() for item in page], items
 
 
 def document(*items: object, indent: int | None = 2) -> str:
@@ -272,7 +272,7 @@ def test_a_list_that_ends_anywhere_gives_its_whole_items(indent: int | None) -> 
     for end in range(start, data.index(b"]") + 1):
         for rest in b"", b"\0" * 20:
             found, items = listed(data[:end] + rest)
-            assert [each.n for each in found] == [*range(data[start:end].count(b"}"))]
+            assert [item.n for item in found] == [*range(data[start:end].count(b"}"))]
             assert items.truncated
 
 
@@ -299,7 +299,7 @@ def test_items_behind_the_end_of_a_list_are_not_lost_silently(indent: int | None
 @pytest.mark.parametrize("size", [1_000, 1 << 16])
 def test_a_list_without_indentation_is_divided_only_between_its_items(size: int) -> None:
     wanted = [Item(n, '}, {"n": 0}, {' * (n % 5)) for n in range(3_000)]
-    written = [{"n": each.n, "text": each.text, "inner": [{}] * (each.n % 12)} for each in wanted]
+    written = [{"n": item.n, "text": item.text, "inner": [{}] * (item.n % 12)} for item in wanted]
     written.insert(1_500, {"n": "no number"})
     found, items = listed(document(*written, indent=None).encode(), size)
     assert (found, items.skipped, items.truncated) == (wanted, 1, False)

@@ -55,8 +55,8 @@ async def test_a_folder_and_its_zip_give_the_same(tmp_path: Path) -> None:
 
 async def test_nobody_gets_a_right_that_the_files_do_not_show(tmp_path: Path) -> None:
     gone = [user(n, "Deleted User") for n in (3, 4)]
-    said = [message(id_at(n), each, "hi") for n, each in enumerate([ANN, *gone])]
-    found = await read(write_channel(tmp_path / "a.json", GENERAL, said))
+    reported = [message(id_at(n), item, "hi") for n, item in enumerate([ANN, *gone])]
+    found = await read(write_channel(tmp_path / "a.json", GENERAL, reported))
     roles = {role.name: (role.permissions, role.color) for role in found.survey.guild.roles}
     assert roles == {
         "@everyone": (DEFAULT_PERMISSIONS, 0),
@@ -69,7 +69,7 @@ async def test_nobody_gets_a_right_that_the_files_do_not_show(tmp_path: Path) ->
     ]
     [ann] = found.members
     assert (ann.user.global_name, ann.roles) == ("Ann the Keeper", [GUILD_ID + 101, GUILD_ID + 102])
-    assert [each.author.id for each in found.of("general")] == [*map(user_id, (1, 3, 4))]
+    assert [item.author.id for item in found.of("general")] == [*map(user_id, (1, 3, 4))]
     assert found.losses == {"dce_permissions_missing": 1, "dce_threads_missing": 1}
 
 
@@ -95,7 +95,7 @@ async def test_a_torn_file_is_named_and_its_whole_messages_come(tmp_path: Path) 
     (tmp_path / "d.csv").write_text("AuthorID,Author,Date,Content")
     found = await read(tmp_path)
     assert found.texts("general") == ["1", "2"]
-    named = [found.named(each) for each in ("json_torn", "json_unknown", "export_not_json")]
+    named = [found.named(item) for item in ("json_torn", "json_unknown", "export_not_json")]
     assert named == [["a.json"], ["b.json", "c.json"], ["d.csv"]]
 
 
@@ -156,7 +156,7 @@ async def test_saved_files_are_found_and_all_others_are_counted(tmp_path: Path) 
     assert (found.losses["file_not_in_export"], found.losses["dce_files_not_saved"]) == (2, 1)
     assert (found.survey.file_bytes, [*found.survey.messages]) == (12, [GENERAL_ID])
     source = DceSource(ImportArchive(folder))
-    assert [each async for each in source.read_file(path, 3)] == [b"cat"]
+    assert [item async for item in source.read_file(path, 3)] == [b"cat"]
     for url in missing:
         with pytest.raises(FileUnavailableError):
             await anext(source.read_file(url, 99))
@@ -171,9 +171,9 @@ async def test_plain_names_become_mentions_if_they_are_unambiguous(tmp_path: Pat
         "`@Bob` @Bobby a@Bob #rules-2 https://example.org/#rules @everyone": None,
         "@Twin #deleted-channel @Unknown": None,
     }
-    more = {"mentions": [ANN, BOB, *twins], "inlineEmojis": [party]}
-    said = [message(id_at(n), ANN, text, **more) for n, text in enumerate(texts)]
-    write_channel(tmp_path / "a.json", GENERAL, said)
+    extra = {"mentions": [ANN, BOB, *twins], "inlineEmojis": [party]}
+    reported = [message(id_at(n), ANN, text, **extra) for n, text in enumerate(texts)]
+    write_channel(tmp_path / "a.json", GENERAL, reported)
     raw = [message(id_at(9), ANN, f"<@{user_id(2)}> typed #rules", mentions=[BOB])]
     write_channel(tmp_path / "b.json", channel(RULES_ID, "rules"), raw)
     found = await read(tmp_path)
@@ -181,7 +181,7 @@ async def test_plain_names_become_mentions_if_they_are_unambiguous(tmp_path: Pat
     assert found.of("general")[1].mention_roles == [int(KEEPERS["id"])]
     assert found.texts("rules") == [raw[0]["content"]]
     assert found.losses["dce_mentions_plain"] == 3
-    assert [each.id for each in found.survey.guild.emojis] == [PARTY_ID]
+    assert [emoji.id for emoji in found.survey.guild.emojis] == [PARTY_ID]
 
 
 async def test_threads_get_their_channels_also_without_a_file(tmp_path: Path) -> None:
@@ -191,8 +191,10 @@ async def test_threads_get_their_channels_also_without_a_file(tmp_path: Path) ->
         (3, "post", "GuildPublicThread", (GUILD_ID + 220, "questions"), 3),
         (5, "secret", "GuildPrivateThread", (RULES_ID, "staff"), 6),
     ):
-        said = numbered(first, first + 1, author=BOB)
-        write_channel(tmp_path / f"{name}.json", channel(id_at(minute), name, type, parent), said)
+        reported = numbered(first, first + 1, author=BOB)
+        write_channel(
+            tmp_path / f"{name}.json", channel(id_at(minute), name, type, parent), reported
+        )
     found = await read(tmp_path)
     assert [found.channel(name).type for name in ("questions", "staff", "secret")] == [15, 0, 12]
     assert (found.texts("aside"), found.texts("post")) == (["", "2"], ["3", "4"])
@@ -207,7 +209,7 @@ async def test_webhooks_commands_notices_and_forwards_keep_their_meaning(tmp_pat
         "canonicalUrl": "https://example.org/i",
     }
     up = {"emoji": emoji("👍"), "count": 3, "users": [BOB]}
-    said = [
+    reported = [
         (hook, "a", "Default", {"embeds": [{"color": "#5865F2", "image": picture}]}),
         (hook | {"name": "Weather"}, "b", "Default", {"reactions": [up]}),
         (bot, "pong", "20", {"interaction": {"id": "5", "name": "ping", "user": ANN}}),
@@ -215,7 +217,7 @@ async def test_webhooks_commands_notices_and_forwards_keep_their_meaning(tmp_pat
         (ANN, "", "Default", {"forwardedMessage": {"content": "said elsewhere"}}),
         (ANN, "", "Default", {}),
     ]
-    messages = [message(id_at(n), *each[:3], **each[3]) for n, each in enumerate(said)]
+    messages = [message(id_at(n), *item[:3], **item[3]) for n, item in enumerate(reported)]
     write_channel(tmp_path / "a.json", GENERAL, messages)
     found = await read(tmp_path)
     news, weather, pong, joined, forward = found.of("general")
@@ -267,11 +269,11 @@ async def test_previews_and_old_replies_get_their_types(tmp_path: Path) -> None:
         "link": {"title": "A"},
         None: {"title": "A", "footer": {"text": "B"}},
     }
-    more = {"embeds": [embed | {"url": url} for embed in embeds.values()]}
-    said = message(id_at(2), ANN, url, reference={"messageId": str(id_at(1))}, **more)
-    write_channel(tmp_path / "general.json", GENERAL, [said])
+    extra = {"embeds": [embed | {"url": url} for embed in embeds.values()]}
+    reported = message(id_at(2), ANN, url, reference={"messageId": str(id_at(1))}, **extra)
+    write_channel(tmp_path / "general.json", GENERAL, [reported])
     [found] = (await read(tmp_path)).of("general")
-    assert (found.type, [each.get("type") for each in found.embeds]) == (19, [*embeds])
+    assert (found.type, [item.get("type") for item in found.embeds]) == (19, [*embeds])
 
 
 async def test_a_start_that_only_its_thread_has_goes_to_the_channel(tmp_path: Path) -> None:
@@ -280,4 +282,4 @@ async def test_a_start_that_only_its_thread_has_goes_to_the_channel(tmp_path: Pa
     write_channel(tmp_path / "aside.json", thread, numbered(1, 2))
     found = await read(tmp_path)
     assert found.texts("general") == ["1", "5"]
-    assert [each.type for each in found.of("aside")] == [21, 0]
+    assert [item.type for item in found.of("aside")] == [21, 0]

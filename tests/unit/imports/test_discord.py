@@ -44,8 +44,8 @@ async def discord() -> AsyncIterator[FakeDiscord]:
 
 @pytest.fixture
 async def source(discord: FakeDiscord) -> AsyncIterator[ImportSource]:
-    async with opened(discord) as made:
-        yield made
+    async with opened(discord) as created:
+        yield created
 
 
 @asynccontextmanager
@@ -67,12 +67,12 @@ class Read:
 
 
 async def listed(pages: AsyncIterator[list[Any]]) -> list[Any]:
-    return [each async for page in pages for each in page]
+    return [item async for page in pages for item in page]
 
 
 async def read_all(source: ImportSource) -> Read:
     guild, threads = await source.get_guild(), await listed(source.iter_threads())
-    ids = [each.id for each in (*guild.channels, *threads)]
+    ids = [item.id for item in (*guild.channels, *threads)]
     messages = {id: await listed(source.iter_messages(id, 0)) for id in ids}
     members, bans = await listed(source.iter_members()), await listed(source.iter_bans())
     return Read(guild, threads, members, bans, {id: m for id, m in messages.items() if m})
@@ -87,7 +87,7 @@ async def general(discord: FakeDiscord, source: ImportSource) -> list[ForeignMes
 
 
 def losses(source: ImportSource) -> set[tuple[str, str]]:
-    found = {(each.reason, each.subject) for each in source.take_losses()}
+    found = {(item.reason, item.subject) for item in source.take_losses()}
     assert {reason for reason, _ in found} <= REASONS.keys()
     return found
 
@@ -107,12 +107,12 @@ def assert_whole(read: Read, discord: FakeDiscord) -> None:
     }
     assert [member.user.username for member in read.members] == list(it.members)
     assert [(ban.user.username, ban.reason) for ban in read.bans] == [("ivy", "spam")]
-    assert {id: [(m.id, m.content) for m in each] for id, each in read.messages.items()} == {
-        int(id): [(int(m["id"]), m["content"]) for m in each]
-        for id, each in it.messages.items()
-        if each
+    assert {id: [(m.id, m.content) for m in item] for id, item in read.messages.items()} == {
+        int(id): [(int(m["id"]), m["content"]) for m in item]
+        for id, item in it.messages.items()
+        if item
     }
-    messages = [message for each in read.messages.values() for message in each]
+    messages = [message for item in read.messages.values() for message in item]
     reactions = [reaction for message in messages for reaction in message.reactions]
     assert sum(len(reaction.users) for reaction in reactions) == sum(map(len, it.reactors.values()))
     [voters] = [message.voters for message in messages if message.poll]
@@ -134,7 +134,7 @@ async def test_all_is_read_from_replies_that_fit_the_description(
     messages = read.messages[it.id("general")]
     [card] = [embed for message in messages for embed in message.embeds]
     urls = [read.guild.icon_url, messages[0].author.avatar_url, card["image"]["file_url"]]
-    urls += [each.url for each in (*read.guild.emojis, *read.guild.stickers)]
+    urls += [item.url for item in (*read.guild.emojis, *read.guild.stickers)]
     assert {(await content(source, url))[:4] for url in urls} == {b"\x89PNG", b"GIF8"}
 
     service = discord.service()
@@ -352,7 +352,7 @@ async def test_following_asks_only_channels_with_news(
     await source.get_guild()
     await listed(source.iter_threads())
     found = [await listed(source.iter_messages(id, m[-1].id)) for id, m in read.messages.items()]
-    assert [message.id for each in found for message in each] == [new]
+    assert [message.id for item in found for message in item] == [new]
     assert discord.requests["list_messages"] == discord.requests["list_thread_members"] == 1
 
 
@@ -376,7 +376,9 @@ async def test_files_of_forwards_and_emojis_without_a_gif(
     discord: FakeDiscord, source: ImportSource
 ) -> None:
     it = discord.community
-    files = next(each for each in it.history("general") if "attachments" in each)["attachments"]
+    files = next(message for message in it.history("general") if "attachments" in message)[
+        "attachments"
+    ]
     it.history("off-topic")[0]["message_snapshots"][0]["message"]["attachments"] = files
     [forward, *_] = await listed(source.iter_messages(it.id("off-topic"), 0))
     discord.expire_links()
@@ -490,12 +492,12 @@ async def test_one_block_on_any_route_loses_nothing(
 async def test_errors_that_blame_no_item_never_leave_a_gap(
     discord: FakeDiscord, source: ImportSource
 ) -> None:
-    retried = [(400, *each) for each in errors.TEMPORARY_CODES.items()] + [
+    retried = [(400, *item) for item in errors.TEMPORARY_CODES.items()] + [
         (403, 0, "source_strange")
     ]
     retried += [(status, 0, "source_unreachable") for status in (408, 500, 502, 503, 504, 520)]
-    final = [(403, *each) for each in errors.PERMANENT_CODES.items()]
-    final += [(*each, "source_strange") for each in ((404, 0), (405, 0), (403, 999), (400, 50035))]
+    final = [(403, *item) for item in errors.PERMANENT_CODES.items()]
+    final += [(*item, "source_strange") for item in ((404, 0), (405, 0), (403, 999), (400, 50035))]
     for status, code, reason in retried + final:
         refuse(discord, "list_messages", status, code)
         discord.requests.clear()
@@ -519,8 +521,8 @@ async def test_pins_have_their_times(discord: FakeDiscord, source: ImportSource)
     for message in discord.community.history("general")[:60]:
         message["pinned"] = True
     pinned = (await general(discord, source))[:60]
-    assert [each.pinned_at for each in pinned] == [
-        timestamp_of(str(each.id), 1000) for each in pinned
+    assert [item.pinned_at for item in pinned] == [
+        timestamp_of(str(item.id), 1000) for item in pinned
     ]
 
 

@@ -99,7 +99,7 @@ def test_converted_and_counted_fields_of_a_message() -> None:
     message = DiscordParser(DISCORD_CDN_URL).parse_message(reply, 9)
     assert (message.content, message.parts_left_out) == ("#news <a:hi:4>", 1)
     assert (message.interaction.target_message_id, message.sticker_items[0].name) == (6, "wave")
-    assert [each.url for each in message.emojis] == [f"{DISCORD_CDN_URL}/emojis/4.gif"]
+    assert [emoji.url for emoji in message.emojis] == [f"{DISCORD_CDN_URL}/emojis/4.gif"]
     assert [message.embeds[0][key].get("file_url") for key in ("video", "thumbnail")] == [
         copy,
         None,

@@ -50,7 +50,7 @@ async def test_markup_becomes_markdown(tmp_path: Path) -> None:
         "# no heading || __init__ [a](b)": "\\# no heading \\|\\| \\_\\_init\\_\\_ [a\\](b)",
     }
     found = await read(
-        write_export(tmp_path, {DAY: [slack_message(*each) for each in enumerate(texts)]})
+        write_export(tmp_path, {DAY: [slack_message(*item) for item in enumerate(texts)]})
     )
     assert found.texts("general") == [*texts.values()]
     assert [mention.global_name for mention in found.of("general")[1].mentions] == ["Bob"]
@@ -147,7 +147,7 @@ async def test_reactions_pins_edits_apps_and_notices(tmp_path: Path) -> None:
     first, built, guest = found.of("general")
     assert [(e.emoji.name, e.count, len(e.users)) for e in first.reactions] == [("👍", 2, 2)]
     assert first.edited_timestamp.startswith("2021-03-04T12:01:00")
-    assert [each.pinned for each in (first, built, guest)] == [True, False, True]
+    assert [item.pinned for item in (first, built, guest)] == [True, False, True]
     assert (built.author.username, built.content) == ("Builds", "**passed**")
     assert (built.webhook_id, built.embeds[0]["title"]) == (built.author.id, "T")
     assert built.embeds[0]["image"]["url"] == f"{HOST}/a.png?"
@@ -230,11 +230,11 @@ async def test_gifs_come_from_giphy_whose_outage_stops_nothing(tmp_path: Path, h
         ] * 3
 
     source = SlackSource(ImportArchive(tmp_path), host.files())
-    assert [each async for each in source.read_file(gif, 3)] == [b"cat"]
+    assert [item async for item in source.read_file(gif, 3)] == [b"cat"]
     for url in (gif.replace("cat", "down"), gif):
         with pytest.raises(FileUnavailableError, match="download_failed"):
             await anext(source.read_file(url, 3))
-    assert [each async for each in source.read_file(f"{HOST}/cat?t=1", 3)] == [b"cat"]
+    assert [item async for item in source.read_file(f"{HOST}/cat?t=1", 3)] == [b"cat"]
     await source.close()
 
 
@@ -258,8 +258,8 @@ async def test_files_come_from_the_export_or_from_slack_only(tmp_path: Path, hos
     assert (await read(tmp_path)).losses["file_not_in_export"] == 2
 
     source = SlackSource(ImportArchive(tmp_path), host.files())
-    assert [each async for each in source.read_file(f"{HOST}/moved", 3)] == [b"cat"]
-    assert b"".join([each async for each in source.read_file(f"{HOST}/torn?t=1", 3)]) == b"cat"
+    assert [item async for item in source.read_file(f"{HOST}/moved", 3)] == [b"cat"]
+    assert b"".join([item async for item in source.read_file(f"{HOST}/torn?t=1", 3)]) == b"cat"
     for url, reason in (
         (f"{HOST}/broken", "download_failed"),
         (f"{HOST}/login.png", "slack_file_refused"),

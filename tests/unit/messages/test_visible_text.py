@@ -44,7 +44,7 @@ def test_the_parser_agrees_with_the_client() -> None:
     shown = map_in_node('(t) => client.plain(client.parse(t), () => "<>")', texts, "markdown.ts")
     signs = {"spoiler": MarkdownToken("text", "▒▒▒"), "bullet": MarkdownToken("text", "• ")}
     for text, expected in zip(texts, shown, strict=True):
-        seen = visible_text(signs.get(each.kind, each) for each in outside_spoilers(parse(text)))
+        seen = visible_text(signs.get(item.kind, item) for item in outside_spoilers(parse(text)))
         assert seen.split() == expected.split(), repr(text)
 
 
@@ -55,7 +55,7 @@ def test_parsing_takes_linear_work(unit: str) -> None:
     def calls(count: int) -> int:
         with cProfile.Profile() as profile:
             parse(unit * count)
-        return sum(each.callcount for each in profile.getstats())
+        return sum(item.callcount for item in profile.getstats())
 
     assert calls(1000) < 5 * calls(250)
 
@@ -65,12 +65,12 @@ def embed_texts(kind: inspect.Type, name: str = "") -> Iterator[Any]:
     if isinstance(kind, inspect.Metadata):
         yield from embed_texts(kind.type, name)
     elif isinstance(kind, inspect.UnionType):
-        yield from (value for each in kind.types for value in embed_texts(each, name))
+        yield from (value for item in kind.types for value in embed_texts(item, name))
     elif isinstance(kind, inspect.ListType):
         blank = {"name": "", "value": "", "inline": False}
-        yield from ([blank | each] for each in embed_texts(kind.item_type))
+        yield from ([blank | item] for item in embed_texts(kind.item_type))
     elif isinstance(kind, inspect.StructType):
-        yield from ({f.name: each} for f in kind.fields for each in embed_texts(f.type, f.name))
+        yield from ({f.name: item} for f in kind.fields for item in embed_texts(f.type, f.name))
     elif isinstance(kind, inspect.StrType) and name not in ("url", "icon_url", "timestamp"):
         yield "tur**n**ip"
 

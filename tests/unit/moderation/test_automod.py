@@ -181,15 +181,15 @@ def test_weak_signs_of_spam_count_in_pairs() -> None:
 
 def test_the_memory_of_recent_messages_is_limited() -> None:
     recent = SpamDetector()
-    for text in ["hi"] * 4 + [str(each) for each in range(MAX_TRACKED_MESSAGES)]:
+    for text in ["hi"] * 4 + [str(number) for number in range(MAX_TRACKED_MESSAGES)]:
         signs(recent, post(text))
     assert signs(recent, post("hi")) == ()
 
 
 def test_mentions_count_once_and_newcomers_count_together() -> None:
-    recent, seven = SpamDetector(), " ".join(f"<@{each}>" for each in range(7))
+    recent, seven = SpamDetector(), " ".join(f"<@{number}>" for number in range(7))
     assert recent.check_mentions(post("<@1> <@!1> <@&2>"), 2, raids=False) == ()
     assert recent.check_mentions(post("<@1> <@3> <@&2>"), 2, raids=False) == ("mentions",)
     for joined_at_ms, last in ((0, ()), (NOW_MS, ("mention_raid",))):
-        posts = [post(seven, author=each, joined_at_ms=joined_at_ms) for each in range(3)]
+        posts = [post(seven, author=number, joined_at_ms=joined_at_ms) for number in range(3)]
         assert [recent.check_mentions(post, 10, raids=True) for post in posts] == [(), (), last]

@@ -117,7 +117,7 @@ def test_spam_is_judged_as_it_is_displayed() -> None:
     recent = SpamDetector()
     texts = ["buy now", "**buy** now", "b*uy* now", "buy  now", "buy `now`"]
     assert [recent.check_spam(post(text)) for text in texts][-1] == ("repeated",)
-    assert not any(recent.check_spam(post(f"Welcome <@{each}>")) for each in range(6))
+    assert not any(recent.check_spam(post(f"Welcome <@{number}>")) for number in range(6))
     assert not recent.check_mentions(post("```<@1> <@2> <@3>```"), 2, raids=False)
 
 
@@ -133,7 +133,7 @@ def test_words_end_where_icu_ends_them() -> None:
     function = """(t) => [...new Intl.Segmenter("en", {granularity: "word"}).segment(t)]
         .filter((s) => s.isWordLike).map((s) => [s.index, s.index + s.segment.length])"""
     for text, spans in zip(SENTENCES, map_in_node(function, SENTENCES), strict=True):
-        letters = [at for at, each in enumerate(text) if is_word_character(each)]
+        letters = [at for at, item in enumerate(text) if is_word_character(item)]
         starts = [at for at in letters if is_word_boundary(text, at, text[at], end=False)]
         ends = [at + 1 for at in letters if is_word_boundary(text, at + 1, text[at], end=True)]
         assert [[*span] for span in zip(starts, ends, strict=True)] == spans, text

@@ -21,9 +21,9 @@ def test_retry_after_is_a_number_or_a_date(header, seconds):
 
 
 def test_statuses_have_a_default_meaning():
-    assert {classify_status(each) for each in (408, 429, 500, 503, 522)} == {FailureKind.TEMPORARY}
-    assert {classify_status(each) for each in (301, 401, 403, 407, 507)} == {FailureKind.OPERATOR}
-    assert {classify_status(each) for each in (400, 404, 410, 413)} == {FailureKind.ITEM}
+    assert {classify_status(item) for item in (408, 429, 500, 503, 522)} == {FailureKind.TEMPORARY}
+    assert {classify_status(item) for item in (301, 401, 403, 407, 507)} == {FailureKind.OPERATOR}
+    assert {classify_status(item) for item in (400, 404, 410, 413)} == {FailureKind.ITEM}
 
 
 def test_the_wait_doubles_and_obeys_the_service():

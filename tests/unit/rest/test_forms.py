@@ -48,7 +48,7 @@ def codes(tree: Any, path: str = "") -> dict[str, list[str]]:
     found: dict[str, list[str]] = {}
     for key, value in tree.items():
         if key == "_errors":
-            found[path] = [each["code"] for each in value]
+            found[path] = [item["code"] for item in value]
         else:
             found |= codes(value, f"{path}.{key}" if path else key)
     return found

@@ -34,10 +34,10 @@ def test_the_document_is_valid_openapi() -> None:
 
 
 def test_the_document_has_every_operation() -> None:
-    assert BY_NAME.keys() == {name for name, each in OPERATIONS.items() if each.path}
-    assert [each["name"] for each in DOCUMENT["x-gateway-events"]] == sorted(EVENTS)
-    assert {each["name"] for each in DOCUMENT["x-gateway-commands"]} == {
-        name for name, each in OPERATIONS.items() if each.op is not None
+    assert BY_NAME.keys() == {name for name, item in OPERATIONS.items() if item.path}
+    assert [item["name"] for item in DOCUMENT["x-gateway-events"]] == sorted(EVENTS)
+    assert {item["name"] for item in DOCUMENT["x-gateway-commands"]} == {
+        name for name, item in OPERATIONS.items() if item.op is not None
     }
 
 
@@ -82,8 +82,8 @@ def test_query_parameters_have_their_limits() -> None:
 
 def test_unsupported_fields_are_marked() -> None:
     schemas = DOCUMENT["components"]["schemas"]
-    said = schemas["RolePatch"]["properties"]["icon"].get("description", "")
-    assert said in ("", "Not supported yet: files, images and their limits come with media.")
+    reported = schemas["RolePatch"]["properties"]["icon"].get("description", "")
+    assert reported in ("", "Not supported yet: files, images and their limits come with media.")
 
 
 @pytest.mark.parametrize(
@@ -219,13 +219,13 @@ def test_the_page_links_to_every_operation() -> None:
 
 def test_the_page_escapes_html_in_descriptions() -> None:
     evil = json.loads(json.dumps(DOCUMENT))
-    said = "<script>alert(1)</script> `<b>`"
-    evil["info"]["description"] = evil["tags"][0]["description"] = said
+    reported = "<script>alert(1)</script> `<b>`"
+    evil["info"]["description"] = evil["tags"][0]["description"] = reported
     for methods in evil["paths"].values():
         for method in methods.values():
-            method["summary"] = said
+            method["summary"] = reported
     for schema in evil["components"]["schemas"].values():
-        schema["description"] = said
+        schema["description"] = reported
     text = render_page(evil)
     assert text.count("<script>") == 1
     assert "<b>" not in text

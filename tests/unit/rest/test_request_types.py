@@ -12,7 +12,7 @@ assert MODULES
 
 
 def has_pattern(kind: Any) -> bool:
-    return any(getattr(each, "pattern", None) for each in getattr(kind, "__metadata__", ()))
+    return any(getattr(item, "pattern", None) for item in getattr(kind, "__metadata__", ()))
 
 
 def is_container(kind: Any) -> bool:

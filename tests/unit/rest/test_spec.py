@@ -220,7 +220,7 @@ def test_operations_have_discords_method_path_and_status(name: str) -> None:
 
 
 def test_every_path_exists_in_discords_api() -> None:
-    assert {name for name, each in OPERATIONS.items() if each.path} - FACTS.keys() == {*BEYOND}
+    assert {name for name, item in OPERATIONS.items() if item.path} - FACTS.keys() == {*BEYOND}
 
 
 @pytest.mark.parametrize("name", OPERATIONS)

@@ -29,22 +29,22 @@ def static(tmp_path: Path) -> StaticRoutes:
      "/reset/x", "/login/sso/club", "/settings", "/settings/account"],
 )  # fmt: skip
 def test_all_views_get_the_same_page(static: StaticRoutes, path: str) -> None:
-    answer = static.respond(path, {})
-    assert answer is not None
-    assert answer.body == b"<html>"
-    assert answer.headers["Content-Security-Policy"] == CSP
-    assert answer.headers["Cache-Control"] == "no-cache"
-    assert answer.headers["Content-Type"] == "text/html; charset=utf-8"
+    response = static.respond(path, {})
+    assert response is not None
+    assert response.body == b"<html>"
+    assert response.headers["Content-Security-Policy"] == CSP
+    assert response.headers["Cache-Control"] == "no-cache"
+    assert response.headers["Content-Type"] == "text/html; charset=utf-8"
 
 
 def test_the_policy_allows_the_scripts_of_the_page(tmp_path: Path) -> None:
     """The hash is the one of CSP Level 3: SHA-256 of the text between the tags, as Base64."""
     page = b"<script>alert('Hello, world.');</script><script src='/assets/a.js'></script>"
     (tmp_path / "index.html").write_bytes(page)
-    answer = StaticRoutes(tmp_path).respond("/", {})
-    assert answer is not None
+    response = StaticRoutes(tmp_path).respond("/", {})
+    assert response is not None
     allowed = "'sha256-qznLcsROx4GACP2dm0UCKCzCG+HiZ1guq6ZZDob/Tng='"
-    assert f"script-src {allowed} 'self'" in answer.headers["Content-Security-Policy"]
+    assert f"script-src {allowed} 'self'" in response.headers["Content-Security-Policy"]
     assert csp_for(b"<html>") == CSP
     assert "unsafe-inline" not in csp_for(page)
 
@@ -72,20 +72,20 @@ def test_other_paths_are_not_found(static: StaticRoutes, path: str) -> None:
 def test_the_smallest_accepted_encoding_is_sent(
     static: StaticRoutes, taken: str, coding: str | None, body: bytes
 ) -> None:
-    answer = static.respond("/", {"Accept-Encoding": taken})
-    assert answer is not None
-    assert answer.headers.get("Content-Encoding") == coding
-    assert answer.body == body
-    assert answer.headers["Vary"] == "Accept-Encoding"
+    response = static.respond("/", {"Accept-Encoding": taken})
+    assert response is not None
+    assert response.headers.get("Content-Encoding") == coding
+    assert response.body == body
+    assert response.headers["Vary"] == "Accept-Encoding"
 
 
 def test_files_with_a_hash_are_cached_forever(static: StaticRoutes) -> None:
-    answer = static.respond("/assets/main-1a2b.js", {"Accept-Encoding": "br"})
-    assert answer is not None
-    assert "immutable" in answer.headers["Cache-Control"]
-    assert answer.headers["Content-Type"].startswith("text/javascript")
-    assert answer.headers["X-Content-Type-Options"] == "nosniff"
-    again = static.respond("/assets/main-1a2b.js", {"If-None-Match": answer.headers["ETag"]})
+    response = static.respond("/assets/main-1a2b.js", {"Accept-Encoding": "br"})
+    assert response is not None
+    assert "immutable" in response.headers["Cache-Control"]
+    assert response.headers["Content-Type"].startswith("text/javascript")
+    assert response.headers["X-Content-Type-Options"] == "nosniff"
+    again = static.respond("/assets/main-1a2b.js", {"If-None-Match": response.headers["ETag"]})
     assert again is not None
     assert again.status == 304
 
@@ -93,9 +93,9 @@ def test_files_with_a_hash_are_cached_forever(static: StaticRoutes) -> None:
 def test_a_missing_build_is_explained_on_the_page(tmp_path: Path) -> None:
     static = StaticRoutes(tmp_path / "none")
     assert not static.is_built
-    answer = static.respond("/", {})
-    assert answer is not None
-    assert b"make setup" in answer.body  # type: ignore[operator]
+    response = static.respond("/", {})
+    assert response is not None
+    assert b"make setup" in response.body  # type: ignore[operator]
     assert static.respond("/assets/main-1a2b.js", {}) is None
 
 
@@ -104,6 +104,6 @@ def test_a_client_without_gzip_gets_a_plain_asset(tmp_path: Path) -> None:
     (tmp_path / "index.html").touch()
     (tmp_path / "assets/a.js").write_bytes(b"let a")
     (tmp_path / "assets/a.js.gz").write_bytes(gzip.compress(b"let a"))
-    answer = StaticRoutes(tmp_path).respond("/assets/a.js", {})
-    assert answer is not None
-    assert (answer.body, answer.headers.get("Content-Encoding")) == (b"let a", None)
+    response = StaticRoutes(tmp_path).respond("/assets/a.js", {})
+    assert response is not None
+    assert (response.body, response.headers.get("Content-Encoding")) == (b"let a", None)

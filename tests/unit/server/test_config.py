@@ -177,7 +177,7 @@ def test_environment_overrides_every_key(section: str, key: str):
     if section == "cluster":
         engines = {f"HEARTH_STORAGE_{name.upper()}": TEXTS[name] for name in ENGINES}
         config = load(
-            None, engines | {env_var_name(section, each): CLUSTER[each] for each in CLUSTER}
+            None, engines | {env_var_name(section, item): CLUSTER[item] for item in CLUSTER}
         )
         value = getattr(config.cluster, key)
         assert (value if isinstance(value, str) else ",".join(value)) == CLUSTER[key]
@@ -256,11 +256,11 @@ def test_an_invalid_file_is_rejected_with_one_sentence(tmp_path: Path, text: str
     file = write(tmp_path, text)
     with pytest.raises(ConfigError) as refused:
         load(file, {})
-    said = str(refused.value)
-    assert said.startswith(str(file))
-    assert REFUSED[text] in said
-    assert said.endswith(".")
-    assert "\n" not in said
+    reported = str(refused.value)
+    assert reported.startswith(str(file))
+    assert REFUSED[text] in reported
+    assert reported.endswith(".")
+    assert "\n" not in reported
 
 
 def test_incomplete_combinations_of_settings_are_rejected():
@@ -285,17 +285,17 @@ def test_a_cluster_names_the_setting_that_is_missing():
     assert load(None, environ | {"HEARTH_TLS_NAMES": "chat.example.org"}).tls.certificate
     with pytest.raises(ConfigError, match="A cluster has no local CA"):
         load(None, environ | {"HEARTH_TLS_NAMES": "chat.lan"})
-    for name, said in {
+    for name, reported in {
         "HEARTH_CLUSTER_ADDRESS": r"\[cluster\] needs address with ",
         "HEARTH_CLUSTER_KEY": r"\[cluster\] needs key with address.* HEARTH_CLUSTER_KEY",
         "HEARTH_STORAGE_METADATA": "Set metadata in .* to a PostgreSQL database",
         "HEARTH_STORAGE_MESSAGES": "Set messages in .* to a Cassandra keyspace",
         "HEARTH_STORAGE_FILES": "Set files in .* to a bucket",
     }.items():
-        with pytest.raises(ConfigError, match=said):
-            load(None, {each: text for each, text in environ.items() if each != name})
+        with pytest.raises(ConfigError, match=reported):
+            load(None, {item: text for item, text in environ.items() if item != name})
     with pytest.raises(ConfigError, match=r"Set metadata .* Set messages .* Set files "):
-        load(None, {each: text for each, text in environ.items() if "CLUSTER" in each})
+        load(None, {item: text for item, text in environ.items() if "CLUSTER" in item})
     for roles in ("", "gateway,cook"):
         with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
             load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})

@@ -89,7 +89,7 @@ def pair(folder: Path, name: str, days: float, password: bytes | None = None) ->
     key = ec.generate_private_key(ec.SECP256R1())
     title = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     now = datetime.now(UTC)
-    made = (
+    created = (
         x509.CertificateBuilder()
         .subject_name(title)
         .issuer_name(title)
@@ -105,7 +105,7 @@ def pair(folder: Path, name: str, days: float, password: bytes | None = None) ->
         else serialization.BestAvailableEncryption(password)
     )
     files = folder / f"{name}.pem", folder / f"{name}.key"
-    files[0].write_bytes(made.public_bytes(serialization.Encoding.PEM))
+    files[0].write_bytes(created.public_bytes(serialization.Encoding.PEM))
     files[1].write_bytes(
         key.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, sealed)
     )
@@ -145,7 +145,7 @@ def test_certificate_errors_name_the_file(tmp_path: Path) -> None:
         (one, other, f"The key {other} cannot be used: it belongs to another certificate"),
         (one, sealed, f"The key {sealed} cannot be used: it has a password"),
     ]
-    for certificate, secret, said in cases:
+    for certificate, secret, reported in cases:
         with pytest.raises(CertificateError) as found:
             ServerCertificate(certificate, secret)
-        assert str(found.value).startswith(said), found.value
+        assert str(found.value).startswith(reported), found.value

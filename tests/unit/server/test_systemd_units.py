@@ -87,6 +87,6 @@ def test_systemd_accepts_the_units(tmp_path: Path):
         text=True,
         check=False,
     )
-    said = [line for line in done.stderr.splitlines() if "hearth" in line]
-    assert said == []
+    reported = [line for line in done.stderr.splitlines() if "hearth" in line]
+    assert reported == []
     assert done.returncode == 0, done.stderr

@@ -35,7 +35,7 @@ def test_postgres_codes(codes: str, failure: FailureKind) -> None:
 
 
 def test_each_operational_class_of_postgres_is_decided() -> None:
-    kinds = [each for each in postgres.OperationalError.__subclasses__() if each.sqlstate]
+    kinds = [item for item in postgres.OperationalError.__subclasses__() if item.sqlstate]
     items = {
         kind.sqlstate[:2] for kind in kinds if classify(POSTGRES.translate_error(kind())) is ITEM
     }

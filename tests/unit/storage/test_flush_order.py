@@ -53,7 +53,7 @@ def faults(trace: str) -> list[str]:
 
     A system call counts when it has returned. An `ack` counts when its call begins.
     """
-    said: list[str] = []
+    reported: list[str] = []
     begun: dict[str, str] = {}
     synchronous: set[str] = set()
     pages_written = root_written = False
@@ -67,9 +67,9 @@ def faults(trace: str) -> list[str]:
         unfinished = rest.endswith("<unfinished ...>")
         if ack := re.match(r'\(1<[^>]*>, "ack (\d+)', rest):
             if not pages_written or not root_written:
-                said.append(f"ack {ack[1]}: nothing was written for it")
+                reported.append(f"ack {ack[1]}: nothing was written for it")
             if unflushed:
-                said.append(f"ack {ack[1]}: {unflushed} writes were not flushed")
+                reported.append(f"ack {ack[1]}: {unflushed} writes were not flushed")
             pages_written = root_written = False
             acknowledged += 1
             continue
@@ -94,14 +94,14 @@ def faults(trace: str) -> list[str]:
             unflushed = 0
         elif name in WRITES and target[1] in synchronous:
             if unflushed:
-                said.append("a root page was written before its pages were flushed")
+                reported.append("a root page was written before its pages were flushed")
             root_written = True
         elif name in WRITES:
             unflushed += 1
             pages_written = True
     if acknowledged != COUNT:
-        said.append(f"{acknowledged} acknowledgements of {COUNT} were seen")
-    return said
+        reported.append(f"{acknowledged} acknowledgements of {COUNT} were seen")
+    return reported
 
 
 @pytest.fixture(scope="module")
@@ -127,8 +127,8 @@ def test_messages_are_confirmed_after_the_flush(strace: str, tmp_path: Path):
 
 
 def test_the_check_notices_a_missing_flush(strace: str, tmp_path: Path):
-    said = faults(trace(strace, tmp_path, "nosync"))
-    assert sum("not flushed" in one for one in said) == COUNT
+    reported = faults(trace(strace, tmp_path, "nosync"))
+    assert sum("not flushed" in one for one in reported) == COUNT
 
 
 def test_the_check_notices_a_root_page_before_its_data():

@@ -198,10 +198,10 @@ def test_a_choice_for_this_machine_opens_nothing_to_others(
 
 def test_the_doctor_tells_why_a_renewal_failed(tmp_path: Path) -> None:
     config = settings(tmp_path, HEARTH_TLS_NAMES="chat.lan")
-    assert [each.state for each in check_tls(config)] == ["trouble"]
+    assert [finding.state for finding in check_tls(config)] == ["trouble"]
     issued = LocalCa.create(tmp_path / "root.pem", "chat.lan").issue(["chat.lan"])
     write_atomically(tmp_path / "tls" / "server.pem", b"".join(issued))
-    assert [each.state for each in check_tls(config)] == ["ok"]
+    assert [finding.state for finding in check_tls(config)] == ["ok"]
     failure = RenewalFailure("Nobody answers.", "Open the port.", 1, time.time(), 60)
     write_atomically(tmp_path / FAILURE_FILE, msgspec.json.encode(failure))
     (found,) = check_tls(config)

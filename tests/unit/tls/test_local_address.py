@@ -29,7 +29,7 @@ ip address add "$2/24" dev "$1" && exec "$3" -c "$4"
 def test_only_a_local_network_is_found(interface: str, address: str, found: str) -> None:
     folder = Path(require_program("ip")).parent
     path = f"PATH={os.environ['PATH']}:{folder}"
-    words = ["env", path, "unshare", "-r", "-n", "sh", "-c", MACHINE, "sh", interface, address]
-    probe("network namespaces", *words, "sh", "true")
-    done = subprocess.run([*words, sys.executable, ASK], capture_output=True, text=True, check=True)
+    args = ["env", path, "unshare", "-r", "-n", "sh", "-c", MACHINE, "sh", interface, address]
+    probe("network namespaces", *args, "sh", "true")
+    done = subprocess.run([*args, sys.executable, ASK], capture_output=True, text=True, check=True)
     assert done.stdout.strip() == found

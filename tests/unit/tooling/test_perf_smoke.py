@@ -49,8 +49,8 @@ def test_statistics_are_correct() -> None:
 
 
 def test_generated_data_can_be_opened(tmp_path: Path) -> None:
-    made = seed.create_guild(tmp_path / "world" / "data", 3, 2)
-    with servers.hearth(made.data) as server:
+    created = seed.create_guild(tmp_path / "world" / "data", 3, 2)
+    with servers.hearth(created.data) as server:
         assert server.ready_seconds > 0
 
 
@@ -62,19 +62,19 @@ def test_load_test_data_can_extend_a_year_of_use(
     assert (lived.files, len(lived.channels), len(lived.users)) == (100, year_dataset.CHANNELS, 40)
     assert year_dataset.load_or_create(quick=True) == lived
     monkeypatch.setattr(seed, "under", lived.data)
-    made = seed.create_guild(tmp_path / "world" / "data", 3, 2)
-    config = load_config(None, str(made.data), "127.0.0.1:0")
+    created = seed.create_guild(tmp_path / "world" / "data", 3, 2)
+    config = load_config(None, str(created.data), "127.0.0.1:0")
 
     async def look() -> None:
         async with open_runtime(config) as runtime:
             assert await check_stores(runtime) == []
             assert runtime.search.index is not None
             assert (await runtime.search.index.progress()).built
-            assert await runtime.metadata.guild_ids() == sorted((made.guild, lived.guild))
+            assert await runtime.metadata.guild_ids() == sorted((created.guild, lived.guild))
             last = runtime.log.last_id(lived.channels[0])
             assert last is not None
 
     asyncio.run(look())
-    blobs = list((made.data / "blobs").glob("??/??/*"))
+    blobs = list((created.data / "blobs").glob("??/??/*"))
     assert len(blobs) >= lived.files
     assert {path.stat().st_nlink for path in blobs} == {2}

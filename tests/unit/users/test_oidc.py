@@ -64,17 +64,17 @@ class Provider(SystemClock):
 
 @pytest.fixture
 async def idp() -> AsyncIterator[Provider]:
-    made = Provider()
-    async with test_utils.RawTestServer(made.handle) as server:
-        made.client = OidcClient(
+    created = Provider()
+    async with test_utils.RawTestServer(created.handle) as server:
+        created.client = OidcClient(
             name="Club",
             issuer=str(server.make_url("")),
             client_id="id",
             client_secret="s3cret",
             new_accounts=None,
-            clock=made,
+            clock=created,
         )
-        yield made
+        yield created
 
 
 @pytest.mark.parametrize(

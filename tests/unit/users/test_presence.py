@@ -90,5 +90,5 @@ def test_deeply_nested_activities_are_dropped() -> None:
     nested: Any = 1
     for _ in range(900):
         nested = [nested]
-    said = {"status": "dnd", "activities": [{"name": "x", "assets": nested}, CHESS]}
-    assert parse_presence(said) == PresencePut(status="dnd", activities=[CHESS])
+    reported = {"status": "dnd", "activities": [{"name": "x", "assets": nested}, CHESS]}
+    assert parse_presence(reported) == PresencePut(status="dnd", activities=[CHESS])

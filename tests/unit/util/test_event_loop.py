@@ -123,9 +123,9 @@ def test_long_lived_objects_are_skipped_until_the_next_full_collection():
         pass
 
     def ring() -> weakref.ref[Ring]:
-        made = Ring()
-        made.itself = made
-        return weakref.ref(made)
+        created = Ring()
+        created.itself = created
+        return weakref.ref(created)
 
     memory.collect_and_freeze(full=True)
     stays = [Ring()]

@@ -41,5 +41,5 @@ def test_random_text_cannot_move_the_cursor(text: str) -> None:
     assert "\n" not in escape_controls(text)
     first, *rest = escape_and_indent(text).split("\n")
     assert all(line.startswith(INDENT) for line in rest)
-    for each in {*first, *"".join(rest)} - HARMLESS:
-        assert unicodedata.category(each) not in {"Cc", "Cf", "Cs", "Zl", "Zp"}
+    for item in {*first, *"".join(rest)} - HARMLESS:
+        assert unicodedata.category(item) not in {"Cc", "Cf", "Cs", "Zl", "Zp"}

@@ -26,8 +26,8 @@ def run(nodes: VoiceNodeRegistry, seconds: float, *beating: VoiceNode) -> bool:
     """Let time pass in which some nodes send heartbeats. Return whether rooms were placed again."""
     changed = False
     for _ in range(int(seconds / TICK_INTERVAL_S)):
-        for each in beating:
-            nodes.record_heartbeat(each)
+        for item in beating:
+            nodes.record_heartbeat(item)
         changed |= nodes.tick()
     return changed
 

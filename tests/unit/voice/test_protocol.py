@@ -145,20 +145,20 @@ def test_a_silent_client_times_out() -> None:
 
 def test_too_many_messages_close_the_connection() -> None:
     talk = begun()
-    said = [say(talk, 5, {"speaking": 1}) for _ in range(RATE_LIMIT)]
-    assert said[-2:] == [Speaking(1), CloseVoice(4021)]
+    reported = [say(talk, 5, {"speaking": 1}) for _ in range(RATE_LIMIT)]
+    assert reported[-2:] == [Speaking(1), CloseVoice(4021)]
     assert say(begun(), 5, {"speaking": 1}, RATE_WINDOW_S) == Speaking(1)
 
 
 def test_numbered_messages_are_repeated_after_a_resume() -> None:
     sent = ReplayBuffer()
-    made = [sent.append(5, b"%d" % n) for n in range(4)]
-    assert json.loads(made[2]) == {"op": 5, "d": 2, "seq": 3}
-    assert sent.after(-1) == made
-    assert sent.after(2) == made[2:]
+    created = [sent.append(5, b"%d" % n) for n in range(4)]
+    assert json.loads(created[2]) == {"op": 5, "d": 2, "seq": 3}
+    assert sent.after(-1) == created
+    assert sent.after(2) == created[2:]
     sent.acknowledge(2)
     assert sent.after(1) is None
-    assert (sent.after(2), sent.after(4), sent.after(5)) == (made[2:], [], None)
+    assert (sent.after(2), sent.after(4), sent.after(5)) == (created[2:], [], None)
     for _ in range(2 * ReplayBuffer.MAX_MESSAGES):
         sent.append(5, b"0")
     assert sent.after(4) is None

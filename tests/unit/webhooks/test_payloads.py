@@ -195,7 +195,7 @@ def test_slack_keeps_emoji_buttons_tables_and_videos() -> None:
         {"type": "video", "title": {"type": "plain_text", "text": "Demo"}, "video_url": url},
     ]
     actions = [{"type": "button", "text": "Open", "url": url}, {"type": "button", "text": "Ack"}]
-    made = slack(blocks=blocks, attachments=[{"title": ":x: Down", "actions": actions}])
-    assert made["content"] == f"❌ `:x:` fe:ab:01\n*italic*\nCPU | 9\n[Demo](<{url}>)"
-    (embed,) = made["embeds"]
+    created = slack(blocks=blocks, attachments=[{"title": ":x: Down", "actions": actions}])
+    assert created["content"] == f"❌ `:x:` fe:ab:01\n*italic*\nCPU | 9\n[Demo](<{url}>)"
+    (embed,) = created["embeds"]
     assert (embed["title"], embed["description"]) == ("❌ Down", f"[Open](<{url}>)")

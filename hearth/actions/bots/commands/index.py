@@ -45,12 +45,12 @@ async def get_guild_command_index(
     sets = await metadata.list_command_sets(scope.guild.id)
     stored = await metadata.list_command_permissions(scope.guild.id) if sets else []
     relevant = [
-        replace(each, overwrites=overwrites)
-        for each in stored
+        replace(entry, overwrites=overwrites)
+        for entry in stored
         if (
             overwrites := tuple(
                 overwrite
-                for overwrite in each.overwrites
+                for overwrite in entry.overwrites
                 if _is_relevant_overwrite(scope, overwrite)
             )
         )
@@ -67,8 +67,8 @@ async def get_dm_command_index(scope: ChannelScope, query: CommandIndexQuery) ->
     sets: list[CommandSet] = []
     for user_id in list(scope.snapshot.recipients) if scope.channel.type == ChannelType.DM else ():
         application = runtime.user(user_id).bot and await runtime.metadata.bot_application(user_id)
-        if application and (found := await runtime.metadata.get_command_set(application.id)):
-            sets.append(found)
+        if application and (command_set := await runtime.metadata.get_command_set(application.id)):
+            sets.append(command_set)
     return await _build_index(scope, query, sets, [])
 
 
@@ -92,9 +92,11 @@ async def _build_index(
     locale = query.locale or await load_locale(runtime, scope.caller.user_id) or "en-US"
     applications: dict[int, IndexedApplication] = {}
     lists: list[bytes] = []
-    for each in sets:
-        application = await runtime.applications.find(each.application_id)
-        if application and (rendered := await _render_commands(runtime, each, locale, in_dm=in_dm)):
+    for command_set in sets:
+        application = await runtime.applications.find(command_set.application_id)
+        if application and (
+            rendered := await _render_commands(runtime, command_set, locale, in_dm=in_dm)
+        ):
             lists.append(rendered)
             await runtime.load_users([application.bot_id])
             applications[application.id] = IndexedApplication(
@@ -123,7 +125,7 @@ async def _render_commands(
     if rendered is None:
         stored = await runtime.metadata.list_commands(commands.application_id, commands.guild_id)
         offered = filter(is_available_in_dms if in_dm else is_available_in_guilds, stored)
-        rendered = encode([_index_entry(each, locale) for each in offered])[1:-1]
+        rendered = encode([_index_entry(command, locale) for command in offered])[1:-1]
         # If the commands changed during the read, they no longer match the cache key.
         if len(stored) == commands.count and max(c.version for c in stored) == commands.version:
             runtime.command_lists.put(key, rendered)

@@ -208,13 +208,13 @@ async def _get_command(scope: ApplicationScope, command_id: int) -> ApplicationC
 
 
 async def _list(scope: ApplicationScope, query: CommandsQuery) -> list[CommandObject]:
-    result = [command_object(each) for each in await _load_commands(scope)]
-    return result if query.with_localizations else [localize(each) for each in result]
+    result = [command_object(command) for command in await _load_commands(scope)]
+    return result if query.with_localizations else [localize(command) for command in result]
 
 
 async def _upsert(scope: ApplicationScope, body: CommandCreate) -> CommandObject:
     stored = await _load_commands(scope)
-    before = next((each for each in stored if (each.type, each.name) == body.key), None)
+    before = next((other for other in stored if (other.type, other.name) == body.key), None)
     command = _build_command(scope, body, before)
     _raise_problems(command_problems(command))
     if before is None:
@@ -232,9 +232,9 @@ async def _overwrite(
         for path, code, text in form.problems()
     )
     stored = await _load_commands(scope)
-    by_key = {(each.type, each.name): each for each in stored}
+    by_key = {(other.type, other.name): other for other in stored}
     matches = [by_key.pop(form.key, None) for form in forms]
-    removed = {each.id: each for each in by_key.values()}
+    removed = {other.id: other for other in by_key.values()}
     for index, form in enumerate(forms):
         if matches[index] is None and form.id in removed and removed[form.id].type == form.key[0]:
             matches[index] = removed.pop(form.id)
@@ -249,7 +249,7 @@ async def _overwrite(
         await asyncio.sleep(0)
     _raise_problems(problems)
     _check_limits(scope, commands, new=matches.count(None))
-    changed = [each for each, before in zip(commands, matches, strict=True) if each != before]
+    changed = [other for other, before in zip(commands, matches, strict=True) if other != before]
     await _commit(scope, changed, [*removed.values()])
     return [command_object(command) for command in commands]
 
@@ -259,8 +259,8 @@ async def _update(scope: ApplicationScope, command_id: int, body: CommandPatch) 
     command = _bump_version(scope, apply_command_patch(before, body), before)
     _raise_problems(command_problems(command))
     if command.name != before.name:
-        for each in await _load_commands(scope):
-            if (each.type, each.name) == (command.type, command.name):
+        for other in await _load_commands(scope):
+            if (other.type, other.name) == (command.type, command.name):
                 raise invalid_form(_duplicate_name_problem(()))
     await _commit(scope, [] if command == before else [command], [])
     return command_object(command)
@@ -303,8 +303,8 @@ def _duplicate_name_problem(path: Path) -> FormProblem:
 
 
 def _raise_problems(problems: Iterable[FormProblem]) -> None:
-    if found := list(islice(problems, MAX_PROBLEMS)):
-        raise invalid_form(*found)
+    if first_problems := list(islice(problems, MAX_PROBLEMS)):
+        raise invalid_form(*first_problems)
 
 
 def _check_limits(

@@ -252,13 +252,13 @@ async def _validate_command(
         scope.rate_limit("commands", COMMAND_RATE)
         if invocation.files:
             prepared, files = await _prepare_files(scope, body.data.attachments, P.ATTACH_FILES)
-            for each in invocation.files:
-                file = files.get(str(each.id))
+            for item in invocation.files:
+                file = files.get(str(item.id))
                 if file is None:
                     raise invalid_form(
-                        (each.path, "ATTACHMENT_NOT_FOUND", "There is no such file.")
+                        (item.path, "ATTACHMENT_NOT_FOUND", "There is no such file.")
                     )
-                each.argument.value = str(file.id)
+                item.argument.value = str(file.id)
                 resolved.files.append(file)
             await store_files(scope, prepared)
     return _ValidatedInteraction(
@@ -287,12 +287,12 @@ async def _validate_component(scope: MessageScope, body: ComponentRequest) -> _V
 
 
 async def _validate_modal(scope: MessageScope, body: ModalRequest) -> _ValidatedInteraction:
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     opener = await runtime.interactions.acknowledged.find(body.data.id)
     if (
         opener is None
         or opener.modal is None
-        or (opener.user_id, opener.channel_id) != (me, scope.channel.id)
+        or (opener.user_id, opener.channel_id) != (caller_id, scope.channel.id)
         or opener.application_id != body.application_id
         or created_ms(opener.id) + MODAL_TTL_MS < runtime.wall_ms()
     ):
@@ -308,7 +308,7 @@ async def _validate_modal(scope: MessageScope, body: ModalRequest) -> _Validated
         await store_files(scope, prepared)
     trigger = opener.info
     source_id = trigger.source_id
-    message = None if source_id is None else await find_message(scope, source_id, me)
+    message = None if source_id is None else await find_message(scope, source_id, caller_id)
     resolved = _to_resolved(submitted, prepared.files)
     return _ValidatedInteraction(
         data=submitted.data, resolved=resolved, message=message, trigger=trigger
@@ -357,5 +357,5 @@ async def _prepare_files(
 def _closest_locale(tag: str) -> str:
     """Map a language tag such as "de-AT" to a locale that bot libraries accept."""
     language = tag.partition("-")[0]
-    found = (tag, language, _REGIONAL_LOCALES.get(language))
-    return next((each for each in found if each in LOCALES), "en-US")
+    candidates = (tag, language, _REGIONAL_LOCALES.get(language))
+    return next((locale for locale in candidates if locale in LOCALES), "en-US")

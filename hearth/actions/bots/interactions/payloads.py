@@ -49,11 +49,11 @@ def is_blocked_by_cap(scope: ChannelScope, application_id: int) -> bool:
     sponsor_id = snapshot.sponsors().get(application_id)
     if sponsor_id is None:
         return False
-    sponsor = snapshot.members.get(sponsor_id)
-    if sponsor is None:
+    installer = snapshot.members.get(sponsor_id)
+    if installer is None:
         return True
-    bits = resolve_permissions(snapshot, sponsor, scope.channel, scope.runtime.wall_ms())
-    return not has_message_access(snapshot, sponsor, scope.channel, bits)
+    bits = resolve_permissions(snapshot, installer, scope.channel, scope.runtime.wall_ms())
+    return not has_message_access(snapshot, installer, scope.channel, bits)
 
 
 def app_permissions(scope: ChannelScope, application_id: int) -> int:
@@ -96,12 +96,12 @@ def resolved_object(scope: ChannelScope, resolved: ResolvedData) -> Json:
             if (channel := snapshot.channel(i))
         },
         "attachments": {
-            each.id: each
-            for each in scope.runtime.sign_attachments(scope.channel.id, resolved.files)
+            attachment.id: attachment
+            for attachment in scope.runtime.sign_attachments(scope.channel.id, resolved.files)
         },
         "messages": {} if resolved.message is None else {resolved.message.id: resolved.message},
     }
-    return {kind: found for kind, found in kinds.items() if found}
+    return {kind: objects for kind, objects in kinds.items() if objects}
 
 
 def interaction_object(

@@ -82,7 +82,7 @@ async def count_guild_scheduled_event_users(
 async def list_scheduled_event_occurrences(scope: GuildScope) -> list[OccurrenceObject]:
     """List an event's next ten occurrences, with exceptions and the caller's RSVPs."""
     event = await load_event(scope)
-    own = await _load_my_attendances(scope, event)
+    my_attendances = await _load_my_attendances(scope, event)
     return [
         OccurrenceObject(
             event_exception_id=str(occurrence.id),
@@ -91,7 +91,9 @@ async def list_scheduled_event_occurrences(scope: GuildScope) -> list[Occurrence
             scheduled_end_time=optional_timestamp(occurrence.end_ms),
             is_canceled=occurrence.is_canceled,
             has_exception=any(other.id == occurrence.id for other in event.exceptions),
-            attends=own[occurrence.id].attends if occurrence.id in own else 0 in own,
+            attends=my_attendances[occurrence.id].attends
+            if occurrence.id in my_attendances
+            else 0 in my_attendances,
         )
         for occurrence in islice(
             iter_occurrences(event), MAX_LISTED_OCCURRENCES if event.is_open else 0
@@ -106,10 +108,12 @@ async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
     attendance = Attendance(
         event_id=event.id, user_id=scope.caller.user_id, guild_id=event.guild_id
     )
-    own = await _load_my_attendances(scope, event)
-    if 0 not in own:
+    my_attendances = await _load_my_attendances(scope, event)
+    if 0 not in my_attendances:
         events = [AttendeeAdd(event.channel_id or 0, attendance)]
-        await scope.commit(delete=[*own.values()], store_only=[attendance], events=events)
+        await scope.commit(
+            delete=[*my_attendances.values()], store_only=[attendance], events=events
+        )
     return attendance_object(attendance)
 
 
@@ -117,14 +121,14 @@ async def attend_scheduled_event(scope: GuildScope) -> AttendanceObject:
 async def leave_scheduled_event(scope: GuildScope) -> None:
     """Withdraw all of the caller's RSVPs to an event."""
     event = await load_event(scope)
-    own = await _load_my_attendances(scope, event)
-    if own:
+    my_attendances = await _load_my_attendances(scope, event)
+    if my_attendances:
         events = [
             AttendeeRemove(event.channel_id or 0, replace(attendance, attends=False))
-            for attendance in own.values()
+            for attendance in my_attendances.values()
             if attendance.attends
         ]
-        await scope.commit(delete=[*own.values()], events=events)
+        await scope.commit(delete=[*my_attendances.values()], events=events)
 
 
 @operation("PUT", OCCURRENCE_PATH + "/users/@me", commits=True, rate=_RSVP_RATE)
@@ -146,12 +150,16 @@ async def answer_scheduled_event_occurrence(
         guild_id=event.guild_id,
         attends=bool(body.response),
     )
-    own = await _load_my_attendances(scope, event)
-    if attendance.attends != (own[occurrence_id].attends if occurrence_id in own else 0 in own):
+    my_attendances = await _load_my_attendances(scope, event)
+    if attendance.attends != (
+        my_attendances[occurrence_id].attends
+        if occurrence_id in my_attendances
+        else 0 in my_attendances
+    ):
         gateway_event = (AttendeeAdd if attendance.attends else AttendeeRemove)(
             event.channel_id or 0, attendance
         )
-        if attendance.attends == (0 in own):
+        if attendance.attends == (0 in my_attendances):
             await scope.commit(delete=[attendance], events=[gateway_event])
         else:
             await scope.commit(store_only=[attendance], events=[gateway_event])
@@ -185,11 +193,11 @@ async def _list_attendees(
     attendances = await scope.runtime.metadata.attendees(
         event.id, occurrence_id, query.limit, before=query.before, after=query.after
     )
-    found: list[AttendanceObject] = []
+    attendees: list[AttendanceObject] = []
     for attendance in attendances:
         rendered, user = attendance_object(attendance), scope.aggregate.user(attendance.user_id)
         rendered.user = user_json(user)
         if query.with_member and (member := scope.snapshot.members.get(user.id)):
             rendered.member = member_object(member, user)
-        found.append(rendered)
-    return found
+        attendees.append(rendered)
+    return attendees

@@ -376,7 +376,7 @@ async def _render_events(
     runtime = scope.runtime
     await runtime.load_users({event.creator_id for event in events if event.creator_id})
     attendances = await runtime.metadata.member_attendances(scope.guild.id, scope.caller.user_id)
-    own = {
+    my_attendances = {
         attendance.event_id: attendance_object(attendance)
         for attendance in attendances
         if not attendance.occurrence_id
@@ -384,5 +384,5 @@ async def _render_events(
     rendered: list[ScheduledEventObject] = []
     for event in events:
         rendered.append(scheduled_event_object(event, runtime.cached_user(event.creator_id or 0)))
-        rendered[-1].user_rsvp = own.get(event.id)
+        rendered[-1].user_rsvp = my_attendances.get(event.id)
     return rendered

@@ -60,14 +60,14 @@ async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> Autho
     requested = await metadata.get_authors(guild_id, (request.author_id for request in requests))
     result = await _serialize_authors(scope, [*page, *requested])
     if query.with_counts:
-        await _count_messages(scope, [result[each.id] for each in page])
+        await _count_messages(scope, [result[author.id] for author in page])
     await runtime.load_users(request.user_id for request in requests)
     total, claimed = await metadata.count_authors(guild_id)
     return AuthorsObject(
         service=origin.service,
         total=total,
         claimed=claimed,
-        authors=[result[each.id] for each in page],
+        authors=[result[author.id] for author in page],
         requests=[
             ClaimRequestObject(
                 author=result[request.author_id],
@@ -105,9 +105,9 @@ async def _serialize_authors(
     scope: GuildScope, authors: Sequence[ImportedAuthor]
 ) -> dict[int, AuthorObject]:
     runtime, guild_id, ids = scope.runtime, scope.guild.id, [author.id for author in authors]
-    claims = {each.author_id: each for each in await runtime.metadata.get_claims(guild_id, ids)}
-    banned = {each.user_id for each in await runtime.metadata.bans_for_users(guild_id, ids)}
-    moving = {each.author_id for each in await runtime.metadata.list_author_sweeps()}
+    claims = {entry.author_id: entry for entry in await runtime.metadata.get_claims(guild_id, ids)}
+    banned = {entry.user_id for entry in await runtime.metadata.bans_for_users(guild_id, ids)}
+    moving = {entry.author_id for entry in await runtime.metadata.list_author_sweeps()}
     await runtime.load_users([*ids, *(claim.user_id for claim in claims.values())])
     result: dict[int, AuthorObject] = {}
     for author in authors:
@@ -156,11 +156,14 @@ async def change_imported_author(
     scope: GuildScope, author_id: int, body: AuthorActionForm
 ) -> AuthorActionResult:
     """Run a `steer_imported_author` step under the guild lock."""
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     async with runtime.claims.lock:
         claims = await runtime.metadata.get_claims(scope.guild.id, [author_id])
-        is_own = any(claim.user_id == me for claim in claims) and body.step in ("release", "erase")
-        if not is_own and not (body.step == "decline" and body.user_id == me):
+        is_own = any(claim.user_id == caller_id for claim in claims) and body.step in (
+            "release",
+            "erase",
+        )
+        if not is_own and not (body.step == "decline" and body.user_id == caller_id):
             scope.require(P.ADMINISTRATOR)
         author = await require_author(scope, author_id)
         match body.step:

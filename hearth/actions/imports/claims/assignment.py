@@ -57,10 +57,10 @@ async def require_origin(scope: GuildScope) -> ImportOrigin:
 
 async def require_author(scope: GuildScope, author_id: int) -> ImportedAuthor:
     """Return an author of this guild. Raises if they are unknown or requested deletion."""
-    found = await scope.runtime.metadata.get_authors(scope.guild.id, [author_id])
-    if not found or found[0].state != PRESENT:
+    authors = await scope.runtime.metadata.get_authors(scope.guild.id, [author_id])
+    if not authors or authors[0].state != PRESENT:
         raise ApiError(UNKNOWN_AUTHOR)
-    return found[0]
+    return authors[0]
 
 
 async def find_claim(runtime: Runtime, author: ImportedAuthor) -> AuthorClaim | None:
@@ -96,14 +96,14 @@ async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
 
     Claims on banned authors always need approval, and the audit log records who came back.
     """
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     async with runtime.claims.lock:
         author = await require_author(scope, body.author_id)
         await require_unclaimed(runtime, author)
         if body.proof and not await runtime.metadata.bans_for_users(author.guild_id, [author.id]):
-            await assign_claim(scope, author, me, body.proof)
+            await assign_claim(scope, author, caller_id, body.proof)
             return True
-        requests = await runtime.metadata.list_user_claim_requests(me)
+        requests = await runtime.metadata.list_user_claim_requests(caller_id)
         others = [request for request in requests if request.guild_id == author.guild_id]
         earlier = next((other for other in others if other.author_id == author.id), None)
         if earlier is None and len(others) >= MAX_OPEN_REQUESTS:
@@ -113,7 +113,7 @@ async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
             raise claim_error("author_id", "TOO_MANY_REQUESTS", text)
         request = ClaimRequest(
             author_id=author.id,
-            user_id=me,
+            user_id=caller_id,
             guild_id=author.guild_id,
             at_ms=earlier.at_ms if earlier else runtime.wall_ms(),
             note=body.note.strip(),

@@ -58,7 +58,7 @@ async def delete_expired_bot_tokens(runtime: Runtime) -> None:
             o for o in origins if o.bot_token is not None and get_bot_token(runtime, o) is None
         ]
         if expired:
-            await runtime.write([replace(each, bot_token=None) for each in expired])
+            await runtime.write([replace(origin, bot_token=None) for origin in expired])
 
 
 def try_consume_quota(runtime: Runtime, key: tuple[str, int | str, int], limit: int) -> bool:
@@ -78,7 +78,9 @@ async def verify_code(runtime: Runtime, author: ImportedAuthor, user_id: int, en
     """Redeem a code, or raise. Only guesses by the user who requested it are counted."""
     hash = _code_hash(runtime, author, user_id, "".join(entered.split()))
     async with runtime.claims.lock:
-        stored = {each.kind: each for each in await runtime.metadata.list_claim_secrets(author.id)}
+        stored = {
+            secret.kind: secret for secret in await runtime.metadata.list_claim_secrets(author.id)
+        }
         row = stored.get(CODE)
         if (
             row is None
@@ -137,8 +139,8 @@ async def resolve_link(runtime: Runtime, guild_id: int, secret: str) -> Imported
     hash, now = await _link_hash(runtime, guild_id, secret), runtime.wall_ms()
     for row in await runtime.metadata.list_claim_secrets(int(id)):
         if row.expires_at_ms > now and hmac.compare_digest(row.hash, hash):
-            found = await runtime.metadata.get_authors(guild_id, [row.author_id])
-            return next((each for each in found if each.state == PRESENT), None)
+            authors = await runtime.metadata.get_authors(guild_id, [row.author_id])
+            return next((author for author in authors if author.state == PRESENT), None)
     return None
 
 

@@ -72,7 +72,7 @@ async def remove_objections(runtime: Runtime, foreign_id: int) -> None:
         guild_ids = {
             ALL_GUILDS,
             PURGED,
-            *(each.foreign_id for each in await runtime.metadata.list_import_origins()),
+            *(origin.foreign_id for origin in await runtime.metadata.list_import_origins()),
         }
         hashes = (
             hash_author_id(runtime.settings.key, guild_id, foreign_id) for guild_id in guild_ids

@@ -94,12 +94,13 @@ async def create_personal_link(scope: GuildScope, author: ImportedAuthor) -> str
         return await claim_secrets.create_link(runtime, author, ADMIN_LINK, code)
     # Links share an invite, so that one link per author stays within the invite limit.
     recent = (
-        each.code
-        for each in await runtime.metadata.guild_invites(scope.guild.id)
-        if (each.max_age_s, each.inviter_id) == (LINK_INVITE_TTL_S, scope.caller.user_id or None)
-        and each.channel_id == first_open_channel(scope.snapshot)
-        and runtime.wall_ms() - each.created_at_ms < DAY_MS
-        and not (each.max_uses or each.temporary or each.role_ids or each.targeted)
+        invite.code
+        for invite in await runtime.metadata.guild_invites(scope.guild.id)
+        if (invite.max_age_s, invite.inviter_id)
+        == (LINK_INVITE_TTL_S, scope.caller.user_id or None)
+        and invite.channel_id == first_open_channel(scope.snapshot)
+        and runtime.wall_ms() - invite.created_at_ms < DAY_MS
+        and not (invite.max_uses or invite.temporary or invite.role_ids or invite.targeted)
     )
     form = InviteCreateForm(max_age=LINK_INVITE_TTL_S, unique=True)
     code = next(recent, None) or await _create_invite(scope, form)

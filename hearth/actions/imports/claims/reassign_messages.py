@@ -75,7 +75,7 @@ async def run_author_sweeps(runtime: Runtime) -> None:
 async def sweep_all(runtime: Runtime) -> None:
     """Apply all pending claim changes in all guilds."""
     for guild_id in dict.fromkeys(
-        each.guild_id for each in await runtime.metadata.list_author_sweeps()
+        sweep.guild_id for sweep in await runtime.metadata.list_author_sweeps()
     ):
         await dispatch(runtime, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
 
@@ -90,7 +90,7 @@ async def sweep_authors(scope: GuildScope) -> None:
         # Let a running import finish its page. Its later pages will see these changes.
         async with runtime.claims.write_lock(guild_id):
             sweeps = [
-                each for each in await metadata.list_author_sweeps() if each.guild_id == guild_id
+                item for item in await metadata.list_author_sweeps() if item.guild_id == guild_id
             ]
         if not sweeps:
             return
@@ -101,7 +101,7 @@ async def sweep_authors(scope: GuildScope) -> None:
         for claim in await metadata.get_claims(guild_id, ids):
             plan.claimers[claim.author_id] = claim.user_id
         await runtime.load_users(claimer for claimer in plan.claimers.values() if claimer)
-        deleted = [each.id for _, each in await metadata.list_deleted_channels(guild_id)]
+        deleted = [item.id for _, item in await metadata.list_deleted_channels(guild_id)]
         channel_ids = [*(scope.aggregate.snapshot or scope.snapshot).channels, *deleted]
         for channel_id in dict.fromkeys([*channel_ids, *await metadata.thread_ids(guild_id)]):
             await _sweep_channel(scope, channel_id, plan)
@@ -119,11 +119,11 @@ async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentP
         records = await log.page(channel_id, READ_BATCH_SIZE, before=before)
         started_at = time.monotonic()
         page = decode_messages(records)
-        found = [each for each in page if not ids.isdisjoint(referenced_user_ids(each))]
+        affected = [other for other in page if not ids.isdisjoint(referenced_user_ids(other))]
         await throttle_since(started_at)
-        for start in range(0, len(found), PAGE_SIZE):
-            batch = found[start : start + PAGE_SIZE]
-            if erased := [each for each in batch if original_author_id(each) in plan.erased]:
+        for start in range(0, len(affected), PAGE_SIZE):
+            batch = affected[start : start + PAGE_SIZE]
+            if erased := [other for other in batch if original_author_id(other) in plan.erased]:
                 await delete_with_undo(scope, channel_id, erased, lambda message: None)
             moved |= await _reassign(scope, batch, plan)
         before = page[-1].id if page else 0

@@ -25,7 +25,7 @@ from hearth.runtime.scopes import GuildScope
 
 def get_former_roles(scope: GuildScope, author: ImportedAuthor) -> list[Role]:
     """Return an author's former roles that still exist and are assignable, highest first."""
-    roles = (scope.snapshot.roles.get(each) for each in {*author.roles} - {scope.guild.id})
+    roles = (scope.snapshot.roles.get(role_id) for role_id in {*author.roles} - {scope.guild.id})
     return sorted((r for r in roles if r and not r.managed), key=lambda role: -role.position)
 
 
@@ -33,7 +33,9 @@ async def apply_denials(scope: GuildScope, author: ImportedAuthor, user_id: int)
     """Apply an author's channel denials, direct or through former roles, to a member."""
     access, snapshot = await scope.runtime.metadata.list_former_access(author.id), scope.snapshot
     changed = with_denials(snapshot, snapshot.channels.values(), author, access, user_id)
-    await _commit_overwrites(scope, [(snapshot.channels[each.id], each) for each in changed])
+    await _commit_overwrites(
+        scope, [(snapshot.channels[channel.id], channel) for channel in changed]
+    )
 
 
 def with_denials(
@@ -44,12 +46,17 @@ def with_denials(
     user_id: int,
 ) -> list[Channel]:
     """Return the channels changed by an author's denials. Local member allows take precedence."""
-    member, own = snapshot.members.get(user_id), {each.channel_id: each for each in access}
+    member, access_by_channel = (
+        snapshot.members.get(user_id),
+        {entry.channel_id: entry for entry in access},
+    )
     changed: list[Channel] = []
     for channel in channels:
         overwrite = _get_overwrite(channel, user_id)
         denied = (
-            _denied_permissions(snapshot, author, member, channel, own.get(channel.id))
+            _denied_permissions(
+                snapshot, author, member, channel, access_by_channel.get(channel.id)
+            )
             & ~overwrite.allow
         )
         if denied & ~overwrite.deny:
@@ -85,7 +92,7 @@ def _get_overwrite(channel: Channel, user_id: int) -> Overwrite:
 
 
 def _with_overwrite(channel: Channel, overwrite: Overwrite) -> Channel:
-    others = tuple(each for each in channel.overwrites if each.id != overwrite.id)
+    others = tuple(other for other in channel.overwrites if other.id != overwrite.id)
     return replace(
         channel, overwrites=(*others, overwrite) if overwrite.allow or overwrite.deny else others
     )
@@ -128,9 +135,9 @@ async def restore_permissions(
         audit = [role_audit(member, roles, [])]
         await scope.commit(save=[after], audit=audit, events=[GuildMemberUpdate(after)])
     await _commit_overwrites(scope, relaxed)
-    for each in access:
-        if each.thread:
-            await _rejoin_thread(scope, claim.user_id, each.channel_id, result)
+    for entry in access:
+        if entry.thread:
+            await _rejoin_thread(scope, claim.user_id, entry.channel_id, result)
     await scope.runtime.write([replace(claim, restored=not result.skipped)])
     return result
 
@@ -145,28 +152,35 @@ def _restore_overwrites(
 ) -> list[tuple[Channel, Channel]]:
     """Return (before, after) channel pairs with former overwrites restored. Newer ones win."""
     changed: list[tuple[Channel, Channel]] = []
-    by_channel = {each.channel_id: each for each in access if not each.thread}
+    by_channel = {entry.channel_id: entry for entry in access if not entry.thread}
     for channel in scope.snapshot.channels.values():
-        own, overwrite = by_channel.get(channel.id), _get_overwrite(channel, member.user_id)
+        former_access, overwrite = (
+            by_channel.get(channel.id),
+            _get_overwrite(channel, member.user_id),
+        )
         if overwrite.allow or overwrite.deny not in (
             0,
-            _denied_permissions(scope.snapshot, author, member, channel, own),
+            _denied_permissions(scope.snapshot, author, member, channel, former_access),
         ):
             continue
         if (
-            own
+            former_access
             and overwrite not in channel.overwrites
             and len(channel.overwrites) >= MAX_CHANNEL_OVERWRITES
         ):
             result.skipped.append(f"#{channel.name}")
             continue
-        deny = _denied_permissions(scope.snapshot, author, after, channel, own) | (
-            own.deny & ALL_PERMISSIONS if own else 0
+        deny = _denied_permissions(scope.snapshot, author, after, channel, former_access) | (
+            former_access.deny & ALL_PERMISSIONS if former_access else 0
         )
-        wanted = replace(overwrite, allow=own.allow & ALL_PERMISSIONS if own else 0, deny=deny)
-        if wanted != overwrite:
-            changed.append((channel, _with_overwrite(channel, wanted)))
-            result.given += [f"#{channel.name}"] if own else []
+        restored = replace(
+            overwrite,
+            allow=former_access.allow & ALL_PERMISSIONS if former_access else 0,
+            deny=deny,
+        )
+        if restored != overwrite:
+            changed.append((channel, _with_overwrite(channel, restored)))
+            result.given += [f"#{channel.name}"] if former_access else []
     return changed
 
 

@@ -45,10 +45,10 @@ def redirect_uri(origin: str) -> str:
 @operation("GET", "/guilds/{guild_id}/claims")
 async def list_my_claims(scope: ClaimantScope) -> MyClaimsObject:
     """List the caller's claims and claim requests, and the available verification methods."""
-    runtime, me, origin = scope.runtime, scope.caller.user_id, await require_origin(scope)
-    claims = await runtime.metadata.list_user_claims(me)
-    moving = {each.author_id for each in await runtime.metadata.list_author_sweeps()}
-    rows = [*claims, *await runtime.metadata.list_user_claim_requests(me)]
+    runtime, caller_id, origin = scope.runtime, scope.caller.user_id, await require_origin(scope)
+    claims = await runtime.metadata.list_user_claims(caller_id)
+    moving = {sweep.author_id for sweep in await runtime.metadata.list_author_sweeps()}
+    rows = [*claims, *await runtime.metadata.list_user_claim_requests(caller_id)]
     claimed = {claim.author_id for claim in claims}
     authors = await runtime.metadata.get_authors(origin.guild_id, (row.author_id for row in rows))
     return MyClaimsObject(
@@ -105,8 +105,8 @@ async def find_author_by_username(
 ) -> ImportedAuthor | None:
     """Return the author with this former username, if there is exactly one."""
     name = usernames.normalize_username(username).removeprefix("@")
-    found = await runtime.metadata.find_authors_by_username(guild_id, name) if name else []
-    return found[0] if len(found) == 1 else None
+    authors = await runtime.metadata.find_authors_by_username(guild_id, name) if name else []
+    return authors[0] if len(authors) == 1 else None
 
 
 async def _get_requested_author(scope: GuildScope, body: ClaimForm) -> ImportedAuthor:
@@ -124,14 +124,16 @@ async def _get_requested_author(scope: GuildScope, body: ClaimForm) -> ImportedA
 
 
 async def _send_code(scope: GuildScope, origin: ImportOrigin, author: ImportedAuthor) -> None:
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     token = get_bot_token(runtime, origin)
     if token is None or author.foreign_id is None:
         raise _unavailable_error()
-    if not claim_secrets.try_consume_quota(runtime, ("claim codes", 0, me), MAX_HOURLY_PER_SENDER):
+    if not claim_secrets.try_consume_quota(
+        runtime, ("claim codes", 0, caller_id), MAX_HOURLY_PER_SENDER
+    ):
         raise claim_secrets.too_soon_error()
-    code = await claim_secrets.create_code(runtime, author, me)
-    username = (await load_user_object(runtime, me)).username
+    code = await claim_secrets.create_code(runtime, author, caller_id)
+    username = (await load_user_object(runtime, caller_id)).username
     text = format_code_message(
         scope.guild.preferred_locale, runtime.settings.origin, username, code
     )

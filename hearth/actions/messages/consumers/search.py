@@ -192,15 +192,15 @@ async def _collect_changes(runtime: Runtime, changes: _Changes, rows: list[Journ
     # A pin has its own entry, so new messages without one need no lookup.
     unpinned = message_keys(rows, _CREATE_KINDS).keys() - message_keys(rows, {EntryKind.PIN})
     may_be_pinned = {id for _, id in touched.keys() - unpinned}
-    found: dict[int, SearchDocument] = {}
+    documents: dict[int, SearchDocument] = {}
     async for messages in iter_messages(runtime, touched, low_priority=runtime.search.ready):
-        found |= {
+        documents |= {
             item.id: item for item in await _build_documents(runtime, messages, may_be_pinned)
         }
-    for id in {id for _, id in touched} - found.keys():
+    for id in {id for _, id in touched} - documents.keys():
         changes.deleted_ids.add(id)
         changes.documents.pop(id, None)
-    changes.documents |= found
+    changes.documents |= documents
     changes.cursor, changes.rows = rows[-1].n, changes.rows + len(rows)
 
 
@@ -208,7 +208,7 @@ async def _build_documents(
     runtime: Runtime, messages: Sequence[Message], may_be_pinned: Container[int]
 ) -> list[SearchDocument]:
     """Return the documents of these messages. System messages have none."""
-    found: list[SearchDocument] = []
+    documents: list[SearchDocument] = []
     await runtime.load_users(author_ids(messages))
     for i, message in enumerate(messages):
         # Search is down until the build ends, so do not yield to requests.
@@ -226,7 +226,7 @@ async def _build_documents(
         if aggregate_id is None:
             continue
         pinned = message.id in may_be_pinned and runtime.log.is_pinned(channel_id, message.id)
-        found.append(
+        documents.append(
             build_document(
                 message,
                 aggregate_id,
@@ -235,7 +235,7 @@ async def _build_documents(
                 replied_to=_replied_author_id(runtime, message),
             )
         )
-    return found
+    return documents
 
 
 def _author_type(runtime: Runtime, message: Message) -> str:
@@ -255,7 +255,11 @@ def _replied_author_id(runtime: Runtime, message: Message) -> int | None:
 
 async def _build_next_page(runtime: Runtime, search: SearchIndex, progress: IndexProgress) -> int:
     """Index about a page of the log, channel by channel; return its size, at least 1."""
-    channels = [each for each in await runtime.log.channels() if each >= progress.channel_id]
+    channels = [
+        candidate_id
+        for candidate_id in await runtime.log.channels()
+        if candidate_id >= progress.channel_id
+    ]
     if not channels:
         await search.put((), (), IndexProgress(progress.cursor, built=True))
         if total := await search.count():

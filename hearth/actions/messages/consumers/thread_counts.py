@@ -16,13 +16,13 @@ async def compute_counts(runtime: Runtime, rows: list[JournalRow]) -> list[Threa
     candidates = {channel for channel in channels if may_be_thread(runtime, channel)}
     if not candidates:
         return []
-    before = {each.thread_id: each for each in await runtime.metadata.thread_counts(candidates)}
+    before = {item.thread_id: item for item in await runtime.metadata.thread_counts(candidates)}
     after = dict(before)
     for row in rows if before else ():
         for kind, thread_id, message_id in row.entries:
             if thread_id in after:
                 after[thread_id] = _apply_entry(after[thread_id], kind, message_id)
-    return [each for each in after.values() if each != before[each.thread_id]]
+    return [item for item in after.values() if item != before[item.thread_id]]
 
 
 def may_be_thread(runtime: Runtime, channel_id: int) -> bool:

@@ -30,10 +30,10 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
 
     def get(self, scope: GuildScope, id: int) -> E:
         """Return an expression of the guild; reject an unknown ID."""
-        found = self.get_all(scope.snapshot).get(id)
-        if found is None:
+        expression = self.get_all(scope.snapshot).get(id)
+        if expression is None:
             raise ApiError(self.not_found_error)
-        return found
+        return expression
 
     def get_editable(self, scope: GuildScope, id: int) -> E:
         """Return an expression that the caller may change.
@@ -41,9 +41,9 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
         Creators need CREATE_GUILD_EXPRESSIONS, all others need MANAGE_GUILD_EXPRESSIONS. Callers
         without permission are rejected before they learn whether the ID exists.
         """
-        found = self.get_all(scope.snapshot).get(id)
-        own = found is not None and found.user_id == scope.caller.user_id
-        if not (own and scope.has_permission(P.CREATE_GUILD_EXPRESSIONS)):
+        expression = self.get_all(scope.snapshot).get(id)
+        is_creator = expression is not None and expression.user_id == scope.caller.user_id
+        if not (is_creator and scope.has_permission(P.CREATE_GUILD_EXPRESSIONS)):
             scope.require(P.MANAGE_GUILD_EXPRESSIONS)
         return self.get(scope, id)
 

@@ -123,4 +123,4 @@ def _check_roles(scope: GuildScope, emoji: Emoji) -> None:
 
 async def _render_emojis(scope: GuildScope, *emojis: Emoji) -> list[EmojiObject]:
     creators = await EMOJIS.load_creators(scope, emojis)
-    return [emoji_object(each, creators.get(each.user_id or 0)) for each in emojis]
+    return [emoji_object(emoji, creators.get(emoji.user_id or 0)) for emoji in emojis]

@@ -15,10 +15,11 @@ from hearth.runtime.scopes import UserScope
 async def list_sticker_packs(scope: UserScope) -> StickerPacksObject:
     """Return the sticker packs of this server. Everyone can send their stickers."""
     runtime = scope.runtime
-    found = [
-        await _load_pack(runtime, each) for each in dict.fromkeys(runtime.settings.sticker_packs)
+    packs = [
+        await _load_pack(runtime, pack_id)
+        for pack_id in dict.fromkeys(runtime.settings.sticker_packs)
     ]
-    return StickerPacksObject([each for each in found if each is not None])
+    return StickerPacksObject([pack_id for pack_id in packs if pack_id is not None])
 
 
 @operation("GET", "/sticker-packs/{pack_id}")

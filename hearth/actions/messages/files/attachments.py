@@ -155,15 +155,15 @@ async def _charge_upload_quota(runtime: Runtime, user_id: int, size: int) -> Non
 
 def _guess_content_type(filename: str, declared_type: str | None) -> str | None:
     extension = filename[filename.rfind(".") :].lower()
-    known = EXTRA_CONTENT_TYPES.get(extension) or mimetypes.guess_type(filename)[0]
+    guessed = EXTRA_CONTENT_TYPES.get(extension) or mimetypes.guess_type(filename)[0]
     if (
-        known is None
+        guessed is None
         and declared_type is not None
         and _CONTENT_TYPE.fullmatch(declared_type.lower())
     ):
-        known = declared_type.lower()
+        guessed = declared_type.lower()
     # The content decides whether a file is one of the known images, not its name.
-    return None if known in IMAGE_MIME_TYPES.values() else known
+    return None if guessed in IMAGE_MIME_TYPES.values() else guessed
 
 
 # Attaching
@@ -470,12 +470,12 @@ async def visible_file(scope: Scope, url: str) -> StoredFile | None:
         path = unquote(urlsplit(url).path)
     except ValueError:
         return None
-    found = _ATTACHMENT_PATH.match(path)
-    if found is None or int(found[2]) > MAX_ID:
+    match = _ATTACHMENT_PATH.match(path)
+    if match is None or int(match[2]) > MAX_ID:
         return None
     runtime = scope.runtime
-    file = await runtime.metadata.file(int(found[2]))
-    if file is None or file.channel_id != int(found[1]) or not await can_view_file(scope, file):
+    file = await runtime.metadata.file(int(match[2]))
+    if file is None or file.channel_id != int(match[1]) or not await can_view_file(scope, file):
         return None
     return file
 

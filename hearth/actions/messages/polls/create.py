@@ -63,8 +63,12 @@ async def _resolve_emoji(scope: ChannelScope, requested: PollEmoji) -> ReactionE
         name = normalize_emoji(requested.name or "")
         return None if name is None else ReactionEmoji(None, name)
     if scope.member is None:
-        own = scope.snapshot.emojis.get(requested.id)
-        return None if own is None else ReactionEmoji(own.id, own.name, own.animated)
+        guild_emoji = scope.snapshot.emojis.get(requested.id)
+        return (
+            None
+            if guild_emoji is None
+            else ReactionEmoji(guild_emoji.id, guild_emoji.name, guild_emoji.animated)
+        )
     try:
         return await usable_emoji(scope, requested.id)
     except ApiError as exc:

@@ -93,13 +93,13 @@ async def create_poll_vote(scope: MessageScope, message_id: int, body: PollVoteF
 
 async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None:
     runtime, channel_id, caller_id = scope.runtime, scope.channel.id, scope.caller.user_id
-    attached = await runtime.log.load_marks(channel_id, [message_id], caller_id)
+    marks_by_id = await runtime.log.load_marks(channel_id, [message_id], caller_id)
     # Nothing awaits from here until the marks are queued, so no vote follows the end of the poll.
     _, poll = _require_poll(scope, message_id)
     if not poll.is_open(runtime.wall_ms()):
         raise ApiError(POLL_EXPIRED)
     _check_choice(poll, chosen)
-    _, before = poll_votes(poll, attached.get(message_id))
+    _, before = poll_votes(poll, marks_by_id.get(message_id))
     # Add before removing: on a full disk the addition fails and the old vote survives.
     changes = [
         *((EntryKind.MARK, PollVoteAdd, id) for id in sorted({*chosen}) if id not in before),
@@ -221,9 +221,9 @@ async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, P
     # The log keeps its order: after this entry, all votes that were accepted are counted.
     record = encode_record(replace(message, poll=closed))
     await post_change(scope, LogEntry(EntryKind.UPDATE, message.channel_id, message_id, record))
-    attached = await runtime.log.load_marks(message.channel_id, [message_id], 0)
+    marks_by_id = await runtime.log.load_marks(message.channel_id, [message_id], 0)
     await load_message_users(runtime, [message, get_referenced_message(scope, message)])
-    counts, _ = poll_votes(poll, attached.get(message_id))
+    counts, _ = poll_votes(poll, marks_by_id.get(message_id))
     poll = replace(closed, counts=tuple(counts), result_id=runtime.make_id())
     # Read the message again: a link preview may have come in.
     message = replace(require_message(scope, message_id), poll=poll)
@@ -257,8 +257,8 @@ async def end_due_polls(runtime: Runtime) -> float:
         except ApiError as exc:
             if exc.error.status >= 500:
                 raise
-            kept = await runtime.metadata.list_retained_copies(poll.message_id)
-            if kept or await runtime.metadata.is_channel_deleted(poll.channel_id):
+            retained = await runtime.metadata.list_retained_copies(poll.message_id)
+            if retained or await runtime.metadata.is_channel_deleted(poll.channel_id):
                 await runtime.write(
                     [replace(poll, ends_at_ms=runtime.wall_ms() + DELETED_POLL_RETRY_MS)]
                 )

@@ -103,11 +103,11 @@ class UndoCommit(Struct):
         elif pairs:  # One entry for all, like the prune itself.
             changes = [FieldChange("restored_members", None, len(pairs))]
             self.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, None, changes))
-        for each in step.effects:
-            if each.kind == "messages":
-                author = int(each.user_id) if each.user_id else None
+        for item in step.effects:
+            if item.kind == "messages":
+                author = int(item.user_id) if item.user_id else None
                 kind = AuditAction.MEMBER_UPDATE if author else AuditAction.CHANNEL_UPDATE
-                changes = [FieldChange("restored_messages", None, each.count)]
+                changes = [FieldChange("restored_messages", None, item.count)]
                 channel = self.draft.channel(action.target_id or 0)
                 self.audit.append(AuditDraft(kind, action.target_id, changes, channel=channel))
 
@@ -128,8 +128,8 @@ class UndoCommit(Struct):
                 draft.roles.get(asset.role_id or 0) or draft.members.get(asset.user_id or 0)
             ):
                 (self.beside if asset.blob else self.delete).append(asset)
-        pardoned = {id for id in self.pardoned if draft.bans.get(id) is None}
-        extra = await pardon(scope.runtime, scope.snapshot, self.save, pardoned)
+        unbanned = {id for id in self.pardoned if draft.bans.get(id) is None}
+        extra = await pardon(scope.runtime, scope.snapshot, self.save, unbanned)
         await scope.commit(
             save=[*self.save, *extra.save],
             delete=self.delete,
@@ -156,9 +156,9 @@ class UndoCommit(Struct):
             scope.guild.id, self.joined, deleted=True
         ):
             id, capacity = thread.channel.id, MAX_MEMBERS_PER_THREAD - len(thread.members)
-            user_ids = sorted(each for each in self.joined[id] if each in snapshot.members)[
-                :capacity
-            ]
+            user_ids = sorted(
+                user_id for user_id in self.joined[id] if user_id in snapshot.members
+            )[:capacity]
             save += new_thread_members(scope, id, user_ids)
             if id in snapshot.threads and (
                 added := eligible_thread_members(snapshot, thread.channel, user_ids)
@@ -241,9 +241,9 @@ class UndoCommit(Struct):
                 self.hide += [old, *webhooks_in_channel(scope.snapshot.webhooks.values(), old.id)]
         self.beside += [new for _, new in draft.deleted.accepted_changes() if new]
         self.beside = [
-            each
-            for each in self.beside
-            if not isinstance(each, DeletedChannel) or draft.deleted.get(each.channel_id)
+            entry
+            for entry in self.beside
+            if not isinstance(entry, DeletedChannel) or draft.deleted.get(entry.channel_id)
         ]
         if restored:
             self.delete += [DeletedChannel(channel_id=id, action_id=0) for id in restored]
@@ -261,12 +261,12 @@ class UndoCommit(Struct):
             for old, new in draft.deleted.accepted_changes()
             if old and old.is_thread and not new
         ]
-        for each in restored:
-            self.delete.append(DeletedChannel(channel_id=each.id, action_id=0))
-            self.audit.append(_mark_restored(thread_audit(None, each)))
-            if not each.archived and draft.channels.get(each.parent_id or 0):
-                self._add_active_threads([draft.threads[each.id]])
-                self.events.append(ThreadCreate(each.id, newly_created=False))
+        for thread in restored:
+            self.delete.append(DeletedChannel(channel_id=thread.id, action_id=0))
+            self.audit.append(_mark_restored(thread_audit(None, thread)))
+            if not thread.archived and draft.channels.get(thread.parent_id or 0):
+                self._add_active_threads([draft.threads[thread.id]])
+                self.events.append(ThreadCreate(thread.id, newly_created=False))
         return restored
 
     def _add_active_threads(self, threads: Sequence[Thread]) -> None:
@@ -284,7 +284,7 @@ class UndoCommit(Struct):
         whole_role = any(None in pair and isinstance(pair[0] or pair[1], Role) for pair in pairs)
         for pair in pairs:
             match pair:
-                case (Role() | None as old, Role() | None as new) if one := old or new:
+                case (Role() | None as old, Role() | None as new) if entity := old or new:
                     kind = (
                         AuditAction.ROLE_UPDATE
                         if old and new
@@ -292,7 +292,7 @@ class UndoCommit(Struct):
                         if old
                         else AuditAction.ROLE_CREATE
                     )
-                    entry = AuditDraft(kind, one.id, roles.role_audit_changes(old, new))
+                    entry = AuditDraft(kind, entity.id, roles.role_audit_changes(old, new))
                     audits.append(entry if old else _mark_restored(entry))
                 case _ if whole_role:
                     pass
@@ -322,8 +322,8 @@ class UndoCommit(Struct):
             audits.append(AuditDraft(AuditAction.MEMBER_UPDATE, new.user_id, diff))
         moved = [role for id in {*old.roles} ^ {*new.roles} if (role := self.draft.roles.get(id))]
         if moved:
-            given = [role for role in moved if role.id in new.roles]
-            audits.append(roles.role_audit(new, given, [r for r in moved if r not in given]))
+            added = [role for role in moved if role.id in new.roles]
+            audits.append(roles.role_audit(new, added, [r for r in moved if r not in added]))
         return audits
 
 

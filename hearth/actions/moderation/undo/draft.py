@@ -33,8 +33,8 @@ class Overlay(Generic[K, T]):
 
     def all(self) -> list[T]:
         """Return all objects with their current draft values."""
-        found = {**self.stored, **self.accepted, **self.step}
-        return [each for each in found.values() if each is not None]
+        entries = {**self.stored, **self.accepted, **self.step}
+        return [value for value in entries.values() if value is not None]
 
     def step_changes(self) -> list[tuple[T | None, T | None]]:
         """Return the objects that this step changes, before and after it."""
@@ -67,7 +67,7 @@ class UndoDraft:
         snapshot = scope.snapshot
         self.guild = Overlay({scope.guild.id: scope.guild})
         self.channels = Overlay(snapshot.channels)
-        self.deleted = Overlay({each.id: each for each in deleted})
+        self.deleted = Overlay({item.id: item for item in deleted})
         """Soft-deleted channels and threads."""
         self.roles = Overlay(snapshot.roles)
         self.members = Overlay(snapshot.members)

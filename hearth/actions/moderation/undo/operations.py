@@ -62,8 +62,10 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
         _serialize_step(step) async for step, _ in plan_steps(scope, draft, actions) if step.effects
     ]
     if query.deleted:
-        result = [each for each in result if any(map(_is_restorable, each.effects))]
-    user_ids = {int(each.user_id) for one in result for each in (one, *one.effects) if each.user_id}
+        result = [item for item in result if any(map(_is_restorable, item.effects))]
+    user_ids = {
+        int(item.user_id) for action in result for item in (action, *action.effects) if item.user_id
+    }
     await runtime.load_users(user_ids)
     return ActionsObject(
         actions=result,
@@ -80,12 +82,12 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
     The caller needs the permissions to make each change manually, and VIEW_AUDIT_LOG for other
     users' actions.
     """
-    metadata, me = scope.runtime.metadata, scope.caller.user_id
+    metadata, caller_id = scope.runtime.metadata, scope.caller.user_id
     if (body.action_ids is None) == (body.user_id is None):
         text = "Send either action_ids or user_id."
         raise invalid_form((("action_ids",), "BASE_TYPE_REQUIRED", text))
     if body.action_ids is None:
-        if body.user_id != me:
+        if body.user_id != caller_id:
             scope.require(P.VIEW_AUDIT_LOG)
         after = retention_cutoff_id(scope, body.seconds)
         actions = await metadata.list_undoable_actions(
@@ -93,10 +95,12 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
         )
         actions = await _without_corrections(scope, actions, after)
         # Otherwise, repeating the request would undo the first undo.
-        actions = [action for action in actions if action.user_id != me or action.undoes is None]
+        actions = [
+            action for action in actions if action.user_id != caller_id or action.undoes is None
+        ]
     else:
         actions = await metadata.get_moderator_actions(scope.guild.id, body.action_ids)
-        if any(action.user_id != me for action in actions):
+        if any(action.user_id != caller_id for action in actions):
             scope.require(P.VIEW_AUDIT_LOG)
         oldest = retention_cutoff_id(scope)
         if {action.id for action in actions if action.id > oldest} != {*body.action_ids}:
@@ -112,12 +116,12 @@ async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
     """
     after = retention_cutoff_id(scope, QUICK_UNDO_WINDOW_S)
     latest: dict[int | None, ModeratorAction] = {}
-    for each in await scope.runtime.metadata.list_actions_by_target(
+    for action in await scope.runtime.metadata.list_actions_by_target(
         scope.guild.id, body.user_ids, after
     ):
-        is_own = each.user_id == scope.caller.user_id and each.undoes is None
-        if is_own and each.action_type == body.action_type:
-            latest.setdefault(each.target_id, each)
+        is_own = action.user_id == scope.caller.user_id and action.undoes is None
+        if is_own and action.action_type == body.action_type:
+            latest.setdefault(action.target_id, action)
     if not latest:
         raise ApiError(UNKNOWN_ACTION)
     return await _undo(scope, [*latest.values()], overwrite=False)
@@ -140,8 +144,8 @@ async def _without_corrections(
     if not ids:
         return actions
     earlier = await scope.runtime.metadata.get_moderator_actions(scope.guild.id, ids)
-    mistakes = {(each.id, each.user_id) for each in earlier if each.undoes is None}
-    return [action for action in actions if (action.undoes, action.user_id) not in mistakes]
+    undone_actions = {(other.id, other.user_id) for other in earlier if other.undoes is None}
+    return [action for action in actions if (action.undoes, action.user_id) not in undone_actions]
 
 
 async def _undo(

@@ -61,15 +61,17 @@ async def plan_steps(
     if not actions:
         return
     metadata, later = scope.runtime.metadata, LaterChanges()
-    chosen = {action.id for action in actions}
+    selected_ids = {action.id for action in actions}
     others = await metadata.list_actions_by_target(
         scope.guild.id, _subject_ids(actions), actions[-1].id
     )
     # An action and its undo cancel each other out.
-    others = [other for other in others if not (other.id in chosen or other.undone or other.undoes)]
-    for action in sorted([*actions, *others], key=lambda each: -each.id):
+    others = [
+        other for other in others if not (other.id in selected_ids or other.undone or other.undoes)
+    ]
+    for action in sorted([*actions, *others], key=lambda item: -item.id):
         accept = False
-        if action.id in chosen and _is_visible(draft, action):
+        if action.id in selected_ids and _is_visible(draft, action):
             step = UndoStep(scope, draft, action, later, overwrite=overwrite)
             await _revert_action(step)
             ready = any(effect.outlook == "ready" for effect in step.effects)
@@ -99,8 +101,8 @@ def _is_visible(draft: UndoDraft, action: ModeratorAction) -> bool:
 async def _revert_action(step: UndoStep) -> None:
     metadata, action = step.scope.runtime.metadata, step.action
     if any(isinstance(effect, MembersRemoved) for effect in action.effects):
-        kept = await metadata.list_retained_members(action.id)
-        step.members = {each.user_id: each.member for each in kept if each.member}
+        retained = await metadata.list_retained_members(action.id)
+        step.members = {item.user_id: item.member for item in retained if item.member}
     if step.members or any(_affects_icon(effect) for effect in action.effects):
         images = await metadata.list_retained_blobs(action.id)
         step.images = {image.name: image.asset for image in images if image.asset}

@@ -65,10 +65,10 @@ async def delete_created_channel(step: UndoStep, effect: ChannelCreated) -> None
     if channel is None:
         step.report("channel_created", "done", id, **step.describe_channel(draft.channel(id)))
         return
-    children = [each for each in draft.channels.all() if each.parent_id == id]
+    children = [other for other in draft.channels.all() if other.parent_id == id]
     references = {name: None for name in GUILD_CHANNEL_FIELDS if getattr(guild, name) == id}
     newest = decode_messages(await step.scope.runtime.log.page(id, MESSAGE_SCAN_LIMIT))
-    written = any(each.author_id != step.action.user_id for each in newest)
+    written = any(other.author_id != step.action.user_id for other in newest)
     status = step.get_status(
         allowed=step.has_permission(P.MANAGE_CHANNELS, id),
         changed=bool(children or references) or written or step.conflicts_with([id]),

@@ -57,14 +57,14 @@ def restore_members(step: UndoStep, effect: MembersRemoved) -> None:
     Nothing is retained for bots, deleted accounts, or users who rejoined and then left voluntarily.
     """
     users: defaultdict[EffectStatus, list[int]] = defaultdict(list)
-    lost: defaultdict[int, list[OverwriteChanged]] = defaultdict(list)
+    removed_overwrites: defaultdict[int, list[OverwriteChanged]] = defaultdict(list)
     for change in effect.overwrites:
-        lost[change.id].append(change)
+        removed_overwrites[change.id].append(change)
     for user_id in effect.user_ids:
         saved = step.members.get(user_id)
-        users["gone" if saved is None else _restore_member(step, saved, lost[user_id])].append(
-            user_id
-        )
+        users[
+            "gone" if saved is None else _restore_member(step, saved, removed_overwrites[user_id])
+        ].append(user_id)
     step.report_users("removed", users, step.action.target_id or step.action.guild_id)
     for path, asset in step.images.items():
         member = step.draft.members.get(asset.user_id or 0)
@@ -93,9 +93,9 @@ def _restore_member(step: UndoStep, saved: Member, lost: list[OverwriteChanged])
         return "changed"
     # Moderators can correct their own recent mistakes without MANAGE_ROLES.
     age_ms = step.scope.runtime.wall_ms() - created_ms(action.id)
-    own = action.user_id == step.scope.caller.user_id and age_ms < HOUR_S * 1000
+    is_own_action = action.user_id == step.scope.caller.user_id and age_ms < HOUR_S * 1000
     needs = P.BAN_MEMBERS if action.action_type == AuditAction.MEMBER_BAN_ADD else P.KICK_MEMBERS
-    if (missing or channels) and not own:
+    if (missing or channels) and not is_own_action:
         needs |= P.MANAGE_ROLES
     stored = [draft.roles.stored.get(role.id, role) for role in missing]
     keys = [removal_key(user_id), *(role_holder_key(role.id, user_id) for role in missing)]

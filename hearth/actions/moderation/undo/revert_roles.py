@@ -52,8 +52,12 @@ def delete_created_role(step: UndoStep, effect: RoleCreated) -> None:
     if role is None:
         step.report("role_created", "done", id, name=effect.name)
         return
-    holders = [each for each in draft.members.all() if id in each.roles]
-    channels = [each for each in draft.channels.all() if any(o.id == id for o in each.overwrites)]
+    holders = [candidate for candidate in draft.members.all() if id in candidate.roles]
+    channels = [
+        candidate
+        for candidate in draft.channels.all()
+        if any(o.id == id for o in candidate.overwrites)
+    ]
     changed = bool(holders or channels) or step.conflicts_with([id])
     status = step.get_status(allowed=_can_manage(step, role), changed=changed)
     if step.report("role_created", status, id, name=role.name):
@@ -99,8 +103,8 @@ def revert_role_field(step: UndoStep, effect: FieldChanged) -> None:
 def _restore_icon(step: UndoStep, role_id: int) -> None:
     """Restore the retained icon. An asset without a blob removes the current one."""
     path = icon_path(role_id)
-    none = Asset(path=path, hash=None, blob=b"", type="", role_id=role_id)
-    step.draft.images.put(path, step.images.get(path, none))
+    no_icon = Asset(path=path, hash=None, blob=b"", type="", role_id=role_id)
+    step.draft.images.put(path, step.images.get(path, no_icon))
 
 
 def revert_holders(step: UndoStep, effect: HoldersChanged) -> None:

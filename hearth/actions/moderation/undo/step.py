@@ -98,8 +98,8 @@ class UndoStep:
 
     def conflicts_with(self, keys: Iterable[Hashable]) -> bool:
         """Return whether another user has since modified any of these keys."""
-        own = {self.action.user_id}
-        return any(self._later.users_by_key.get(key, own) - own for key in keys)
+        own_ids = {self.action.user_id}
+        return any(self._later.users_by_key.get(key, own_ids) - own_ids for key in keys)
 
     def get_status(
         self, *, allowed: bool, changed: bool = False, fits: bool = True
@@ -121,8 +121,8 @@ class UndoStep:
     ) -> None:
         """Report an effect on many members, grouped by status."""
         for status, ids in users.items():
-            only = {"user_id": str(ids[0])} if len(ids) == 1 else {}
-            self.report(kind, status, id, count=len(ids), **only, **fields)
+            single_user = {"user_id": str(ids[0])} if len(ids) == 1 else {}
+            self.report(kind, status, id, count=len(ids), **single_user, **fields)
 
     def has_permission(self, needs: int, channel_id: int | None = None) -> bool:
         """Return whether the caller has permissions in the guild, or in a channel that they see."""
@@ -134,8 +134,8 @@ class UndoStep:
 
     def outranks(self, target: Member | Role) -> bool:
         """Return whether the caller ranks above a member or role."""
-        me = self.scope.member
-        return me is None or outranks(self.scope.snapshot, me, target)
+        actor = self.scope.member
+        return actor is None or outranks(self.scope.snapshot, actor, target)
 
     def describe_channel(self, channel: Channel | None) -> dict[str, Any]:
         """Return the name and type of a channel for the response, if the caller sees the

@@ -45,21 +45,21 @@ RESULT_FLUSH_DELAY_S = 2.0
 
 async def load_devices(runtime: Runtime, user_id: int) -> list[Device]:
     """Return the user's devices for which this server has a transport."""
-    found = [
-        _decrypt_device(runtime, each) for each in await runtime.metadata.list_devices(user_id)
+    devices = [
+        _decrypt_device(runtime, device) for device in await runtime.metadata.list_devices(user_id)
     ]
     return [
-        each
-        for each in found
-        if each is not None and each.way in runtime.notifications.push_transports
+        device
+        for device in devices
+        if device is not None and device.way in runtime.notifications.push_transports
     ]
 
 
 async def delete_device(runtime: Runtime, device: Device) -> None:
     """Delete a device whose push service says that it is gone."""
-    for each in await runtime.metadata.list_devices(device.user_id):
-        if each.id == device.id:
-            await runtime.write([], [each])
+    for other in await runtime.metadata.list_devices(device.user_id):
+        if other.id == device.id:
+            await runtime.write([], [other])
 
 
 class DeliveryRecorder:
@@ -112,9 +112,9 @@ class _RecordingTransport(Struct):
 @operation("GET", "/users/@me/devices")
 async def list_devices(scope: HumanScope) -> DevicesObject:
     """List the caller's devices, and return the VAPID key that browsers subscribe with."""
-    runtime, me = scope.runtime, scope.caller.user_id
-    uses = await runtime.metadata.get_device_uses(me)
-    devices = await runtime.metadata.list_devices(me)
+    runtime, caller_id = scope.runtime, scope.caller.user_id
+    uses = await runtime.metadata.get_device_uses(caller_id)
+    devices = await runtime.metadata.list_devices(caller_id)
     return DevicesObject(
         vapid_key=vapid_public_key(runtime.settings.key),
         devices=[device_object(device, uses.get(device.id)) for device in devices],
@@ -127,17 +127,17 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
 
     Registration is idempotent, so clients repeat it on every start.
     """
-    runtime, me = scope.runtime, scope.caller.user_id
+    runtime, caller_id = scope.runtime, scope.caller.user_id
     _validate_device(body)
-    await adopt_client_locale(scope, me, accept_language(scope))
+    await adopt_client_locale(scope, caller_id, accept_language(scope))
     key, address_hash = runtime.settings.key, _hash_address(runtime, body.provider, body.token)
-    devices = await runtime.metadata.list_devices(me)
+    devices = await runtime.metadata.list_devices(caller_id)
     existing = next((device for device in devices if device.mark == address_hash), None)
     id = runtime.make_id() if existing is None else existing.id
     keys = body.keys or DeviceKeys(p256dh="", auth="")
     device = StoredDevice(
         id=id,
-        user_id=me,
+        user_id=caller_id,
         login=scope.caller.token,
         provider=body.provider,
         mark=address_hash,
@@ -151,9 +151,9 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
     if body.provider == "web_push":
         # All accounts in a browser share one push endpoint. The latest login takes it over.
         evicted = [
-            each
-            for each in await runtime.metadata.list_devices_by_address(address_hash)
-            if each.user_id != me
+            other
+            for other in await runtime.metadata.list_devices_by_address(address_hash)
+            if other.user_id != caller_id
         ]
     if existing is not None and not evicted:
         # Encryption is randomized, so ignore the ciphertext when checking for changes.
@@ -161,8 +161,8 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
         if same_auth and existing == replace(device, address=existing.address, auth=existing.auth):
             return
     if existing is None and len(devices) >= MAX_DEVICES:
-        uses = await runtime.metadata.token_uses(me)
-        devices.sort(key=lambda each: (uses.get(each.login, each.created_at_ms), each.id))
+        uses = await runtime.metadata.token_uses(caller_id)
+        devices.sort(key=lambda other: (uses.get(other.login, other.created_at_ms), other.id))
         evicted += devices[: len(devices) - MAX_DEVICES + 1]
     try:
         await runtime.write([device], evicted)
@@ -176,7 +176,7 @@ async def unregister_device(scope: HumanScope, body: DeviceDelete) -> None:
     runtime = scope.runtime
     address_hash = _hash_address(runtime, body.provider, body.token)
     existing = await runtime.metadata.list_devices(scope.caller.user_id)
-    matches = [each for each in existing if each.mark == address_hash]
+    matches = [device for device in existing if device.mark == address_hash]
     if matches:
         await runtime.write([], matches)
 

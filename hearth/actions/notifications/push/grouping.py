@@ -119,8 +119,8 @@ class NotificationGrouper:
             burst = self._bursts.setdefault(user_id, NotificationGroup(guild_id=0))
             burst.sent_ms = now_ms
             _add_tag(group, BURST_TAG)
-            messages = sum(each.count for each in recent)
-            guilds = len({each.guild_id for each in recent})
+            messages = sum(entry.count for entry in recent)
+            guilds = len({entry.guild_id for entry in recent})
             silent = _throttle_sound(burst, now_ms)
             return lambda summary: build_burst_notification(
                 location,

@@ -88,8 +88,8 @@ class ServiceQueue(Struct, eq=False):
     def next_request(self) -> tuple[int, str] | None:
         """Return the request that is sent next, or None."""
         full = {
-            each
-            for each, count in Counter(self.in_flight.values()).items()
+            service
+            for service, count in Counter(self.in_flight.values()).items()
             if count >= MAX_REQUESTS_PER_USER
         }
         for key, (device, _) in self.waiting.items():
@@ -149,9 +149,9 @@ class PushOutbox:
     def oldest_journal_row(self) -> int | None:
         """Return the journal row of the oldest message whose notification a crash would lose."""
         rows = [
-            each.journal_row
-            for each in (*self._waiting.values(), *self._sending)
-            if each.journal_row
+            entry.journal_row
+            for entry in (*self._waiting.values(), *self._sending)
+            if entry.journal_row
         ]
         return min(rows, default=None)
 
@@ -271,7 +271,7 @@ class PushOutbox:
         try:
             if device.user_id in self._logged_out:
                 devices = await load_devices(self._runtime, device.user_id)
-                if all(each.id != device.id for each in devices):
+                if all(item.id != device.id for item in devices):
                     return _DROPPED
             if not await self._refresh(job):
                 return _DROPPED

@@ -62,7 +62,7 @@ class TrayTracker:
             and tray.shown.get(notification.tag) == notification.kind
         ):
             return None  # iOS ignores tags, so an update would be a second notification.
-        others = tuple(each for each in tray.dismissed.items() if each[0] != notification.tag)
+        others = tuple(entry for entry in tray.dismissed.items() if entry[0] != notification.tag)
         return replace(notification, dismiss=others)
 
     def mark_delivered(self, device: Device, notification: Notification) -> None:

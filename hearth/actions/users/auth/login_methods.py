@@ -38,8 +38,8 @@ async def load_login_methods(runtime: Runtime, user_id: int) -> LoginMethodsObje
     ]
     return LoginMethodsObject(
         password=credential is not None and credential.password_hash != "",
-        passkeys=[passkey_object(each, domain) for each in await metadata.passkeys(user_id)],
-        identities=[identity_object(runtime, each) for each in await metadata.identities(user_id)],
+        passkeys=[passkey_object(item, domain) for item in await metadata.passkeys(user_id)],
+        identities=[identity_object(runtime, item) for item in await metadata.identities(user_id)],
         operator_resets=rendered or UNSET,
     )
 

@@ -111,10 +111,10 @@ async def create_one_time_link(
     link = OneTimeLink(
         hash=_hash_code(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
     )
-    known = await runtime.metadata.one_time_links(kind)
+    existing = await runtime.metadata.one_time_links(kind)
     obsolete = [
         other
-        for other in known
+        for other in existing
         if kind == "claim" or other.user_id == user_id or other.expires_at_ms <= now
     ]
     save = [link]
@@ -296,8 +296,8 @@ async def complete_registration(
         # An SSO ticket is consumed by storing a row, and other links by deleting theirs.
         spent = [row for row in store_only if isinstance(row, OneTimeLink)]
         scope.rollback.append(partial(runtime.write, used, [user, *spent]))
-        who = Principal(kind="user", user_id=user.id)
-        await dispatch(runtime, OPERATIONS["accept_invite"], who, {"code": invite})
+        principal = Principal(kind="user", user_id=user.id)
+        await dispatch(runtime, OPERATIONS["accept_invite"], principal, {"code": invite})
         scope.rollback.clear()
     notify_if_new_device(scope, user)
     return NewAccountObject(token=await issue_token(runtime, user, scope))

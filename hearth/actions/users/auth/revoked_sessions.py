@@ -35,13 +35,17 @@ def revocation_rows(runtime: Runtime, tokens: Iterable[Token]) -> list[Entity]:
 async def prune_revocations(runtime: Runtime) -> None:
     """Forget sessions that ended long ago."""
     now_ms = runtime.wall_ms()
-    known = await runtime.metadata.one_time_links(REVOKED_LINK_KIND)
-    if expired := [link for link in known if link.expires_at_ms <= now_ms]:
+    revocations = await runtime.metadata.one_time_links(REVOKED_LINK_KIND)
+    if expired := [link for link in revocations if link.expires_at_ms <= now_ms]:
         await runtime.write([], expired)
 
 
 @operation("POST", "/auth/sessions/ended", rate=Rate(20, per=60))
 async def check_ended_session(scope: PublicScope, body: SessionStatusForm) -> SessionStatusObject:
     """Return whether an invalid token's session was deliberately revoked."""
-    found = await scope.runtime.metadata.one_time_link(hashlib.sha256(body.token.encode()).digest())
-    return SessionStatusObject(ended=found is not None and found.kind == REVOKED_LINK_KIND)
+    revocation = await scope.runtime.metadata.one_time_link(
+        hashlib.sha256(body.token.encode()).digest()
+    )
+    return SessionStatusObject(
+        ended=revocation is not None and revocation.kind == REVOKED_LINK_KIND
+    )

@@ -69,10 +69,10 @@ async def _check_device(
     new = KnownDevice(user_id=user.id, hash=device_hash(device), seen_at_ms=now)
     # Earlier versions identified devices by user agent and address. Match such a row only once.
     old = device_hash(f"{system}|{client}|{address}")
-    known = await runtime.metadata.list_known_devices(user.id)
-    is_known = any(row.hash in (new.hash, old) for row in known)
-    obsolete = [row for row in known if row.hash == old != new.hash]
-    await runtime.write([new], [*obsolete, *known[MAX_KNOWN_DEVICES - 1 :]])
+    known_devices = await runtime.metadata.list_known_devices(user.id)
+    is_known = any(row.hash in (new.hash, old) for row in known_devices)
+    obsolete = [row for row in known_devices if row.hash == old != new.hash]
+    await runtime.write([new], [*obsolete, *known_devices[MAX_KNOWN_DEVICES - 1 :]])
     to = await confirmed_address(runtime, user.id)
     if to is None or is_known:
         return

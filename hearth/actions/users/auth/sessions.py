@@ -45,7 +45,7 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
     """Return the caller's login sessions, most recently used first."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     last_used = await runtime.metadata.token_uses(caller_id)
-    found = [
+    rendered = [
         auth_session_object(
             token,
             session_id_hash(token.hash),
@@ -55,8 +55,8 @@ async def list_auth_sessions(scope: HumanScope) -> AuthSessionsObject:
         )
         for token in await runtime.metadata.user_tokens(caller_id)
     ]
-    found.sort(key=lambda session: session.approx_last_used_time, reverse=True)
-    return AuthSessionsObject(user_sessions=found)
+    rendered.sort(key=lambda session: session.approx_last_used_time, reverse=True)
+    return AuthSessionsObject(user_sessions=rendered)
 
 
 @operation("POST", "/auth/sessions/logout", commits=True)
@@ -69,15 +69,15 @@ async def logout_auth_sessions(scope: HumanScope, body: AuthSessionsLogout) -> N
     tokens = await runtime.metadata.user_tokens(caller_id)
     revoked = [token for token in tokens if session_id_hash(token.hash) in requested]
     if len(revoked) < len(requested):
-        known = {session_id_hash(each.hash) for each in revoked}
+        revoked_hashes = {session_id_hash(item.hash) for item in revoked}
         raise invalid_form(
             *(
                 (("session_id_hashes", i), "INVALID_SESSION", "There is no such session.")
-                for i, each in enumerate(body.session_id_hashes)
-                if each not in known
+                for i, item in enumerate(body.session_id_hashes)
+                if item not in revoked_hashes
             )
         )
-    ends_others = any(each.hash != scope.caller.token for each in revoked)
+    ends_others = any(item.hash != scope.caller.token for item in revoked)
     links = await links_created_by(runtime, caller_id) if ends_others else []
     trusted = {token.hash: token.hash for token in tokens if token not in revoked}
     held, events = await hold_scheduled(runtime, caller_id, trusted) if ends_others else ((), ())

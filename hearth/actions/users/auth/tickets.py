@@ -63,8 +63,8 @@ async def spend(runtime: Runtime, name: str, seconds: int) -> None:
     """Mark a ticket as used, or raise 50035 if it is. Forget the tickets that have expired."""
     async with runtime.auth.ticket_lock:
         marker, now = await require_unspent(runtime, name, seconds), runtime.wall_ms()
-        known = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
-        await runtime.write([marker], [link for link in known if link.expires_at_ms < now])
+        spent_links = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
+        await runtime.write([marker], [link for link in spent_links if link.expires_at_ms < now])
 
 
 def invalid_ticket_error() -> ApiError:

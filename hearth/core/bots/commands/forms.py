@@ -183,11 +183,11 @@ class PermissionsPut(Form, kw_only=True):
     def problems(self) -> Iterable[FormProblem]:
         """Check that no role, user or channel has two overwrites."""
         seen: set[int] = set()
-        for index, each in enumerate(self.permissions or ()):
-            if each.id in seen:
+        for index, permission in enumerate(self.permissions or ()):
+            if permission.id in seen:
                 text = "Each role, user and channel can have one overwrite."
                 yield ("permissions", index, "id"), "SET_TYPE_ALREADY_CONTAINS_VALUE", text
-            seen.add(each.id)
+            seen.add(permission.id)
 
 
 # Conversion
@@ -237,7 +237,7 @@ def _build_option(form: CommandOptionForm) -> Option:
     if form.type in _TYPES_WITH_CHOICES:
         fields["autocomplete"] = form.autocomplete or None
         fields["choices"] = (
-            tuple(_build_choice(form.type, each) for each in form.choices or ()) or None
+            tuple(_build_choice(form.type, choice) for choice in form.choices or ()) or None
         )
     if form.type == OptionType.STRING:
         fields |= {"min_length": form.min_length, "max_length": form.max_length}

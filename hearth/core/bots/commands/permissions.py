@@ -27,9 +27,9 @@ def overwrites_for(id: int, stored: Iterable[CommandPermissions]) -> Overwrites:
     """Return the overwrites of the command or the application `id`."""
     return {
         overwrite.id: overwrite.permission
-        for each in stored
-        if each.id == id
-        for overwrite in each.overwrites
+        for entry in stored
+        if entry.id == id
+        for overwrite in entry.overwrites
     }
 
 

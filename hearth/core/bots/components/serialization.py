@@ -150,12 +150,12 @@ def join_text_displays(components: Sequence[Json]) -> str:
 
 def _iter_media(components: Sequence[Json]) -> Iterator[tuple[Path, Json, Json]]:
     """Yield (path, component, media object) for every image and file."""
-    for item_path, each in walk_stored(components):
+    for item_path, component in walk_stored(components):
         for key in ("media", "file"):
-            if key in each:
-                yield (*item_path, key), each, each[key]
-        for index, item in enumerate(each.get("items", ())):
-            yield (*item_path, "items", index, "media"), each, item["media"]
+            if key in component:
+                yield (*item_path, key), component, component[key]
+        for index, item in enumerate(component.get("items", ())):
+            yield (*item_path, "items", index, "media"), component, item["media"]
 
 
 def _link_files(components: Sequence[Json], files: Sequence[Attachment]) -> Iterator[FormProblem]:

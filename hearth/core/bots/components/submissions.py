@@ -92,9 +92,9 @@ def validate_component_input(
 
     Raises for missing or disabled components, and for values that were not offered.
     """
-    wanted = (component_type, custom_id)
+    key = (component_type, custom_id)
     stored = walk_stored(decode_components(components or b"[]"))
-    found = next((e for _, e in stored if (e["type"], e.get("custom_id")) == wanted), None)
+    found = next((e for _, e in stored if (e["type"], e.get("custom_id")) == key), None)
     if found is None or found.get("disabled"):
         text = "The message has no such component, or the component is disabled."
         raise invalid_form((("data", "custom_id"), "COMPONENT_VALIDATION_FAILED", text))
@@ -103,9 +103,9 @@ def validate_component_input(
     )
     component: Button | AnySelect = msgspec.convert(found, Button | AnySelect, strict=False)
     if not isinstance(component, Button):
-        chosen = result.data["values"] = [str(each) for each in values or ()]
+        selected = result.data["values"] = [str(value) for value in values or ()]
         if problems := list(
-            _validate_selection(component, chosen, available, result, ("data", "values"))
+            _validate_selection(component, selected, available, result, ("data", "values"))
         ):
             raise invalid_form(*problems)
     return result
@@ -118,7 +118,7 @@ def validate_modal_submission(
 
     The result lists all of the modal's parts in order, including those left empty.
     """
-    given = dict(_iter_inputs(submitted))
+    inputs = dict(_iter_inputs(submitted))
     parts: list[Json] = []
     result = ComponentInput(data={"custom_id": modal["custom_id"], "components": parts})
     problems: list[FormProblem] = []
@@ -135,7 +135,7 @@ def validate_modal_submission(
             index,
             *(("component",) if labeled else ("components", 0)),
         )
-        path, sent = given.pop(
+        path, sent = inputs.pop(
             field.custom_id, (item_path, SubmittedInput(custom_id=field.custom_id))
         )
         output: Json = {
@@ -145,7 +145,7 @@ def validate_modal_submission(
         }
         problems += _validate_input(field, sent, output, available, result, path)
         parts[-1] |= {"component": output} if labeled else {"components": [output]}
-    for path, _ in given.values():
+    for path, _ in inputs.values():
         text = "The modal has no such input."
         problems.append(((*path, "custom_id"), "COMPONENT_VALIDATION_FAILED", text))
     if problems:
@@ -160,8 +160,8 @@ def _iter_inputs(
         item_path = ("data", "components", index)
         if part.component is not None:
             yield part.component.custom_id, ((*item_path, "component"), part.component)
-        for each in part.components or ():
-            yield each.custom_id, ((*item_path, "components", 0), each)
+        for child in part.components or ():
+            yield child.custom_id, ((*item_path, "components", 0), child)
 
 
 def _validate_input(
@@ -185,11 +185,11 @@ def _validate_input(
         return
     text = sent.value or ""
     if single:
-        chosen = [text] if text.strip() else []
-        output["value"] = text if isinstance(field, TextInput) else next(iter(chosen), None)
+        selected = [text] if text.strip() else []
+        output["value"] = text if isinstance(field, TextInput) else next(iter(selected), None)
     else:
-        chosen = output["values"] = [str(each) for each in sent.values or ()]
-    if not chosen and field.required is not False:
+        selected = output["values"] = [str(value) for value in sent.values or ()]
+    if not selected and field.required is not False:
         yield path, *REQUIRED
     elif isinstance(field, TextInput):
         minimum, maximum = field.min_length or 0, field.max_length or MAX_TEXT_LENGTH
@@ -199,26 +199,26 @@ def _validate_input(
                 "BASE_TYPE_BAD_LENGTH",
                 f"Must be between {minimum} and {maximum} in length.",
             )
-    elif chosen:
-        yield from _validate_selection(field, chosen, available, result, path)
+    elif selected:
+        yield from _validate_selection(field, selected, available, result, path)
         if isinstance(field, FileUpload):
-            output["values"] = [str(available.files.get(each)) for each in chosen]
+            output["values"] = [str(available.files.get(value)) for value in selected]
 
 
 def _validate_selection(
     component: ChoiceComponent,
-    chosen: Sequence[str],
+    selected: Sequence[str],
     available: AvailableChoices,
     result: ComponentInput,
     path: Path,
 ) -> Iterator[FormProblem]:
     """Record the selected IDs in `result`, and yield any validation errors."""
     minimum, maximum = value_range(component)
-    if not minimum <= len(chosen) <= maximum:
+    if not minimum <= len(selected) <= maximum:
         yield path, "BASE_TYPE_BAD_LENGTH", f"Must be between {minimum} and {maximum} in length."
-    for index, value in enumerate(chosen):
+    for index, value in enumerate(selected):
         item_path = path if isinstance(component, RadioGroup) else (*path, index)
-        if value in chosen[:index]:
+        if value in selected[:index]:
             yield (
                 item_path,
                 "SET_TYPE_ALREADY_CONTAINS_VALUE",
@@ -237,21 +237,21 @@ def _accept_value(
             result.files.append(available.files[value])
         return value in available.files
     if not isinstance(component, EntitySelect):
-        return any(each.value == value for each in getattr(component, "options", ()))
+        return any(option.value == value for option in getattr(component, "options", ()))
     if not (value.isascii() and value.isdecimal()) or value.startswith("0"):
         return False
-    chosen, kinds = int(value), SELECT_ENTITY_TYPES[type(component)]
-    if "user" in kinds and chosen in available.users:
-        result.users.append(chosen)
-    elif "role" in kinds and chosen in available.roles:
-        result.roles.append(chosen)
+    entity_id, kinds = int(value), SELECT_ENTITY_TYPES[type(component)]
+    if "user" in kinds and entity_id in available.users:
+        result.users.append(entity_id)
+    elif "role" in kinds and entity_id in available.roles:
+        result.roles.append(entity_id)
     elif (
         isinstance(component, ChannelSelect)
-        and (kind := available.channel_type(chosen)) is not None
+        and (kind := available.channel_type(entity_id)) is not None
     ):
         if component.channel_types and kind not in component.channel_types:
             return False
-        result.channels.append(chosen)
+        result.channels.append(entity_id)
     else:
         return False
     return True

@@ -51,7 +51,7 @@ def component_problems(
         text = f"Total number of components cannot exceed {MAX_COMPONENTS}"
         yield path, "COMPONENT_MAX_TOTAL_COMPONENTS_EXCEEDED", text
     if (
-        sum(len(each.content) for _, each in flattened if isinstance(each, TextDisplay))
+        sum(len(item.content) for _, item in flattened if isinstance(item, TextDisplay))
         > MAX_TEXT_LENGTH
     ):
         text = f"Components displayable text size exceeds maximum size of {MAX_TEXT_LENGTH}"
@@ -65,7 +65,9 @@ def version_1_problems(
     components: Sequence[Component], path: Path = ("components",)
 ) -> Iterator[FormProblem]:
     """Yield an error for everything that requires the components v2 flag."""
-    others = [index for index, each in enumerate(components) if not isinstance(each, ActionRow)]
+    others = [
+        index for index, component in enumerate(components) if not isinstance(component, ActionRow)
+    ]
     for index in others:
         text = "Value must be one of (1). Other types need the flag IS_COMPONENTS_V2 (1 << 15)."
         yield (*path, index, "type"), "UNION_TYPE_CHOICES", text
@@ -173,7 +175,7 @@ def _choice_problems(component: ChoiceComponent, path: Path) -> Iterator[FormPro
         if sum(bool(option.default) for option in options) > maximum:
             yield path, *too_many
         for index, option in enumerate(options):
-            if any(each.value == option.value for each in options[:index]):
+            if any(other.value == option.value for other in options[:index]):
                 text = "The specified option value is already used"
                 yield (*path, index, "value"), "COMPONENT_OPTION_VALUE_DUPLICATED", text
             if isinstance(option, SelectOption):

@@ -160,8 +160,8 @@ class AutocompleteCallback(BaseCallback, kw_only=True, tag=8):
 
     def problems(self) -> Iterable[FormProblem]:
         """Yield the values that are too long."""
-        for at, choice in enumerate(self.data.choices or ()):
-            path = ("data", "choices", at, "value")
+        for index, choice in enumerate(self.data.choices or ()):
+            path = ("data", "choices", index, "value")
             if len(str(choice.value)) > MAX_CHOICE_LENGTH:
                 yield (
                     path,
@@ -207,5 +207,5 @@ def get_type_tag(form: InteractionRequest | BaseCallback) -> int:
 
 
 def _data_problems(data: Form | None) -> Iterable[FormProblem]:
-    found = () if data is None else data.problems()
-    return ((("data", *path), code, text) for path, code, text in found)
+    problems = () if data is None else data.problems()
+    return ((("data", *path), code, text) for path, code, text in problems)

@@ -92,10 +92,10 @@ class RecurrenceForm(Form, kw_only=True):
 
     def problems(self) -> Iterable[FormProblem]:
         """Return errors for conflicting fields, or for a rule that never occurs."""
-        found = [*_time_problems(self, "start", "end"), *self._conflicting_fields()]
-        if not found and next_start(rule := self.to_rule(), rule.start_ms - 1) is None:
-            found.append(((), "RECURRENCE_RULE_INVALID", "No day fits this rule."))
-        return found
+        errors = [*_time_problems(self, "start", "end"), *self._conflicting_fields()]
+        if not errors and next_start(rule := self.to_rule(), rule.start_ms - 1) is None:
+            errors.append(((), "RECURRENCE_RULE_INVALID", "No day fits this rule."))
+        return errors
 
     def _conflicting_fields(self) -> Iterable[FormProblem]:
         code = "RECURRENCE_RULE_INVALID"

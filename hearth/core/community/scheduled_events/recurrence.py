@@ -75,8 +75,8 @@ def _falls_on(rule: Recurrence, first: date, day: date) -> bool:
 
 def occurrence_at(event: ScheduledEvent, original_ms: int) -> Occurrence:
     """Return the occurrence with this regular start. A moved one keeps its length."""
-    found = (exception for exception in event.exceptions if exception.original_ms == original_ms)
-    exception = next(found, None) or EventException(original_ms=original_ms)
+    matches = (exception for exception in event.exceptions if exception.original_ms == original_ms)
+    exception = next(matches, None) or EventException(original_ms=original_ms)
     start_ms, end_ms = exception.start_ms or original_ms, exception.end_ms
     if end_ms is None and event.end_ms is not None:
         end_ms = start_ms + event.end_ms - event.start_ms

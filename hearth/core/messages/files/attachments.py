@@ -108,8 +108,8 @@ class Upload(MediaInfo, frozen=True, gc=False, kw_only=True):
     @property
     def number(self) -> int | None:
         """The n of the field files[n], by which `attachments` refers to the file."""
-        found = re.fullmatch(r"files\[(\d{1,10})\]", self.part)
-        return None if found is None else int(found[1])
+        match = re.fullmatch(r"files\[(\d{1,10})\]", self.part)
+        return None if match is None else int(match[1])
 
 
 class MediaLimits(Struct, frozen=True, kw_only=True):

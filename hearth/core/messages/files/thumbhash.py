@@ -77,7 +77,7 @@ class _CosineTransform:
         """Return the constant part, the other coefficients scaled to 0…1, and their scale."""
         width, count = self._width, self._width * self._height
         rows = [channel[i : i + width] for i in range(0, count, width)]
-        constant, found = 0.0, list[float]()
+        constant, coefficients = 0.0, list[float]()
         for cy in range(ny):
             for cx in range(nx):
                 if cx * ny >= nx * (ny - cy):
@@ -88,13 +88,13 @@ class _CosineTransform:
                     for down, row in zip(self._down[cy], rows, strict=True)
                 )
                 if cx or cy:
-                    found.append(value / count)
+                    coefficients.append(value / count)
                 else:
                     constant = value / count
-        scale = max(map(abs, found), default=0.0)
+        scale = max(map(abs, coefficients), default=0.0)
         if scale:
-            found = [0.5 + 0.5 / scale * each for each in found]
-        return constant, found, scale
+            coefficients = [0.5 + 0.5 / scale * coefficient for coefficient in coefficients]
+        return constant, coefficients, scale
 
 
 def _cosines(length: int, wave: int) -> list[float]:

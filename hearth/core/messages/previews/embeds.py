@@ -57,8 +57,8 @@ def missing_previews(message: Message) -> list[str]:
     if not links or message.embeds is None:
         return links
     embeds = decode_embeds(message.embeds)
-    known = {embed.url for embed in embeds if embed.type in PREVIEW_TYPES}
-    return [url for url in links if url not in known][: MAX_EMBEDS - len(embeds)]
+    previewed_urls = {embed.url for embed in embeds if embed.type in PREVIEW_TYPES}
+    return [url for url in links if url not in previewed_urls][: MAX_EMBEDS - len(embeds)]
 
 
 def with_previews(message: Message, previews: Sequence[LinkPreview]) -> Message:

@@ -38,21 +38,21 @@ _MARKDOWN_DELIMITERS = "|*_~"
 
 def find_preview_links(content: str) -> list[str]:
     """Return the different links in a message that get a preview, in order."""
-    found: dict[str, None] = {}
+    urls: dict[str, None] = {}
     for token in _TOKEN.finditer(content):
         if token["masked"] and not token["angled"]:
-            found[token["masked"]] = None
+            urls[token["masked"]] = None
         elif token["bare"]:
-            found[_trim_url(token["bare"], content[: token.start()])] = None
-    return [url for url in found if url.partition("://")[2]][:MAX_PREVIEW_LINKS]
+            urls[_trim_url(token["bare"], content[: token.start()])] = None
+    return [url for url in urls if url.partition("://")[2]][:MAX_PREVIEW_LINKS]
 
 
 def bare_links(text: str) -> Iterator[tuple[int, int]]:
     """Yield the start and the end of each URL in a string without markup."""
-    for found in _BARE.finditer(text):
-        url = _trim_url(found[0][:2000], "")
+    for match in _BARE.finditer(text):
+        url = _trim_url(match[0][:2000], "")
         if url.partition("://")[2]:
-            yield found.start(), found.start() + len(url)
+            yield match.start(), match.start() + len(url)
 
 
 def _trim_url(url: str, before: str) -> str:

@@ -90,9 +90,9 @@ class _HeadParser(HTMLParser):
         elif tag == "base":
             self.base = self.base or dict(attrs).get("href") or ""
         elif tag == "meta":
-            found = dict(attrs)
-            name = (found.get("property") or found.get("name") or "").strip().lower()
-            if name and (text := (found.get("content") or "").strip()):
+            attributes = dict(attrs)
+            name = (attributes.get("property") or attributes.get("name") or "").strip().lower()
+            if name and (text := (attributes.get("content") or "").strip()):
                 self.tags.setdefault(name, text)
 
     def handle_endtag(self, tag: str) -> None:
@@ -139,9 +139,9 @@ def _decode_html(data: bytes, content_type: str) -> str:
         if data.startswith(mark):
             return data[len(mark) :].decode(name, "replace")
     for declaration in (content_type, data[:2048].decode("latin-1")):
-        if found := _CHARSET.search(declaration):
+        if match := _CHARSET.search(declaration):
             try:
-                name = codec_for(found[1])
+                name = codec_for(match[1])
                 return data.decode(_ENCODING_SUPERSETS.get(name, name), "replace")
             except (LookupError, ValueError):
                 continue
@@ -167,8 +167,8 @@ def _resolve_url(url: str, relative: str) -> str:
 
 def _parse_color(text: str) -> int | None:
     """Return the number of a color such as `#f80` or `#ff8800`."""
-    found = re.fullmatch(r"#([0-9a-f]{3}|[0-9a-f]{6})", text.lower())
-    if found is None:
+    match = re.fullmatch(r"#([0-9a-f]{3}|[0-9a-f]{6})", text.lower())
+    if match is None:
         return None
-    digits = found[1] if len(found[1]) == 6 else "".join(char * 2 for char in found[1])
+    digits = match[1] if len(match[1]) == 6 else "".join(char * 2 for char in match[1])
     return int(digits, 16)

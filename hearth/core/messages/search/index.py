@@ -165,31 +165,31 @@ def build_document(
 ) -> SearchDocument:
     """Return what the index keeps of a message. `replied_to` is the author of the original."""
     embeds = [] if message.embeds is None else _decode(message.embeds)
-    found = dict.fromkeys(_message_tags(message, aggregate_id, author_type, embeds))
+    unique_tags = dict.fromkeys(_message_tags(message, aggregate_id, author_type, embeds))
     if pinned:
-        found["p"] = None
+        unique_tags["p"] = None
     if replied_to is not None:
-        found[f"r{replied_to}"] = None
+        unique_tags[f"r{replied_to}"] = None
     text = f" {PHRASE_BREAK} ".join(
         [" ".join(_index_words(part.text)) for part in message_parts(message)]
     )
-    return SearchDocument(message.id, message.channel_id, " ".join(found), text)
+    return SearchDocument(message.id, message.channel_id, " ".join(unique_tags), text)
 
 
 def _index_words(source: str) -> list[str]:
     """Return the words that readers see, then those behind links and mentions."""
     tokens = parse(source)
     visible = visible_text(tokens)
-    found = index_terms(visible)
+    terms = index_terms(visible)
     if visible == source and ":" not in source:
-        return found
+        return terms
     extras = tokenize(replace_shortcodes(visible))
     for kind, text in tokens:
         if kind in ("text", "code"):  # Markup sets "pizza" apart in "**pizza**s".
             extras += tokenize(text)
         elif kind == "target" or (kind == "url" and readable_url(text) != text):
-            found += [PHRASE_BREAK, *tokenize(readable_url(text))]
-    return with_extras(found, [*extras, *map(id_word, _HIDDEN_ID.findall(source))])
+            terms += [PHRASE_BREAK, *tokenize(readable_url(text))]
+    return with_extras(terms, [*extras, *map(id_word, _HIDDEN_ID.findall(source))])
 
 
 def id_word(id: str) -> str:
@@ -326,15 +326,15 @@ def build_criteria(
             any_of += [[tag]] if flag else []
             none_of += [] if flag else [tag]
     content = query.content or ""
-    found = parse_phrases(content)
-    if not channels or (content.strip() and not found):
+    phrases = parse_phrases(content)
+    if not channels or (content.strip() and not phrases):
         return None
     return SearchCriteria(
         home=aggregate_id,
         channels=channels,
         any_of=any_of,
         none_of=none_of,
-        phrases=found,
+        phrases=phrases,
         above=-1 if query.min_id is None else query.min_id,
         below=MAX_ID if query.max_id is None else query.max_id,
         ascending=query.sort_order == "asc",
@@ -350,20 +350,20 @@ def parse_phrases(content: str) -> list[Phrase]:
     Words in quotes are one phrase. So is a part without spaces, such as `don't` or Chinese text.
     The last word also matches longer words, unless it is in quotes.
     """
-    found: dict[Phrase, None] = {}
+    phrases: dict[Phrase, None] = {}
     last: Phrase | None = None
     for quoted, bare in _QUERY.findall(_QUOTES.sub('"', _TAG.sub(r" \1 ", content))):
         text = quoted or bare
         parts = tuple(tokenize(readable_url(text) if "://" in text else text))
-        if not parts or len(found) == MAX_PHRASES:
+        if not parts or len(phrases) == MAX_PHRASES:
             continue
         last = Phrase(parts) if bare else None
-        found[Phrase(parts)] = None
+        phrases[Phrase(parts)] = None
     if (
         last is not None
         and len(last.words[-1]) >= MIN_PREFIX_LENGTH
         and not is_unspaced_script(last.words[-1][-1])
     ):
-        del found[last]
-        found[Phrase(last.words, prefix=True)] = None
-    return list(found)
+        del phrases[last]
+        phrases[Phrase(last.words, prefix=True)] = None
+    return list(phrases)

@@ -76,38 +76,40 @@ class _Keyword(Struct, frozen=True, gc=False):
 
 def _parse_keywords(entries: Iterable[str]) -> list[_Keyword]:
     """Parse keyword entries, adding uppercase spellings that use different letters."""
-    found: list[_Keyword] = []
+    keywords: list[_Keyword] = []
     for entry in entries:
         bare = entry.strip().strip("*")
         edges = not entry.lstrip().startswith("*"), not entry.rstrip().endswith("*")
         # A space next to a wildcard means a word boundary.
         edges = edges[0] or bare.startswith(" "), edges[1] or bare.endswith(" ")
         if letters := fold_case(normalize_text(bare)):
-            found.append(_Keyword(entry, letters, *edges))
-            spellings = {each: fold_case(each) for each in uppercase_variants(normalize_text(bare))}
-            found += (
+            keywords.append(_Keyword(entry, letters, *edges))
+            spellings = {
+                variant: fold_case(variant) for variant in uppercase_variants(normalize_text(bare))
+            }
+            keywords += (
                 _Keyword(entry, key, *edges, capitals)
                 for capitals, key in spellings.items()
                 if key != letters
             )
-    return found
+    return keywords
 
 
 def _compile_set(texts: Sequence[str], options: Any) -> Any:
     """Compile an RE2 set for `texts`, or return None if there are none."""
     if not texts:
         return None
-    found = load_re2().Set.SearchSet(options)
+    pattern_set = load_re2().Set.SearchSet(options)
     for text in texts:
-        found.Add(text)
-    found.Compile()
-    return found
+        pattern_set.Add(text)
+    pattern_set.Compile()
+    return pattern_set
 
 
 def _match_set(search_set: Any, text: str) -> Sequence[int]:
     """Return the indices of the entries of a set that occur in a text."""
-    found: list[int] | None = search_set and search_set.Match(text)
-    return found or ()
+    matches: list[int] | None = search_set and search_set.Match(text)
+    return matches or ()
 
 
 class KeywordMatcher:
@@ -174,7 +176,7 @@ class KeywordMatcher:
     def _allowed_spans(self, text: str) -> list[Span]:
         """Return where allowed words start, in order, each with the furthest end so far."""
         key = fold_case(text)
-        spans = sorted(span for each in self._allowed for span in each.spans(text, key))
+        spans = sorted(span for keyword in self._allowed for span in keyword.spans(text, key))
         return [*accumulate(spans, lambda last, span: (span[0], max(last[1], span[1])))]
 
 
@@ -186,8 +188,8 @@ def _targets_markup(entry: str, content: str) -> bool:
 def _iter_matches(compiled: Any, text: str, *, trim: bool) -> Iterator[Span]:
     """Yield a pattern's matches. `trim` strips the characters consumed by word boundaries."""
     offset = 0
-    while offset <= len(text) and (found := compiled.search(text, offset)) is not None:
-        start, end = found.span()
+    while offset <= len(text) and (match := compiled.search(text, offset)) is not None:
+        start, end = match.span()
         if trim and end - start > 2:
             start += not is_word_character(text[start])
             end -= not is_word_character(text[end - 1])

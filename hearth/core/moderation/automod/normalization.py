@@ -119,7 +119,7 @@ def deobfuscate(text: str) -> Iterator[str]:
         return
     bare = _strip_decorations(text)
     visibility = _unmix_scripts(bare) if _LOOK_ALIKE.search(bare) else []
-    yield from (each for each in dict.fromkeys([*visibility, bare]) if each != text)
+    yield from (variant for variant in dict.fromkeys([*visibility, bare]) if variant != text)
 
 
 def _strip_decorations(text: str) -> str:

@@ -94,9 +94,9 @@ def _tokenize(pattern: str) -> list[_Token]:
     tokens: list[_Token] = []
     offset, opened = 0, 0
     while offset < len(pattern):
-        found = (_CLASS_TOKEN if opened else _TOKEN).match(pattern, offset)
-        assert found is not None
-        source = found[0]
+        match = (_CLASS_TOKEN if opened else _TOKEN).match(pattern, offset)
+        assert match is not None
+        source = match[0]
         reason = _unsupported_reason(source, in_class=bool(opened))
         if reason is not None:
             raise PatternError(offset + 1, reason)
@@ -111,7 +111,7 @@ def _tokenize(pattern: str) -> list[_Token]:
         elif opened:
             # Inside a character class, parentheses and quantifiers are literals.
             tokens[-1].source = "."
-        offset = found.end()
+        offset = match.end()
     if opened:
         raise PatternError(opened, "this [ is never closed. Write \\[ for the character itself.")
     return tokens
@@ -163,7 +163,7 @@ def _check_counts(tokens: Sequence[_Token]) -> None:
             last = sums.pop()
             sums[-1] += last
         elif token.is_quantifier and token.source[0] == "{":
-            count = max(int(each or 0) for each in token.source[1:-1].split(","))
+            count = max(int(bound or 0) for bound in token.source[1:-1].split(","))
             sums[-1] += max(last, 1) * count - last
             if sum(sums) > MAX_REPEATS:
                 reason = f"the counts add up to more than {MAX_REPEATS}. Use + or a lower count."
@@ -209,12 +209,12 @@ def _find_edge_tokens(tokens: Sequence[_Token], *, forward: bool) -> set[int]:
             start = opened.pop()
             if index + 1 < len(tokens) and tokens[index + 1].is_quantifier:
                 repeated |= {start, index}
-    found: set[int] = set()
+    indexes: set[int] = set()
     groups, free = [True], True
     for index in range(len(tokens)) if forward else reversed(range(len(tokens))):
         token = tokens[index]
         if free:
-            found.add(index)
+            indexes.add(index)
         if token.opens_group or token.source == ")":
             if token.opens_group == forward:
                 free = free and index not in repeated
@@ -226,7 +226,7 @@ def _find_edge_tokens(tokens: Sequence[_Token], *, forward: bool) -> set[int]:
             free = groups[-1]
         elif token.source[0] != "(":  # Flags match nothing.
             free = False
-    return found
+    return indexes
 
 
 def _translate_error(tokens: Sequence[_Token], message: str) -> PatternError:

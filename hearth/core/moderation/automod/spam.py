@@ -63,7 +63,7 @@ def find_invite_codes(submission: Submission) -> list[str]:
 
 
 def _find_mentions(post: AutomodPost) -> set[str]:
-    return {each for part in post.submission.parts for each in mention_targets(part.text)}
+    return {target for part in post.submission.parts for target in mention_targets(part.text)}
 
 
 def spam_score(signals: Iterable[str]) -> int:
@@ -94,8 +94,8 @@ class SpamDetector:
             "invite": post.invites_elsewhere,
             "everyone": not _EVERYONE.isdisjoint(_find_mentions(post)),
         }
-        found = tuple(name for name, present in signals.items() if present)
-        return found if spam_score(found) >= SPAM_THRESHOLD else ()
+        signal_names = tuple(name for name, present in signals.items() if present)
+        return signal_names if spam_score(signal_names) >= SPAM_THRESHOLD else ()
 
     def _record(self, post: AutomodPost, folded: str) -> deque[int]:
         """Return the channels in which the author has just sent this text, this one included."""
@@ -122,5 +122,5 @@ class SpamDetector:
             return ()
         self._mentions.append((post.wall_ms, post.author_id, count))
         recent = [mention for mention in self._mentions if mention[0] > post.wall_ms - WINDOW_MS]
-        authors, total = {each[1] for each in recent}, sum(each[2] for each in recent)
+        authors, total = {entry[1] for entry in recent}, sum(entry[2] for entry in recent)
         return ("mention_raid",) if len(authors) >= RAID_AUTHORS and total >= RAID_MENTIONS else ()

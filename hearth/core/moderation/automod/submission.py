@@ -67,7 +67,7 @@ class Submission:
         pieces: list[str] = []
         for kind, text in self.parts:
             if kind != "name":  # Pasted screenshots all have the same name.
-                pieces += [*(each.text for each in parse(text)), " "]
+                pieces += [*(node.text for node in parse(text)), " "]
         joined = "".join(pieces)[:MAX_PROSE_LENGTH]
         return fold_case(normalize_text(next(deobfuscate(joined), joined)))
 

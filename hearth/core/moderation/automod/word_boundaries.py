@@ -56,7 +56,7 @@ def is_word_boundary(text: str, index: int, keyword: str, *, end: bool) -> bool:
         return False
     classes = map(_character_class, reversed(text[max(index - 8, 0) : index]))
     before, after = (
-        next((each for each in classes if each != "mark"), "other"),
+        next((char_class for char_class in classes if char_class != "mark"), "other"),
         _character_class(text[index]),
     )
     if after == "mark":
@@ -79,4 +79,4 @@ def is_word_boundary(text: str, index: int, keyword: str, *, end: bool) -> bool:
 
 @lru_cache(1024)
 def _is_distinct(keyword: str) -> bool:
-    return sum(_WEIGHTS.get(_character_class(each), 0) for each in keyword) >= MIN_UNSPACED_LENGTH
+    return sum(_WEIGHTS.get(_character_class(char), 0) for char in keyword) >= MIN_UNSPACED_LENGTH

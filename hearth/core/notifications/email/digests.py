@@ -61,10 +61,10 @@ def digest_due_ms(
 
 def _next_daily_send_ms(at_ms: int, time_zone: str) -> int:
     tz = find_time_zone(time_zone) or UTC
-    then = datetime.fromtimestamp(at_ms / 1000, tz)
-    morning = datetime.combine(then.date(), DAILY_SEND_TIME, tz)
-    if morning <= then:
-        morning = datetime.combine(then.date() + timedelta(days=1), DAILY_SEND_TIME, tz)
+    local_time = datetime.fromtimestamp(at_ms / 1000, tz)
+    morning = datetime.combine(local_time.date(), DAILY_SEND_TIME, tz)
+    if morning <= local_time:
+        morning = datetime.combine(local_time.date() + timedelta(days=1), DAILY_SEND_TIME, tz)
     return int(morning.timestamp()) * 1000
 
 
@@ -101,9 +101,9 @@ def render_digest(
         author = truncate_line(section.messages[0].author)
         blocks.append(EmailHeading(section.location.title or strings.heading.format(name=author)))
         blocks += [_quote_message(origin, section.location, summary) for summary in listed]
-    more = mentions + direct - MAX_LISTED_MESSAGES
-    if text and more > 0:
-        blocks.append(strings.more.format(count=more))
+    omitted = mentions + direct - MAX_LISTED_MESSAGES
+    if text and omitted > 0:
+        blocks.append(strings.more.format(count=omitted))
     blocks.append(EmailButton(strings.open.format(server=server), f"{origin}/channels/@me"))
     footer = [
         strings.why,

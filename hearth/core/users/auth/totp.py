@@ -37,10 +37,10 @@ def verify_code(secret: bytes, code: str, wall: float, after: int = 0) -> int | 
     Store the step as the next `after`, so that no code works twice. `wall` is epoch seconds.
     """
     now = int(wall) // PERIOD_S
-    found: int | None = None
+    matched_step: int | None = None
     for step in (now - 1, now, now + 1):
         # Compare every code, so that the time taken reveals nothing.
         same = hmac.compare_digest(code_at(secret, step).encode(), code.encode())
         if same and step > after:
-            found = step
-    return found
+            matched_step = step
+    return matched_step

@@ -133,19 +133,19 @@ class MemberList:
     def rows(self, window: Window) -> list[ListRow]:
         """Return the existing rows of a window."""
         start, end = window
-        found: list[ListRow] = []
+        result: list[ListRow] = []
         row = index = 0
         for group, count in self.groups():
             if row > end:
                 break
             if row >= start:
-                found.append(group)
+                result.append(group)
             first = index + max(start - row - 1, 0)
             last = index + min(end - row, count)
-            found += [key[2] for key in self._keys[first:last]]
+            result += [key[2] for key in self._keys[first:last]]
             row += count + 1
             index += count
-        return found
+        return result
 
 
 def merge_windows(windows: Iterable[Window]) -> tuple[Window, ...]:

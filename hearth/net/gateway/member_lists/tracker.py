@@ -88,7 +88,7 @@ class SubscriptionState(Struct):
         channels, members, typing = self.channels, self.members, self.typing
         if request.channels is not UNSET:
             channels = {
-                channel_id: tuple((one.start, one.end) for one in ranges)
+                channel_id: tuple((window.start, window.end) for window in ranges)
                 for channel_id, ranges in request.channels.items()
                 if ranges
             }
@@ -427,16 +427,16 @@ class MemberListTracker:
         """Record which sessions have a member in their rows: they get the member's presence."""
         if not self._presence_changes:
             return
-        found: dict[Window, set[int]] = {}
+        subscribers: dict[Window, set[int]] = {}
         updates = self._presence_changes.keys()
         # A member can leave the rows by going offline, and still be visible.
         members = snapshot.members
         seen = {i for i in updates if i in members and tracked.includes(visibility, members[i])}
         for window, old in sent.rows.items():
-            found[window] = updates & set(sent.now[window]) | seen & set(old)
+            subscribers[window] = updates & set(sent.now[window]) | seen & set(old)
         for windows, subscriber in sent.subscribers.items():
             for window in windows:
-                for user_id in found[window]:
+                for user_id in subscribers[window]:
                     listeners.setdefault(user_id, {}).update(dict.fromkeys(subscriber))
 
     def _sync_new_ranges(
@@ -458,15 +458,17 @@ class MemberListTracker:
                     continue
                 current, windows = tracked.subscribers.get(subscriber, ()), merge_windows(ranges)
                 fresh = [
-                    each for each in dict.fromkeys(ranges) if subtract_windows([each], current)
+                    candidate
+                    for candidate in dict.fromkeys(ranges)
+                    if subtract_windows([candidate], current)
                 ]
-                gone = subtract_windows(current, windows)
-                if not fresh and not gone and subscriber in self._resend:
+                removed = subtract_windows(current, windows)
+                if not fresh and not removed and subscriber in self._resend:
                     fresh = list(dict.fromkeys(ranges))
                 tracked.subscribers[subscriber] = windows
-                if fresh or gone:
+                if fresh or removed:
                     item = _row_renderer(guild, snapshot, tracked, items)
-                    ops = [{"op": "INVALIDATE", "range": window} for window in gone]
+                    ops = [{"op": "INVALIDATE", "range": window} for window in removed]
                     for window in fresh:
                         ops += sync_ops(window, tracked.rows.rows(window), item)
                     yield ListUpdate(
@@ -487,11 +489,11 @@ class MemberListTracker:
                 yield ListUpdate(
                     subscriber, "PRESENCE_UPDATE", presence_object(user_id, presence, self.guild_id)
                 )
-        for one, user_ids in self._new_members:
+        for member_window, user_ids in self._new_members:
             for user_id in sorted(user_ids & snapshot.presences.keys() & members.keys()):
                 presence = snapshot.presences[user_id]
                 d = presence_object(user_id, presence, self.guild_id)
-                yield ListUpdate((one,), "PRESENCE_UPDATE", d)
+                yield ListUpdate((member_window,), "PRESENCE_UPDATE", d)
 
 
 class RequestedLists(Struct):

@@ -257,7 +257,7 @@ def as_objects(value: Any) -> list[JsonObject]:
     """Return `value` if it is a list of objects. Null counts as an empty list."""
     if not isinstance(value, list | None):
         raise ImportSourceError("source_strange")
-    return [as_object(each) for each in cast("list[Any]", value or [])]
+    return [as_object(item) for item in cast("list[Any]", value or [])]
 
 
 async def run_concurrently(items: Iterable[T], work: Callable[[T], Awaitable[None]]) -> None:

@@ -79,12 +79,12 @@ class ImportEstimator:
 
         async def read(**query: int) -> list[int]:
             page = await self._api.get_list(MESSAGES_ROUTE, channel_id, limit=PAGE_SIZE, **query)
-            for each in page:
-                if get_id(each) not in seen:
-                    seen.add(get_id(each))
-                    sample.add(each)
-                    self._total.add(each)
-                    self._record_probes(channel_id, each)
+            for message in page:
+                if get_id(message) not in seen:
+                    seen.add(get_id(message))
+                    sample.add(message)
+                    self._total.add(message)
+                    self._record_probes(channel_id, message)
             return sorted(map(get_id, page))
 
         latest = await read()
@@ -97,9 +97,9 @@ class ImportEstimator:
         for start in range(first, latest[0], step):
             end = min(start + step, latest[0] - 1)
             ids = await read(after=start)
-            inside = sum(each <= end for each in ids)
-            stretch = (end - start) / max(ids[-1] - start, 1) if inside == PAGE_SIZE else 1
-            self._counts[channel_id] += inside * stretch
+            inside = sum(message <= end for message in ids)
+            scale = (end - start) / max(ids[-1] - start, 1) if inside == PAGE_SIZE else 1
+            self._counts[channel_id] += inside * scale
         self._estimated.append(channel_id)
 
     async def survey(self, guild: ForeignGuild, members: int) -> SourceSurvey:
@@ -155,11 +155,11 @@ class ImportEstimator:
     async def _calibrate_with_search(self) -> None:
         """Scale the estimates so that all counts add up to the search API's total."""
         route = "/guilds/{}/messages/search"
-        found = await self._api.get_object(route, self._guild_id, limit=1, include_nsfw="true")
-        guessed = sum(self._counts[each] for each in self._estimated)
-        left = get_int(found, "total_results") - (sum(self._counts.values()) - guessed)
-        seen = sum(self._samples[each].messages for each in self._estimated)
+        response = await self._api.get_object(route, self._guild_id, limit=1, include_nsfw="true")
+        guessed = sum(self._counts[item] for item in self._estimated)
+        left = get_int(response, "total_results") - (sum(self._counts.values()) - guessed)
+        seen = sum(self._samples[item].messages for item in self._estimated)
         # A much smaller total means that the search index is incomplete or caps its count.
-        if left >= max(seen, guessed / 4) and not found.get("doing_deep_historical_index"):
-            for each in self._estimated:
-                self._counts[each] *= left / guessed
+        if left >= max(seen, guessed / 4) and not response.get("doing_deep_historical_index"):
+            for item in self._estimated:
+                self._counts[item] *= left / guessed

@@ -101,9 +101,9 @@ class DiscordRateLimiter:
             if len(self._buckets) >= MAX_BUCKETS:
                 now = monotonic()
                 self._buckets = {
-                    known: each
-                    for known, each in self._buckets.items()
-                    if each.waiters or each.blocked_until > now
+                    known: other
+                    for known, other in self._buckets.items()
+                    if other.waiters or other.blocked_until > now
                 }
             self._buckets[key] = RouteBucket()
         return self._buckets[key]
@@ -128,7 +128,7 @@ class DiscordRateLimiter:
 def parse_non_negative(value: object) -> float | None:
     """Parse a header or field as a finite, non-negative number, or return None."""
     try:
-        found = float(str(value))
+        number = float(str(value))
     except ValueError:
         return None
-    return found if isfinite(found) and found >= 0 else None
+    return number if isfinite(number) and number >= 0 else None

@@ -49,11 +49,17 @@ class DiscordService:
         retry_policy: DiscordRetryPolicy = BACKGROUND_RETRIES,
     ) -> None:
         # URLs that the operator has put into the settings may be internal ones.
-        chosen = [URL(each) for each in {url, files_url} - {_DISCORD_URL, DISCORD_CDN_URL}]
-        own = [f"{each.host_subcomponent}:{each.port}" for each in chosen]
+        custom_urls = [
+            URL(base_url) for base_url in {url, files_url} - {_DISCORD_URL, DISCORD_CDN_URL}
+        ]
+        allowed_hosts = [
+            f"{base_url.host_subcomponent}:{base_url.port}" for base_url in custom_urls
+        ]
         self._policy = OutboundPolicy(hosts, proxy=proxy)
         self._site = DiscordHost(
-            url=url, files_url=files_url, policy=OutboundPolicy([*own, *hosts], proxy=proxy)
+            url=url,
+            files_url=files_url,
+            policy=OutboundPolicy([*allowed_hosts, *hosts], proxy=proxy),
         )
         self._per_second = per_second
         self._retry_policy = retry_policy

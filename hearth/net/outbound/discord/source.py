@@ -143,7 +143,7 @@ class DiscordSource:
     async def iter_threads(self) -> AsyncIterator[list[ForeignChannel]]:
         async for page in self._all_threads():
             await run_concurrently(page, self._fetch_thread_members)
-            threads = [self._parser.parse_thread(each) for each in page]
+            threads = [self._parser.parse_thread(foreign_thread) for foreign_thread in page]
             for thread in threads:
                 thread.member_ids = self._thread_members[thread.id][1]
             yield threads
@@ -154,7 +154,7 @@ class DiscordSource:
         )
         try:
             async for page in _paginate(fetch, _user_id):
-                yield [self._parser.parse_member(each) for each in page]
+                yield [self._parser.parse_member(member) for member in page]
         except DiscordRejectedError:
             await self.get_guild()  # Raises a more specific error if there is one.
             raise ImportSourceError("members_intent_missing") from None
@@ -168,7 +168,7 @@ class DiscordSource:
         )
         try:
             async for page in _paginate(fetch, _user_id):
-                yield [self._parser.parse_ban(each) for each in page]
+                yield [self._parser.parse_ban(ban) for ban in page]
         except DiscordRejectedError:
             self._report_loss_once("bans_unreadable")
         except ImportSourceError as failure:
@@ -193,7 +193,7 @@ class DiscordSource:
         try:
             while page := await self._fetch_page(channel_id, after):
                 after = get_id(page[-1])
-                if not pins and any(each.get("pinned") for each in page):
+                if not pins and any(other.get("pinned") for other in page):
                     pins = await self._fetch_pin_times(channel_id)
                 if messages := await self._parse_page(channel_id, page):
                     for message in messages:
@@ -252,10 +252,10 @@ class DiscordSource:
         """Yield each thread once, even if it is archived or opened while the lists are read."""
         seen: set[int] = set()
         async for page in self._thread_lists(await self._get_cached_guild()):
-            new = {get_id(each): each for each in page if get_id(each) not in seen}
+            new = {get_id(thread): thread for thread in page if get_id(thread) not in seen}
             seen.update(new)
-            for each in new.values():
-                self._cache_channel(each)
+            for thread in new.values():
+                self._cache_channel(thread)
             if new:
                 yield list(new.values())
 
@@ -357,7 +357,7 @@ class DiscordSource:
             data = await self._api.get_list(
                 MESSAGES_ROUTE, channel_id, after=after, limit=PAGE_SIZE
             )
-            if page := sorted((each for each in data if get_id(each) > after), key=get_id):
+            if page := sorted((item for item in data if get_id(item) > after), key=get_id):
                 return page
             newest = await self._api.get_list(MESSAGES_ROUTE, channel_id, limit=1)
             if not newest:
@@ -413,7 +413,7 @@ class DiscordSource:
                     self._api.get_list, REACTIONS_ROUTE, *parts, type=kind, limit=PAGE_SIZE
                 )
                 users |= {
-                    each.id: each for each in await self._fetch_users(channel_id, fetch, count)
+                    user.id: user for user in await self._fetch_users(channel_id, fetch, count)
                 }
             reaction.users = list(users.values())
 
@@ -443,7 +443,7 @@ class DiscordSource:
         """Fetch the users for one reaction or poll answer. Discord rejects some old emojis."""
         pages = _paginate(fetch, get_id, count)
         try:
-            return [self._parser.parse_user(each) async for page in pages for each in page]
+            return [self._parser.parse_user(user) async for page in pages for user in page]
         except DiscordRejectedError as denied:
             if denied.code in NO_ACCESS_CODES:
                 raise  # Leave the page unread, so that a later run imports it with its reactions.
@@ -462,7 +462,7 @@ async def _paginate(
     after = count = empty = 0
     while expected != 0 and empty < 2:
         data = await fetch(after=after)
-        page = [each for each in data if key(each) > after]
+        page = [item for item in data if key(item) > after]
         if not page:
             empty += 1
             continue

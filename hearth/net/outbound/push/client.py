@@ -180,7 +180,7 @@ class _ServiceState:
     ) -> None:
         """Back off a failing device. Mark the service as degraded if several users fail."""
         if len(self.devices) >= MAX_TRACKED_DEVICES:
-            self.devices = {k: each for k, each in self.devices.items() if each.until > now}
+            self.devices = {k: other for k, other in self.devices.items() if other.until > now}
         backoff = self.devices.setdefault(device.id, _Backoff())
         if started_at >= backoff.until:
             backoff.start(now, min_delay_s)
@@ -309,8 +309,8 @@ class PushHttpClient:
         service = self._services.get(origin)
         if service is None:
             if len(self._services) >= MAX_TRACKED_SERVICES:
-                kept = self._services.items()
-                self._services = {k: v for k, v in kept if v.waiting or v.backoff.until > now}
+                services = self._services.items()
+                self._services = {k: v for k, v in services if v.waiting or v.backoff.until > now}
             service = self._services[origin] = _ServiceState()
         return service
 

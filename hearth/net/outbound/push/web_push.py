@@ -139,7 +139,7 @@ class WebPushTransport:
             }
             headers = self._signer.sign(claims)
             self._signatures = {
-                key: each for key, each in self._signatures.items() if each[0] > wall
+                key: entry for key, entry in self._signatures.items() if entry[0] > wall
             }
             self._signatures[origin] = wall + SIGNATURE_REFRESH_S, headers
         return headers

@@ -119,7 +119,7 @@ class DceIndex:
     ) -> list[DcePartition]:
         if not by_guild:
             direct = any(
-                each.reason == "direct_messages_left_out" for each in self._losses.to_list()
+                loss.reason == "direct_messages_left_out" for loss in self._losses.to_list()
             )
             reason = "export_is_direct_messages" if direct else "export_has_no_channels"
             raise ImportSourceError(reason, self._archive.name)

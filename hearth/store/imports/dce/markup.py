@@ -47,9 +47,9 @@ def build_guild_mentions(
 def build_emoji_mentions(emojis: Iterable[DceEmoji]) -> MentionTable:
     """Return the names of custom emojis."""
     return MentionTable(
-        (f":{each.name}:", f"<{'a' * each.is_animated}:{each.name}:{id}>")
-        for each in emojis
-        if (id := parse_id(each.id))
+        (f":{emoji.name}:", f"<{'a' * emoji.is_animated}:{emoji.name}:{id}>")
+        for emoji in emojis
+        if (id := parse_id(emoji.id))
     )
 
 
@@ -63,7 +63,7 @@ def score_plain_text(message: DceMessage) -> int:
     ):
         return 1
     if message.inline_emojis:
-        return any(f":{each.name}:" in text for each in message.inline_emojis if each.id)
+        return any(f":{emoji.name}:" in text for emoji in message.inline_emojis if emoji.id)
     return 0
 
 

@@ -28,11 +28,11 @@ class DceMediaResolver:
         if not path or is_url(path):
             return None
         for spelling in dict.fromkeys((path, unquote(path))):
-            found = self._archive.find(spelling, folder)
-            if found is None and HASHED_SUFFIX.search(spelling):
-                found = self._find_by_filename(spelling)
-            if found:
-                return found
+            entry = self._archive.find(spelling, folder)
+            if entry is None and HASHED_SUFFIX.search(spelling):
+                entry = self._find_by_filename(spelling)
+            if entry:
+                return entry
         return None
 
     def _find_by_filename(self, path: str) -> ArchiveEntry | None:
@@ -44,12 +44,12 @@ class DceMediaResolver:
             self._by_filename = by_filename
         for spelling in encoding_variants(path.replace("\\", "/")):
             parts = fold_filename(spelling).split("/")
-            found = self._by_filename.get(hash(parts[-1]), [])
+            candidates = self._by_filename.get(hash(parts[-1]), [])
             # The short hashes in older exports collide, so use the folder or size to decide.
             suffix = "/" + "/".join(parts[-2:])
-            found = [
-                each for each in found if f"/{fold_filename(each.name)}".endswith(suffix)
-            ] or found
-            if len({each.size for each in found}) == 1:
-                return found[0]
+            candidates = [
+                item for item in candidates if f"/{fold_filename(item.name)}".endswith(suffix)
+            ] or candidates
+            if len({item.size for item in candidates}) == 1:
+                return candidates[0]
         return None

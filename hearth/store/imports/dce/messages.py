@@ -48,7 +48,7 @@ class DceMessageConverter:
     ) -> None:
         self._index, self._media = index, media
         self._channels = {channel.id: channel for channel in channels}
-        self.users = {id: convert_user(*each, media) for id, each in index.authors.items()}
+        self.users = {id: convert_user(*author, media) for id, author in index.authors.items()}
         """Each author with their newest name and image."""
         self._names = build_guild_mentions(
             {id: role.name for id, role in index.roles.items()},
@@ -244,24 +244,24 @@ class DceMessageConverter:
     ) -> list[dict[str, Any]]:
         folder = part.entry.folder
         embeds: list[dict[str, Any]] = []
-        for each in content.embeds:
-            images = each.images or ((each.image,) if each.image else ())
-            texts = [each.description, *(field.value for field in each.fields)]
+        for item in content.embeds:
+            images = item.images or ((item.image,) if item.image else ())
+            texts = [item.description, *(field.value for field in item.fields)]
             texts = [
-                self._convert_text(text, raw, part, losses, each.inline_emojis) for text in texts
+                self._convert_text(text, raw, part, losses, item.inline_emojis) for text in texts
             ]
-            fields = zip(each.fields, texts[1:], strict=True)
+            fields = zip(item.fields, texts[1:], strict=True)
             embed = _drop_empty(
-                type=_embed_type(each, content.content or ""),
-                title=each.title,
-                url=each.url,
-                timestamp=each.timestamp,
+                type=_embed_type(item, content.content or ""),
+                title=item.title,
+                url=item.url,
+                timestamp=item.timestamp,
                 description=texts[0],
-                color=parse_color(each.color),
-                author=self._convert_caption(each.author, folder),
-                footer=self._convert_caption(each.footer, folder),
-                thumbnail=self._convert_image(each.thumbnail, folder),
-                video=self._convert_image(each.video, folder),
+                color=parse_color(item.color),
+                author=self._convert_caption(item.author, folder),
+                footer=self._convert_caption(item.footer, folder),
+                thumbnail=self._convert_image(item.thumbnail, folder),
+                video=self._convert_image(item.video, folder),
                 image=self._convert_image(images[0], folder) if images else None,
                 fields=[
                     {"name": field.name or "", "value": value, "inline": field.is_inline}
@@ -270,7 +270,7 @@ class DceMessageConverter:
             )
             # Discord sends a gallery as several embeds with one URL.
             gallery = (
-                _drop_empty(url=each.url, image=self._convert_image(p, folder)) for p in images[1:]
+                _drop_empty(url=item.url, image=self._convert_image(p, folder)) for p in images[1:]
             )
             embeds += filter(None, (embed, *gallery))
         return embeds

@@ -44,8 +44,8 @@ class DceSource(FileSource):
             self._parts.setdefault(part.header.channel.id, []).append(part)
         self._starts = {}
         for thread in self._threads:
-            own = self._parts.get(thread.parent_id or 0, ())
-            covered = any(part.first_id <= thread.id <= part.last_id for part in own)
+            parent_parts = self._parts.get(thread.parent_id or 0, ())
+            covered = any(part.first_id <= thread.id <= part.last_id for part in parent_parts)
             if not covered and self._converter.started_from_message(thread.id):
                 parts = [p for p in self._parts.get(thread.id, ()) if p.first_id == thread.id]
                 self._starts.setdefault(thread.parent_id, []).extend(parts)
@@ -61,7 +61,7 @@ class DceSource(FileSource):
         runs += [SortedRun(part.first_id, partial(self._read_first, part)) for part in starts]
         for id, (raw, part) in merge_runs(runs):
             if id == channel_id and self._converter.started_from_message(id):
-                if not any(each.has_opener for each in self._parts[id]):
+                if not any(item.has_opener for item in self._parts[id]):
                     yield self._converter.build_thread_starter(raw, part)
             elif message := self._converter.convert(raw, part, losses):
                 yield message
@@ -77,7 +77,7 @@ class DceSource(FileSource):
         items = JsonListReader(self._archive.read(part.entry), DceMessage)
         items.read_header("messages")
         for page in items.pages():
-            yield from ((each.id, (each, part)) for each in page if each.id > after)
+            yield from ((message.id, (message, part)) for message in page if message.id > after)
         if items.truncated and not part.truncated:
             raise ImportSourceError("export_changed", printable_filename(part.entry.name))
 

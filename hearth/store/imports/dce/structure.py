@@ -93,31 +93,31 @@ def _build_channels(
     """Return all channels and threads in creation order, including those without a file."""
     described = {part.header.channel.id: part.header.channel for part in index.parts}
     with_first_post = {part.header.channel.id for part in index.parts if _is_post(part)}
-    categories = {each.category: id for each in described.values() if (id := _category_id(each))}
+    categories = {item.category: id for item in described.values() if (id := _category_id(item))}
     channels: dict[int, ForeignChannel] = {}
     parents: dict[int, ForeignChannel] = {}
-    for id, each in described.items():
-        type = parse_type(each.type, CHANNEL_TYPES)
-        parent_id = parse_id(each.category_id)
-        if parent_id is None and each.category and type not in THREADS:
+    for id, item in described.items():
+        type = parse_type(item.type, CHANNEL_TYPES)
+        parent_id = parse_id(item.category_id)
+        if parent_id is None and item.category and type not in THREADS:
             # Files from before 2021 have only the name of the category.
-            synthetic_id = guild_id + 1 + zlib.crc32(each.category.encode()) % (1 << 22)
-            parent_id = categories.get(each.category, synthetic_id)
+            synthetic_id = guild_id + 1 + zlib.crc32(item.category.encode()) % (1 << 22)
+            parent_id = categories.get(item.category, synthetic_id)
         channels[id] = ForeignChannel(
-            id=id, type=type, name=each.name, topic=each.topic, parent_id=parent_id
+            id=id, type=type, name=item.name, topic=item.topic, parent_id=parent_id
         )
         if type in THREADS:
             channels[id].thread_metadata = ForeignThreadState()
             channels[id].member_ids = sorted(index.private_authors.get(id, ()))
         if parent_id is None or parent_id in described:
             continue
-        parent = ForeignChannel(id=parent_id, type=CATEGORY, name=each.category or "")
+        parent = ForeignChannel(id=parent_id, type=CATEGORY, name=item.category or "")
         parent = parents.setdefault(parent_id, parent)
         if type in THREADS and parent.type != FORUM:
             parent.type = FORUM if id in with_first_post else NEWS if type == NEWS_THREAD else TEXT
     for parent in parents.values():
         losses.add("dce_channel_missing", parent.name, parent.type in (TEXT, NEWS))
-    ordered = sorted([*channels.values(), *parents.values()], key=lambda each: each.id)
+    ordered = sorted([*channels.values(), *parents.values()], key=lambda item: item.id)
     for position, channel in enumerate(ordered):
         channel.position = position
     return ordered

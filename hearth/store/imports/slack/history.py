@@ -127,15 +127,22 @@ class SlackHistory:
 
     def _read_day(self, day: DayFile, timeline_id: int, after: int) -> Iterator[MessageWithId]:
         if day.entry.size <= MAX_CACHED_FILE_BYTES:
-            return (each for each in self._cached_day(day).get(timeline_id, ()) if each[0] > after)
+            return (
+                entry for entry in self._cached_day(day).get(timeline_id, ()) if entry[0] > after
+            )
         return sort_in_windows(
-            lambda: (each for at, each in self._iter_day(day) if at == timeline_id), after
+            lambda: (
+                entry
+                for message_timeline_id, entry in self._iter_day(day)
+                if message_timeline_id == timeline_id
+            ),
+            after,
         )
 
     def _group_by_timeline(self, day: DayFile) -> dict[int, list[MessageWithId]]:
         timelines: dict[int, list[MessageWithId]] = {}
-        for timeline_id, found in sorted(self._iter_day(day), key=lambda each: each[1][0]):
-            timelines.setdefault(timeline_id, []).append(found)
+        for timeline_id, result in sorted(self._iter_day(day), key=lambda entry: entry[1][0]):
+            timelines.setdefault(timeline_id, []).append(result)
         return timelines
 
     def _iter_day(self, day: DayFile) -> Iterator[tuple[int, MessageWithId]]:
@@ -235,7 +242,7 @@ class SlackHistory:
             channel_slot(f"{channel_id} {attempt}") | SPARE_BIT for attempt in range(_MAX_ATTEMPTS)
         )
         ids = (taken_id & ~SLOT_MASK | slot for slot in slots)
-        id = next((each for each in ids if each not in self._spare_ids), taken_id)
+        id = next((candidate for candidate in ids if candidate not in self._spare_ids), taken_id)
         self._spare_ids.add(id)
         return id
 
@@ -256,8 +263,8 @@ class SlackHistory:
             threads[id] = SlackTimeline(conversation, thread=thread)
         thread = threads[id].thread
         assert thread
-        at = timestamp(parse_slack_ts(reply.ts) // 1000)
-        thread.thread_metadata = ForeignThreadState(archive_timestamp=at)
+        replied_at = timestamp(parse_slack_ts(reply.ts) // 1000)
+        thread.thread_metadata = ForeignThreadState(archive_timestamp=replied_at)
 
     def _thread_title(self, message: SlackExportMessage) -> str:
         markup = self._workspace.create_markup()
@@ -271,8 +278,8 @@ def _title_candidates(message: SlackExportMessage) -> Iterator[str | None]:
     yield from (file.title or file.name for file in message.files or (message.file,) if file)
     for block in filter(None, decode_items(message.blocks, SlackBlock)):
         yield block.text if isinstance(block.text, str | None) else block.text.text
-    for each in filter(None, decode_items(message.attachments, SlackAttachment)):
-        yield each.title or each.pretext or each.text or each.fallback
+    for attachment in filter(None, decode_items(message.attachments, SlackAttachment)):
+        yield attachment.title or attachment.pretext or attachment.text or attachment.fallback
 
 
 def _strip_content(message: SlackExportMessage) -> SlackExportMessage:

@@ -42,9 +42,9 @@ class SlackMessageConverter:
     ) -> None:
         self._workspace, self._can_fetch = workspace, can_fetch
         self._saved: dict[str, ArchiveEntry] = {
-            found[1] or found[2]: entry
+            match[1] or match[2]: entry
             for entry in archive.entries
-            if (found := _SAVED.search(entry.name))
+            if (match := _SAVED.search(entry.name))
         }
         self._pins = {
             (conversation.id, pin.id): parse_slack_ts(pin.created)
@@ -159,10 +159,10 @@ class SlackMessageConverter:
     ) -> list[ForeignReaction]:
         """Return the reactions. Two of Slack's names can mean one emoji."""
         result: dict[str, ForeignReaction] = {}
-        for each in raw.reactions or ():
-            users = [self._workspace.get_user(name) for name in each.users or ()]
-            count = max(each.count or 0, len(users))
-            if emoji := emoji_for_shortcode(each.name):
+        for item in raw.reactions or ():
+            users = [self._workspace.get_user(name) for name in item.users or ()]
+            count = max(item.count or 0, len(users))
+            if emoji := emoji_for_shortcode(item.name):
                 reaction = result.setdefault(emoji, ForeignReaction(emoji=ForeignEmoji(name=emoji)))
                 reaction.count += count
                 reaction.users += users

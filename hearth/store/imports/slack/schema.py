@@ -144,7 +144,7 @@ class SlackExportMessage(SlackModel, frozen=True):
 def decode_items(raw: Raw, form: type[T]) -> list[T | None]:
     """Decode a list's items with the export token removed. Malformed items become None."""
     items = (_try_decode(EXPORT_TOKEN.sub(b"", bytes(raw)), list[Raw]) if raw else None) or []
-    return [_try_decode(each, form) for each in items[:MAX_LISTED]]
+    return [_try_decode(item, form) for item in items[:MAX_LISTED]]
 
 
 def _try_decode(raw: Raw | bytes, form: type[T]) -> T | None:

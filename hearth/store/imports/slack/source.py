@@ -112,10 +112,10 @@ class SlackSource(FileSource):
                     pass
             except ImportSourceError as failure:
                 return failure.reason
-            except FileUnavailableError as lost:
-                if lost.reason == "download_failed":
+            except FileUnavailableError as error:
+                if error.reason == "download_failed":
                     return "slack_unreachable"
-                if lost.reason != "file_too_large":
+                if error.reason != "file_too_large":
                     continue
             return None
         return "slack_links_expired"

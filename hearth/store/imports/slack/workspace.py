@@ -83,21 +83,21 @@ class SlackWorkspace:
                 self._record_user(user)
             yield
         dms = [
-            each
+            message
             for page in self._read_list(SlackChannel, "dms.json", "mpims.json")
-            for each in page
+            for message in page
         ]
         # A channel in both lists is private.
         for name, private in ("groups.json", True), ("channels.json", False):
             for page in self._read_list(SlackChannel, name):
-                for each in page:
-                    if each.is_im or each.is_mpim or (each.name or "").startswith("mpdm-"):
-                        dms.append(each)
-                    elif each.id not in self.channels:
-                        id = id_from_creation_time(each.id, each.created)
-                        self.channels[each.id] = id, each.name or each.id
-                        hidden = private or bool(each.is_private)
-                        self.conversations.append(SlackConversation(id, each, hidden))
+                for message in page:
+                    if message.is_im or message.is_mpim or (message.name or "").startswith("mpdm-"):
+                        dms.append(message)
+                    elif message.id not in self.channels:
+                        id = id_from_creation_time(message.id, message.created)
+                        self.channels[message.id] = id, message.name or message.id
+                        hidden = private or bool(message.is_private)
+                        self.conversations.append(SlackConversation(id, message, hidden))
                 yield
         self._losses.add("direct_messages_left_out", count=len(dms))
         if not self.conversations:
@@ -145,7 +145,7 @@ class SlackWorkspace:
         ]
         first = min(
             public or [conversation.raw for conversation in self.conversations],
-            key=lambda each: (not each.is_general, each.created or 0),
+            key=lambda dm: (not dm.is_general, dm.created or 0),
         )
         team = self._own_team or next(iter(self._teams.most_common(1)), (first.id,))[0]
         id = id_from_creation_time(f"workspace {team}", first.created if first.is_general else None)
@@ -154,10 +154,10 @@ class SlackWorkspace:
         )
         ordered = sorted(
             self.conversations,
-            key=lambda each: (bool(each.raw.is_archived), not each.raw.is_general, each.name),
+            key=lambda dm: (bool(dm.raw.is_archived), not dm.raw.is_general, dm.name),
         )
         channels = [
-            self._convert_channel(each, id, archive.id, at) for at, each in enumerate(ordered)
+            self._convert_channel(dm, id, archive.id, index) for index, dm in enumerate(ordered)
         ]
         return ForeignGuild(
             id=id,
@@ -208,16 +208,18 @@ class SlackWorkspace:
             folder = entry.folder.removeprefix(top)
             if _DAY.fullmatch(entry.filename) and set(folder.split("/")).isdisjoint(_UPLOADS):
                 folders.setdefault(folder, []).append(entry)
-        for each in dms:
-            folders.pop(each.id, None)
-            folders.pop(each.name or each.id, None)
+        for conversation in dms:
+            folders.pop(conversation.id, None)
+            folders.pop(conversation.name or conversation.id, None)
         # Private channels choose first, and exact names go before similar ones.
-        for each in self.conversations:
-            each.files = folders.pop(each.name, None) or folders.pop(each.raw.id, [])
+        for conversation in self.conversations:
+            conversation.files = folders.pop(conversation.name, None) or folders.pop(
+                conversation.raw.id, []
+            )
         similar = {fold_filename(name): name for name in folders}
-        for each in self.conversations:
-            for spelling in () if each.files else encoding_variants(each.name):
-                each.files += folders.pop(similar.get(fold_filename(spelling), "/"), [])
+        for conversation in self.conversations:
+            for spelling in () if conversation.files else encoding_variants(conversation.name):
+                conversation.files += folders.pop(similar.get(fold_filename(spelling), "/"), [])
         for name in folders:
             self._losses.add("slack_folder_unknown", name)
 
@@ -231,9 +233,9 @@ class SlackWorkspace:
             ids = dict.fromkeys(self.get_user(name).id for name in raw.members or ())
             overwrites += [ForeignOverwrite(id=id, type=_MEMBER, allow=view) for id in ids]
         texts = (
-            self.create_markup().to_plain_text(each.value)
-            for each in (raw.topic, raw.purpose)
-            if each
+            self.create_markup().to_plain_text(item.value)
+            for item in (raw.topic, raw.purpose)
+            if item
         )
         return ForeignChannel(
             id=conversation.id,

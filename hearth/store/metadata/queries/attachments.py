@@ -33,11 +33,11 @@ class AttachmentQueries(BaseQueries):
         requested = list(message_ids)
 
         def read(connection: SqlConnection) -> list[StoredFile]:
-            found: list[StoredFile] = []
+            files: list[StoredFile] = []
             for message_id in requested:
                 clause = "WHERE message_id = ? ORDER BY id"
-                found += ATTACHMENTS.few(connection, clause, (message_id,))
-            return found
+                files += ATTACHMENTS.few(connection, clause, (message_id,))
+            return files
 
         return await self._database.read(read)
 

@@ -99,21 +99,21 @@ class ClaimQueries(BaseQueries):
         return (int(row[0]), int(row[1])) if row else (0, 0)
 
     async def get_erased_author_ids(self, guild_id: int, ids: Iterable[int]) -> set[int]:
-        wanted = list(ids)
+        id_list = list(ids)
 
         def read(connection: SqlConnection) -> set[int]:
-            among, values = connection.in_condition("id", wanted)
-            source = f"FROM imported_authors WHERE {among} AND guild_id + 0 = ? AND state = ?"
+            condition, values = connection.in_condition("id", id_list)
+            source = f"FROM imported_authors WHERE {condition} AND guild_id + 0 = ? AND state = ?"
             return {row[0] for row in connection.bulk(["id"], source, (values, guild_id, ERASED))}
 
         return await self._database.read(read)
 
     async def find_used_ids(self, ids: Iterable[int]) -> set[int]:
-        wanted = list(ids)
+        id_list = list(ids)
 
         def read(connection: SqlConnection) -> set[int]:
-            among, values = connection.in_condition("id", wanted)
-            sources = (f"FROM {table} WHERE {among}" for table in _ID_TABLES)
+            condition, values = connection.in_condition("id", id_list)
+            sources = (f"FROM {table} WHERE {condition}" for table in _ID_TABLES)
             return {
                 row[0] for source in sources for row in connection.bulk(["id"], source, (values,))
             }
@@ -146,17 +146,20 @@ class ClaimQueries(BaseQueries):
         return await self._many(AUTHOR_SWEEPS, "ORDER BY id")
 
     async def get_objections(self, marks: Iterable[str]) -> dict[str, int]:
-        return {each.mark: each.state for each in await self._select_by_hash(OBJECTIONS, marks)}
+        return {
+            objection.mark: objection.state
+            for objection in await self._select_by_hash(OBJECTIONS, marks)
+        }
 
     async def _select_in_guild(
         self, table: Table[Row], guild_id: int, key: str, ids: Iterable[int]
     ) -> list[Row]:
-        wanted = list(ids)
+        id_list = list(ids)
 
         def read(connection: SqlConnection) -> list[Row]:
-            among, values = connection.in_condition(key, wanted)
+            condition, values = connection.in_condition(key, id_list)
             # The `+ 0` stops the query planner from scanning the whole guild by its index.
-            clause = f"WHERE {among} AND guild_id + 0 = ? ORDER BY {key}"
+            clause = f"WHERE {condition} AND guild_id + 0 = ? ORDER BY {key}"
             return table.many(connection, clause, (values, guild_id))
 
         return await self._database.read(read)
@@ -164,14 +167,14 @@ class ClaimQueries(BaseQueries):
     async def _select_by_hash(
         self, table: Table[Row], marks: Iterable[str], where: str = "", *values: Value
     ) -> list[Row]:
-        wanted = list(marks)
+        hashes = list(marks)
 
         def read(connection: SqlConnection) -> list[Row]:
-            found: list[Row] = []
-            for start in range(0, len(wanted), _HASH_BATCH_SIZE):
-                batch = wanted[start : start + _HASH_BATCH_SIZE]
+            rows: list[Row] = []
+            for start in range(0, len(hashes), _HASH_BATCH_SIZE):
+                batch = hashes[start : start + _HASH_BATCH_SIZE]
                 clause = f"WHERE {where} mark IN ({', '.join('?' * len(batch))})"
-                found += table.many(connection, clause, (*values, *batch))
-            return found
+                rows += table.many(connection, clause, (*values, *batch))
+            return rows
 
         return await self._database.read(read)

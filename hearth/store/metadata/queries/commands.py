@@ -32,10 +32,10 @@ class CommandQueries(BaseQueries):
         return await self._many(COMMANDS, clause, application_id, guild_id)
 
     async def get_command_set(self, application_id: int) -> CommandSet | None:
-        found = await self._select_command_sets(
+        command_sets = await self._select_command_sets(
             "application_id = ? AND guild_id IS NULL", application_id
         )
-        return found[0] if found else None
+        return command_sets[0] if command_sets else None
 
     async def list_command_sets(self, guild_id: int) -> list[CommandSet]:
         where = f"application_id IN ({_INSTALLED}) AND (guild_id IS NULL OR guild_id = ?)"

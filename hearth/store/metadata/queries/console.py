@@ -79,8 +79,8 @@ class ConsoleQueries(BaseQueries):
         rows = await self._database.read(
             lambda c: c.bulk(GUILD_ROW_COLUMNS, source, (*values, limit, skip))
         )
-        found = [GuildListRow(*row) for row in rows]
-        return sorted(found, key=lambda each: -each.file_bytes) if by_size else found
+        guilds = [GuildListRow(*row) for row in rows]
+        return sorted(guilds, key=lambda item: -item.file_bytes) if by_size else guilds
 
     async def find_invites(
         self, text: str, guild_id: int | None, skip: int, limit: int, now_ms: int
@@ -107,13 +107,13 @@ class ConsoleQueries(BaseQueries):
     async def find_operator_entries(
         self, text: str, user_id: int | None, before: int, limit: int
     ) -> list[OperatorLogEntry]:
-        found, values = await self._contains_condition(
+        condition, values = await self._contains_condition(
             text, OPERATOR_LOG.name, "summary", "action", "CAST(target_id AS TEXT)"
         )
         if user_id is not None:
-            found = f"({found} OR ? IN (person_id, target_id) OR summary LIKE ?)"
+            condition = f"({condition} OR ? IN (person_id, target_id) OR summary LIKE ?)"
             values += [user_id, f"%<@{user_id}>%"]
-        clause = f"WHERE {found} AND id < ? ORDER BY id DESC LIMIT ?"
+        clause = f"WHERE {condition} AND id < ? ORDER BY id DESC LIMIT ?"
         return await self._many(OPERATOR_LOG, clause, *values, before, limit)
 
     async def operator_entries_by(self, person_id: int) -> list[OperatorLogEntry]:

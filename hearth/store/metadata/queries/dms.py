@@ -15,17 +15,19 @@ RECIPIENTS = Table(Recipient, "recipients", ["channel_id", "user_id"])
 
 def _load_dms(connection: SqlConnection, ids: Collection[int]) -> dict[int, DmChannel]:
     """Return the DMs among these IDs."""
-    found = CHANNELS.group_by(connection, "id", ids)
-    channels = {key: channel for key, (channel,) in found.items() if channel.guild_id is None}
+    channels_by_id = CHANNELS.group_by(connection, "id", ids)
+    channels = {
+        key: channel for key, (channel,) in channels_by_id.items() if channel.guild_id is None
+    }
     recipients = RECIPIENTS.group_by(connection, "channel_id", channels, "ORDER BY 1, 2")
     return {key: DmChannel(channel, tuple(recipients[key])) for key, channel in channels.items()}
 
 
 def load_dm_snapshots(connection: SqlConnection, ids: Collection[int]) -> dict[int, Snapshot]:
     """Return DMs by ID, each with its recipients ordered by ID."""
-    found = _load_dms(connection, ids)
+    dms = _load_dms(connection, ids)
     users = USERS.group_by(
-        connection, "id", {e.user_id for dm in found.values() for e in dm.recipients}
+        connection, "id", {e.user_id for dm in dms.values() for e in dm.recipients}
     )
     return {
         key: Snapshot(
@@ -39,15 +41,15 @@ def load_dm_snapshots(connection: SqlConnection, ids: Collection[int]) -> dict[i
             presences={},
             recipients={recipient.user_id: recipient for recipient in dm.recipients},
         )
-        for key, dm in found.items()
+        for key, dm in dms.items()
     }
 
 
 def load_open_dms(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[DmChannel]]:
     """Return the DMs in each user's list, ordered by ID."""
     listed = RECIPIENTS.group_by(connection, "user_id", user_ids, "AND open = 1 ORDER BY 2, 1")
-    found = _load_dms(connection, {row.channel_id for rows in listed.values() for row in rows})
-    return {i: [found[row.channel_id] for row in rows] for i, rows in listed.items()}
+    dms = _load_dms(connection, {row.channel_id for rows in listed.values() for row in rows})
+    return {i: [dms[row.channel_id] for row in rows] for i, rows in listed.items()}
 
 
 def _load_recipients(connection: SqlConnection, user_ids: list[int]) -> dict[int, list[Recipient]]:

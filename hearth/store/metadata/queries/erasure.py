@@ -55,8 +55,8 @@ class ErasureQueries(BaseQueries):
 
     async def stale_copies(self, limit: int) -> list[MessageCopy]:
         for condition in _STALE:
-            if found := await self._many(COPIES, f"WHERE {condition} LIMIT ?", limit):
-                return found
+            if copies := await self._many(COPIES, f"WHERE {condition} LIMIT ?", limit):
+                return copies
         return []
 
     async def threads_started_by(self, guild_id: int, user_ids: Collection[int]) -> list[int]:
@@ -93,8 +93,8 @@ class ErasureQueries(BaseQueries):
         return {user_id: state or 0 for user_id, state in rows}
 
     async def objecting_authors(self) -> list[ImportedAuthor]:
-        wanted = "SELECT o.state FROM objections o WHERE o.mark = imported_authors.mark"
-        return await self._many(AUTHORS, f"WHERE state < ({wanted})")
+        subquery = "SELECT o.state FROM objections o WHERE o.mark = imported_authors.mark"
+        return await self._many(AUTHORS, f"WHERE state < ({subquery})")
 
     async def redact_user(self, user_id: int, *, purge: bool) -> None:
         def write(connection: SqlConnection) -> None:
@@ -107,9 +107,9 @@ class ErasureQueries(BaseQueries):
             connection.execute(
                 "UPDATE copies SET source_channel_id = NULL WHERE source_id = ?", [user_id]
             )
-            if kept := KEPT_TITLES.many(connection, "WHERE user_id = ?", [user_id]):
-                _redact_titles(connection, [title.thread_id for title in kept])
-                KEPT_TITLES.delete(connection, kept)
+            if titles := KEPT_TITLES.many(connection, "WHERE user_id = ?", [user_id]):
+                _redact_titles(connection, [title.thread_id for title in titles])
+                KEPT_TITLES.delete(connection, titles)
             if purge:
                 written = f"user_id = ? AND ({_ABOUT_THREAD} OR {_ABOUT_VOICE})"
                 _redact_entries(connection, {"name", "topic", "status"}, written, [user_id])
@@ -127,8 +127,8 @@ class ErasureQueries(BaseQueries):
     async def _select_in(self, table: Table[Row], column: str, ids: Collection[int]) -> list[Row]:
         if not ids:
             return []
-        found = await self._database.read(lambda c: table.group_by(c, column, ids))
-        return [*chain.from_iterable(found.values())]
+        groups = await self._database.read(lambda c: table.group_by(c, column, ids))
+        return [*chain.from_iterable(groups.values())]
 
     async def _select_from_threads(
         self, column: str, owner_ids: Collection[int], rest: str, *parameters: Value

@@ -52,29 +52,31 @@ def load_guild_snapshots(connection: SqlConnection, ids: list[int]) -> dict[int,
     emojis, stickers, sounds = parts(EMOJIS), parts(STICKERS), parts(SOUNDS)
     events = parts(SCHEDULED_EVENTS, f"AND status <= {int(ACTIVE)}")
     integrations = INTEGRATIONS.group_by(connection, "guild_id", guilds, "ORDER BY bot_id")
-    found: dict[int, Snapshot] = {}
+    snapshots: dict[int, Snapshot] = {}
     for key, (guild,) in guilds.items():
         members, users = load_guild_members(connection, key)
         rows = all_channels[key].values()
         channels = {row.id: row for row in rows if not row.is_thread}
         active = [row for row in rows if row.is_thread and row.parent_id in channels]
-        found[key] = Snapshot(
+        snapshots[key] = Snapshot(
             guild=guild,
             channels=channels,
-            threads={each.channel.id: each for each in assemble_threads(connection, active)},
+            threads={thread.channel.id: thread for thread in assemble_threads(connection, active)},
             roles=roles[key],
             members=members,
             users=users,
             presences={},
-            integrations={each.bot_id: each for each in integrations[key]},
+            integrations={thread.bot_id: thread for thread in integrations[key]},
             emojis=emojis[key],
             stickers=stickers[key],
             automod_rules=rules[key],
             sounds=sounds[key],
             scheduled_events=events[key],
-            webhooks={i: each for i, each in webhooks[key].items() if each.channel_id in channels},
+            webhooks={
+                i: thread for i, thread in webhooks[key].items() if thread.channel_id in channels
+            },
         )
-    return found
+    return snapshots
 
 
 class GuildQueries(BaseQueries):

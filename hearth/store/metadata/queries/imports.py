@@ -60,11 +60,13 @@ class ImportQueries(BaseQueries):
         self, message_ids: Sequence[int], channel_id: int
     ) -> set[int]:
         def read(connection: SqlConnection) -> set[int]:
-            found: set[int] = set()
+            conflicts: set[int] = set()
             for table, message, channel in _BY_MESSAGE:
                 condition, ids = connection.in_condition(message, message_ids)
                 source = f"FROM {table} WHERE {condition} AND {channel} <> ?"
-                found.update(r[0] for r in connection.bulk([message], source, (ids, channel_id)))
-            return found
+                conflicts.update(
+                    r[0] for r in connection.bulk([message], source, (ids, channel_id))
+                )
+            return conflicts
 
         return await self._database.read(read)

@@ -64,13 +64,13 @@ class MemberRecordQueries(BaseQueries):
     async def get_matching_former_names(
         self, guild_id: int, user_ids: Iterable[int], folded: str
     ) -> dict[int, str]:
-        wanted = list(user_ids)
+        id_list = list(user_ids)
 
         def read(connection: SqlConnection) -> dict[int, str]:
-            among, ids = connection.in_condition("user_id", wanted)
-            clause = f"WHERE guild_id = ? AND {among} ORDER BY until_ms"
-            found = FORMER_NAMES.many(connection, clause, (guild_id, ids))
-            return {each.user_id: each.name for each in found if fold(folded) in fold(each.name)}
+            condition, ids = connection.in_condition("user_id", id_list)
+            clause = f"WHERE guild_id = ? AND {condition} ORDER BY until_ms"
+            rows = FORMER_NAMES.many(connection, clause, (guild_id, ids))
+            return {entry.user_id: entry.name for entry in rows if fold(folded) in fold(entry.name)}
 
         return await self._database.read(read)
 
@@ -85,12 +85,12 @@ class MemberRecordQueries(BaseQueries):
         return await self._many(MODERATOR_NOTES, "WHERE author_id = ? ORDER BY id", author_id)
 
     async def get_last_seen_days(self, user_ids: Iterable[int]) -> dict[int, int]:
-        wanted = list(user_ids)
+        id_list = list(user_ids)
 
         def read(connection: SqlConnection) -> dict[int, int]:
-            among, ids = connection.in_condition("user_id", wanted)
-            found = LAST_SEEN.many(connection, f"WHERE {among}", (ids,))
-            return {each.user_id: each.day for each in found}
+            condition, ids = connection.in_condition("user_id", id_list)
+            rows = LAST_SEEN.many(connection, f"WHERE {condition}", (ids,))
+            return {entry.user_id: entry.day for entry in rows}
 
         return await self._database.read(read)
 
@@ -104,11 +104,11 @@ class MemberRecordQueries(BaseQueries):
     async def _select_user_ids(self, source: str, *parameters: Value) -> set[int]:
         """Return `m.user_id` of all rows of `source`, which ends with a condition."""
         paged = f"{source} AND m.user_id > ? ORDER BY m.user_id LIMIT ?"
-        found: set[int] = set()
+        user_ids: set[int] = set()
         after = -1
         while True:
             page = await self._ids("m.user_id", paged, *parameters, after, _PAGE_SIZE)
-            found.update(page)
+            user_ids.update(page)
             if len(page) < _PAGE_SIZE:
-                return found
+                return user_ids
             after = page[-1]

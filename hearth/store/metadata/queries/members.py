@@ -32,10 +32,10 @@ def load_guild_members(
     sets: dict[str, tuple[int, ...]] = {}
 
     def intern_roles(text: str) -> tuple[int, ...]:
-        if (found := sets.get(text)) is None:
+        if (role_ids := sets.get(text)) is None:
             roles = MEMBERS.decode_field("roles", text)
-            found = sets[text] = tuple([ids.setdefault(role, role) for role in roles])
-        return found
+            role_ids = sets[text] = tuple([ids.setdefault(role, role) for role in roles])
+        return role_ids
 
     decode_member = MEMBERS.reader(roles=intern_roles)
     width = len(MEMBERS.columns)

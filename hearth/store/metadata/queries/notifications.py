@@ -43,16 +43,16 @@ class NotificationQueries(BaseQueries):
         return {*await self._ids("DISTINCT user_id", "FROM devices")}
 
     async def get_recipient_settings(self, user_ids: Iterable[int]) -> dict[int, RecipientSettings]:
-        wanted = list(user_ids)
-        return await self._database.read(lambda c: _load_recipient_settings(c, wanted))
+        id_list = list(user_ids)
+        return await self._database.read(lambda c: _load_recipient_settings(c, id_list))
 
     async def get_read_positions(
         self, user_ids: Iterable[int], channel_id: int, message_id: int
     ) -> dict[int, int]:
-        wanted = list(user_ids)
+        id_list = list(user_ids)
 
         def read(connection: SqlConnection) -> dict[int, int]:
-            condition, parameter = connection.in_condition("user_id", wanted)
+            condition, parameter = connection.in_condition("user_id", id_list)
             source = (
                 f"FROM read_states WHERE {condition} AND channel_id = ? AND last_message_id >= ?"
             )
@@ -63,8 +63,8 @@ class NotificationQueries(BaseQueries):
         return await self._database.read(read)
 
     async def list_decisions(self, user_id: int) -> list[Decision]:
-        found = await self._one(DECISIONS, "user_id = ?", user_id)
-        return [] if found is None else _decode_decisions(found.data)
+        row = await self._one(DECISIONS, "user_id = ?", user_id)
+        return [] if row is None else _decode_decisions(row.data)
 
     async def scan_decisions(self, after: int, limit: int) -> list[tuple[int, list[Decision]]]:
         def read(connection: SqlConnection) -> list[tuple[int, list[Decision]]]:
@@ -99,8 +99,8 @@ def _load_recipient_settings(
     """Return settings for the users who changed a default or blocked someone."""
     condition, parameter = connection.in_condition("user_id", user_ids)
     settings: dict[int, dict[int, NotificationSettings]] = {}
-    for each in NOTIFICATION_SETTINGS.many(connection, f"WHERE {condition}", (parameter,)):
-        settings.setdefault(each.user_id, {})[each.guild_id] = each
+    for settings_row in NOTIFICATION_SETTINGS.many(connection, f"WHERE {condition}", (parameter,)):
+        settings.setdefault(settings_row.user_id, {})[settings_row.guild_id] = settings_row
     blocked: dict[int, set[int]] = {}
     source = f"FROM relationships WHERE {condition} AND type = ?"
     for user_id, other in connection.bulk(["user_id", "other_id"], source, (parameter, BLOCKED)):
@@ -108,16 +108,16 @@ def _load_recipient_settings(
     preferences: dict[int, bytes] = {}
     shared: dict[int, _ClientSettings] = {}
     clause = f"WHERE {condition} AND kind IN (?, ?)"
-    for each in SETTINGS.few(
+    for settings_row in SETTINGS.few(
         connection, clause, (parameter, JSON_SETTINGS, PREFERENCES_SETTING_KIND)
     ):
-        if each.kind == PREFERENCES_SETTING_KIND:
-            preferences[each.user_id] = each.data
+        if settings_row.kind == PREFERENCES_SETTING_KIND:
+            preferences[settings_row.user_id] = settings_row.data
         else:
-            found = _decode_client_settings(each.data)
+            client_settings = _decode_client_settings(settings_row.data)
             # Most users can share the default settings.
-            if found.status == "dnd" or not found.locale.startswith("en"):
-                shared[each.user_id] = found
+            if client_settings.status == "dnd" or not client_settings.locale.startswith("en"):
+                shared[settings_row.user_id] = client_settings
     return {
         user_id: RecipientSettings(
             settings=settings.get(user_id, {}),

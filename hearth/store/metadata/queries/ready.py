@@ -46,8 +46,8 @@ _LIST_QUERIES = {
 
 def _exists_query(kind: int, tables: list[str]) -> str:
     """Return a statement with one row of this kind for each user who is in one of the tables."""
-    found = (f"EXISTS (SELECT 1 FROM {table} t WHERE t.user_id = u.id)" for table in tables)  # noqa: S608
-    return f"SELECT u.id, {kind}, 0 FROM users u WHERE {{u}} AND ({' OR '.join(found)})"  # noqa: S608
+    clauses = (f"EXISTS (SELECT 1 FROM {table} t WHERE t.user_id = u.id)" for table in tables)  # noqa: S608
+    return f"SELECT u.id, {kind}, 0 FROM users u WHERE {{u}} AND ({' OR '.join(clauses)})"  # noqa: S608
 
 
 _PROBE_QUERIES = [
@@ -71,7 +71,7 @@ IdsByKind = dict[int, list[int]]
 
 def _load_token_owners(connection: SqlConnection, hashes: list[bytes]) -> dict[bytes, TokenOwner]:
     # Pad to one of three sizes, so that the statement cache stays effective.
-    size = next(each for each in (1, 8, MAX_BATCH_KEYS) if each >= len(hashes))
+    size = next(batch_size for batch_size in (1, 8, MAX_BATCH_KEYS) if batch_size >= len(hashes))
     columns = [connection.to_hex("t.hash"), "t.user_id", "f.user_id", "a.flags"]
     source = _TOKEN_OWNERS.format(",".join("?" * size))
     rows = connection.bulk(columns, source, hashes + hashes[:1] * (size - len(hashes)))
@@ -88,10 +88,10 @@ def _probe_tables(
     user, ids = connection.in_condition("user_id", user_ids)
     union = " UNION ALL ".join(parts).format(user=user, u=connection.in_condition("u.id", ())[0])
     source = f"FROM ({union}) AS found ORDER BY id"
-    found: dict[int, IdsByKind] = {}
+    probed: dict[int, IdsByKind] = {}
     for user_id, kind, id in connection.bulk(["user_id", "kind", "id"], source, [ids] * len(parts)):
-        found.setdefault(user_id, {}).setdefault(kind, []).append(id)
-    return found
+        probed.setdefault(user_id, {}).setdefault(kind, []).append(id)
+    return probed
 
 
 _probe_all = partial(_probe_tables, _PROBE_QUERIES)
@@ -135,14 +135,14 @@ class ReadyQueries(BaseQueries):
 
     async def ready_data(self, user_id: int, *, bot: bool = False) -> ReadyData:
         # Most users have no rows in most tables, so probe first.
-        found = await self._database.read_batched(_probe_all, user_id) or {}
-        guild_ids = found.get(_GUILDS, [])
-        if found.keys() <= {_GUILDS}:
+        probed = await self._database.read_batched(_probe_all, user_id) or {}
+        guild_ids = probed.get(_GUILDS, [])
+        if probed.keys() <= {_GUILDS}:
             return ReadyData(guild_ids=guild_ids)
-        kinds = frozenset(found) - ({_DMS} if bot else set[int]())
+        kinds = frozenset(probed) - ({_DMS} if bot else set[int]())
         clause = await self._database.read_batched(_load_details, (user_id, kinds), consistent=True)
         assert clause is not None
-        return replace(clause, guild_ids=guild_ids, private_ids=found.get(_DMS, []))
+        return replace(clause, guild_ids=guild_ids, private_ids=probed.get(_DMS, []))
 
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
         requested, (column, table) = list(user_ids), _LISTS[_DMS if private else _GUILDS]
@@ -160,12 +160,12 @@ class ReadyQueries(BaseQueries):
         requested = list(user_ids)
 
         def read(connection: SqlConnection) -> dict[int, tuple[list[int], list[int]]]:
-            found = {i: IdsByKind() for i in requested} | _probe_tables(
+            probed = {i: IdsByKind() for i in requested} | _probe_tables(
                 _AUDIENCE_QUERIES, connection, requested
             )
             watching = load_presence_watchers(
-                connection, [i for i, kinds in found.items() if _RELATIONSHIPS in kinds]
+                connection, [i for i, kinds in probed.items() if _RELATIONSHIPS in kinds]
             )
-            return {i: (kinds.get(_GUILDS, []), watching.get(i, [])) for i, kinds in found.items()}
+            return {i: (kinds.get(_GUILDS, []), watching.get(i, [])) for i, kinds in probed.items()}
 
         return await self._database.read(read)

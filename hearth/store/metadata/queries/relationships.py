@@ -47,10 +47,10 @@ def load_presence_watchers(connection: SqlConnection, user_ids: list[int]) -> di
         " AND (b.user_id = me.user_id AND b.other_id = p.user_id"
         " OR b.user_id = p.user_id AND b.other_id = me.user_id))) AS others ORDER BY id"
     )
-    found: dict[int, list[int]] = {}
+    watchers: dict[int, list[int]] = {}
     for seen, id in connection.bulk(["seen", "id"], source, (ids, FRIEND, ids, BLOCKED)):
-        found.setdefault(seen, []).append(id)
-    return found
+        watchers.setdefault(seen, []).append(id)
+    return watchers
 
 
 # This form uses the small index channels_unarchived, and reads no row of an archived thread.
@@ -114,8 +114,8 @@ class RelationshipQueries(BaseQueries):
         return await self._many(NOTES, "WHERE user_id = ? ORDER BY other_id", user_id)
 
     async def setting(self, user_id: int, kind: int) -> bytes | None:
-        found = await self._one(SETTINGS, "user_id = ? AND kind = ?", user_id, kind)
-        return None if found is None else found.data
+        row = await self._one(SETTINGS, "user_id = ? AND kind = ?", user_id, kind)
+        return None if row is None else row.data
 
     async def notification_settings(self, user_id: int) -> list[NotificationSettings]:
         clause = "WHERE user_id = ? ORDER BY guild_id"

@@ -36,10 +36,10 @@ class ScheduledEventQueries(BaseQueries):
         comparison = "> ? ORDER BY user_id" if before is None else "< ? ORDER BY user_id DESC"
         boundary = after or 0 if before is None else before
         clause = f"{_ATTENDING} AND user_id {comparison} LIMIT ?"
-        found = await self._few(
+        rows = await self._few(
             ATTENDANCES, clause, event_id, occurrence_id, occurrence_id, boundary, limit
         )
-        return found if before is None else found[::-1]
+        return rows if before is None else rows[::-1]
 
     async def attendee_count(self, event_id: int, occurrence_id: int) -> int:
         statement = f"SELECT count(*) FROM attendances {_ATTENDING}"  # noqa: S608

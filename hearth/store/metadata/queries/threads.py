@@ -32,8 +32,8 @@ def assemble_threads(connection: SqlConnection, channels: Sequence[Channel]) -> 
     if not channels:
         return []
     condition, ids = connection.in_condition("thread_id", [row.id for row in channels])
-    found = THREAD_COUNTS.many(connection, f"WHERE {condition}", (ids,))
-    counts = {row.thread_id: row for row in found}
+    count_rows = THREAD_COUNTS.many(connection, f"WHERE {condition}", (ids,))
+    counts = {row.thread_id: row for row in count_rows}
     threads = {
         row.id: Thread(row, {}, counts.get(row.id) or ThreadCount(thread_id=row.id))
         for row in channels
@@ -49,7 +49,7 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
     parameters: list[Value] = []
     if criteria.private is not None:
         conditions.append("type = 12" if criteria.private else "type <> 12")
-    given: list[tuple[str, Value]] = [
+    filters: list[tuple[str, Value]] = [
         ("parent_id = ?", criteria.parent_id),
         (f"(type <> 12 OR {_JOINED})", criteria.member_id),
         (f"(type <> 12 OR {_JOINED})", criteria.sponsor_id),
@@ -58,7 +58,7 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         ("id < ?", criteria.before),
         ("id > ?", criteria.after),
     ]
-    for condition, value in given:
+    for condition, value in filters:
         if value is not None:
             conditions.append(condition)
             parameters.append(value)
@@ -68,11 +68,11 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         conditions.append(f"({joined})")
         parameters += [f"%,{tag_id},%" for tag_id in criteria.tags]
     where = f"WHERE {' AND '.join(conditions)}"
-    named, values = name_condition(
+    name_clause, values = name_condition(
         connection, search_terms(criteria.name), "name_words", id="id",
         source=f"FROM channels {where}", parameters=parameters, key=_strip_separators,
     )  # fmt: skip
-    return f"{where} AND {named}", [*parameters, *values]
+    return f"{where} AND {name_clause}", [*parameters, *values]
 
 
 def _strip_separators(name_words: str) -> str:
@@ -167,8 +167,8 @@ class ThreadQueries(BaseQueries):
         def read(connection: SqlConnection) -> list[tuple[int, int]]:
             condition, ids = connection.in_condition("user_id", requested)
             clause = f"WHERE {condition} AND guild_id = ? ORDER BY user_id, thread_id"
-            found = THREAD_MEMBERS.many(connection, clause, (ids, guild_id))
-            return [(row.thread_id, row.user_id) for row in found]
+            memberships = THREAD_MEMBERS.many(connection, clause, (ids, guild_id))
+            return [(row.thread_id, row.user_id) for row in memberships]
 
         return await self._database.read(read)
 

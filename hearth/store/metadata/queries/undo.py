@@ -42,10 +42,10 @@ class UndoQueries(BaseQueries):
     async def get_moderator_actions(
         self, guild_id: int, ids: Iterable[int]
     ) -> list[ModeratorAction]:
-        wanted = list(ids)
+        id_list = list(ids)
 
         def read(connection: SqlConnection) -> list[ModeratorAction]:
-            condition, parameter = connection.in_condition("id", wanted)
+            condition, parameter = connection.in_condition("id", id_list)
             clause = f"WHERE guild_id = ? AND {condition} ORDER BY id DESC"
             return ACTIONS.many(connection, clause, (guild_id, parameter))
 
@@ -73,10 +73,10 @@ class UndoQueries(BaseQueries):
     async def list_actions_by_target(
         self, guild_id: int, target_ids: Iterable[int], after: int
     ) -> list[ModeratorAction]:
-        wanted = list(target_ids)
+        id_list = list(target_ids)
 
         def read(connection: SqlConnection) -> list[ModeratorAction]:
-            condition, parameter = connection.in_condition("target_id", wanted)
+            condition, parameter = connection.in_condition("target_id", id_list)
             where = f"WHERE guild_id = ? AND id > ? AND (target_id IS NULL OR {condition})"
             clause = f"{where} ORDER BY id DESC"
             return ACTIONS.many(connection, clause, (guild_id, after, parameter))
@@ -97,8 +97,10 @@ class UndoQueries(BaseQueries):
                 " WHERE +c.guild_id = ? ORDER BY d.channel_id"
             )
             rows = connection.bulk(columns, source, (guild_id,))
-            found = [(row[0], CHANNELS.from_row(row[1:])) for row in rows]
-            return [(DeletedChannel(channel_id=each.id, action_id=id), each) for id, each in found]
+            deleted = [(row[0], CHANNELS.from_row(row[1:])) for row in rows]
+            return [
+                (DeletedChannel(channel_id=item.id, action_id=id), item) for id, item in deleted
+            ]
 
         return await self._database.read(read)
 
@@ -116,16 +118,16 @@ class UndoQueries(BaseQueries):
         return await self._few(RETAINED_BLOBS, "WHERE action_id = ? ORDER BY name", action_id)
 
     async def count_retained_messages(self, action_ids: Iterable[int]) -> dict[int, dict[int, int]]:
-        wanted = list(action_ids)
+        id_list = list(action_ids)
 
         def read(connection: SqlConnection) -> dict[int, dict[int, int]]:
-            condition, parameter = connection.in_condition("action_id", wanted)
+            condition, parameter = connection.in_condition("action_id", id_list)
             source = f"FROM kept_messages WHERE {condition} GROUP BY action_id, channel_id"
             columns = ["action_id", "channel_id", "count(*)"]
-            found: dict[int, dict[int, int]] = {}
+            counts: dict[int, dict[int, int]] = {}
             for action_id, channel_id, count in connection.bulk(columns, source, (parameter,)):
-                found.setdefault(action_id, {})[channel_id] = count
-            return found
+                counts.setdefault(action_id, {})[channel_id] = count
+            return counts
 
         return await self._database.read(read)
 

@@ -46,9 +46,9 @@ class WebhookQueries(BaseQueries):
         return await self._few(WEBHOOKS, "WHERE source_channel_id = ? ORDER BY id", channel_id)
 
     async def list_crossposts(self, message_ids: Sequence[int]) -> list[Crosspost]:
-        found: list[Crosspost] = []
+        crossposts: list[Crosspost] = []
         for start in range(0, len(message_ids), _BATCH_SIZE):
             batch = message_ids[start : start + _BATCH_SIZE]
             clause = f"WHERE message_id IN ({', '.join('?' * len(batch))}) ORDER BY 1, 2"
-            found += await self._few(CROSSPOSTS, clause, *batch)
-        return found
+            crossposts += await self._few(CROSSPOSTS, clause, *batch)
+        return crossposts

@@ -43,27 +43,27 @@ async def grant(app: AppHarness, permissions: int) -> None:
 
 
 async def test_an_emoji_is_created_listed_changed_and_deleted(app: AppHarness) -> None:
-    made = await make(app, roles=[MODS])
-    assert made == {
-        "id": made["id"],
+    created = await make(app, roles=[MODS])
+    assert created == {
+        "id": created["id"],
         "name": "wave",
         "roles": [str(MODS)],
         "require_colons": True,
         "managed": False,
         "animated": False,
         "available": True,
-        "user": made["user"],
+        "user": created["user"],
     }
-    assert made["user"]["username"] == "ann"
+    assert created["user"]["username"] == "ann"
     assert app.take_events() == ["GUILD_EMOJIS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    where = {"guild_id": GUILD, "emoji_id": int(made["id"])}
-    plain = {key: value for key, value in made.items() if key != "user"}
+    where = {"guild_id": GUILD, "emoji_id": int(created["id"])}
+    plain = {key: value for key, value in created.items() if key != "user"}
     assert await app.call("get_guild_emoji", BOB, **where) == plain
     assert await app.call("list_guild_emojis", BOB, guild_id=GUILD) == [plain]
-    assert await app.call("list_guild_emojis", ANN, guild_id=GUILD) == [made]
+    assert await app.call("list_guild_emojis", ANN, guild_id=GUILD) == [created]
     guild = await app.call("get_guild", BOB, guild_id=GUILD)
     assert guild["emojis"] == [plain]
-    assert await read_image(app, made["id"]) == ("png", PNG)
+    assert await read_image(app, created["id"]) == ("png", PNG)
     body = {"name": "hello", "roles": []}
     changed = await app.call("update_guild_emoji", ANN, body, **where)
     assert (changed["name"], changed["roles"]) == ("hello", [])
@@ -73,15 +73,15 @@ async def test_an_emoji_is_created_listed_changed_and_deleted(app: AppHarness) -
     await app.call("delete_guild_emoji", ANN, **where)
     assert app.take_events() == ["GUILD_EMOJIS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     assert (await app.snapshot()).emojis == {}
-    assert await read_image(app, made["id"]) is None
+    assert await read_image(app, created["id"]) is None
     await app.expect_error(UNKNOWN_EMOJI, "get_guild_emoji", BOB, **where)
     await app.expect_error(UNKNOWN_EMOJI, "delete_guild_emoji", ANN, **where)
 
 
 async def test_the_audit_log_records_emoji_changes(app: AppHarness) -> None:
-    made = await make(app)
+    created = await make(app)
     entry = (await app.leader.metadata.audit_entries(GUILD, 1))[0]
-    assert (entry.action_type, entry.target_id) == (60, int(made["id"]))
+    assert (entry.action_type, entry.target_id) == (60, int(created["id"]))
     assert entry.changes == b'[{"key":"name","new_value":"wave"}]'
 
 
@@ -130,8 +130,8 @@ async def test_a_guild_has_up_to_fifty_emojis_of_each_kind(app: AppHarness) -> N
     for error, image in ((MAX_EMOJIS, IMAGE), (MAX_ANIMATED_EMOJIS, MOVING)):
         for _ in range(MAX_GUILD_EMOJIS):
             app.clock.seconds += 1
-            made = await make(app, image=image)
-            assert made["animated"] == (image is MOVING)
+            created = await make(app, image=image)
+            assert created["animated"] == (image is MOVING)
         app.take_events()
         wish = {"name": "wave", "image": image}
         await app.expect_error(error, "create_guild_emoji", ANN, wish, guild_id=GUILD)

@@ -42,9 +42,9 @@ async def grant(app: AppHarness, permissions: int, role: int = MODS) -> None:
 
 
 async def test_a_sticker_is_created_listed_changed_and_deleted(app: AppHarness) -> None:
-    made = await make(app, description="a hand")
-    assert made == {
-        "id": made["id"],
+    created = await make(app, description="a hand")
+    assert created == {
+        "id": created["id"],
         "guild_id": str(GUILD),
         "name": "wave",
         "tags": "👋",
@@ -52,18 +52,18 @@ async def test_a_sticker_is_created_listed_changed_and_deleted(app: AppHarness) 
         "type": 2,
         "format_type": 1,
         "available": True,
-        "user": made["user"],
+        "user": created["user"],
     }
-    assert made["user"]["username"] == "ann"
+    assert created["user"]["username"] == "ann"
     assert app.take_events() == ["GUILD_STICKERS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-    where = {"guild_id": GUILD, "sticker_id": int(made["id"])}
-    plain = {key: value for key, value in made.items() if key != "user"}
+    where = {"guild_id": GUILD, "sticker_id": int(created["id"])}
+    plain = {key: value for key, value in created.items() if key != "user"}
     assert await app.call("get_guild_sticker", BOB, **where) == plain
     assert await app.call("get_sticker", BOB, sticker_id=where["sticker_id"]) == plain
     assert await app.call("list_guild_stickers", BOB, guild_id=GUILD) == [plain]
-    assert await app.call("list_guild_stickers", ANN, guild_id=GUILD) == [made]
+    assert await app.call("list_guild_stickers", ANN, guild_id=GUILD) == [created]
     assert (await app.call("get_guild", BOB, guild_id=GUILD))["stickers"] == [plain]
-    asset = await app.leader.metadata.asset(f"stickers/{made['id']}")
+    asset = await app.leader.metadata.asset(f"stickers/{created['id']}")
     assert asset is not None
     assert (asset.type, asset.sticker_id) == ("png", where["sticker_id"])
     body = {"name": "hello", "tags": "x", "description": ""}
@@ -75,7 +75,7 @@ async def test_a_sticker_is_created_listed_changed_and_deleted(app: AppHarness) 
     await app.call("delete_guild_sticker", ANN, **where)
     assert app.take_events() == ["GUILD_STICKERS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
     assert (await app.snapshot()).stickers == {}
-    assert await app.leader.metadata.asset(f"stickers/{made['id']}") is None
+    assert await app.leader.metadata.asset(f"stickers/{created['id']}") is None
     for name in ("get_guild_sticker", "delete_guild_sticker"):
         await app.expect_error(UNKNOWN_STICKER, name, ANN, **where)
     await app.expect_error(UNKNOWN_STICKER, "get_sticker", ANN, sticker_id=where["sticker_id"])
@@ -95,8 +95,8 @@ async def test_a_sticker_is_created_listed_changed_and_deleted(app: AppHarness) 
 async def test_stickers_can_be_png_apng_gif_and_lottie(
     app: AppHarness, more: Any, format_type: int
 ) -> None:
-    made = await make(app, upload=await a_file(app, **more))
-    assert made["format_type"] == format_type
+    created = await make(app, upload=await a_file(app, **more))
+    assert created["format_type"] == format_type
 
 
 @pytest.mark.parametrize(
@@ -153,13 +153,13 @@ async def test_only_creators_and_managers_change_stickers(app: AppHarness) -> No
 async def test_messages_can_contain_stickers(app: AppHarness) -> None:
     one, two = [int((await make(app, name=name))["id"]) for name in ("one", "two")]
     body = {"sticker_ids": [str(two), str(one), str(two)]}
-    shown = await app.call("create_message", BOB, body, channel_id=TEXT)
+    result = await app.call("create_message", BOB, body, channel_id=TEXT)
     items = [
         {"id": str(two), "name": "two", "format_type": 1},
         {"id": str(one), "name": "one", "format_type": 1},
     ]
-    assert shown["sticker_items"] == items
-    where = {"channel_id": TEXT, "message_id": int(shown["id"])}
+    assert result["sticker_items"] == items
+    where = {"channel_id": TEXT, "message_id": int(result["id"])}
     await app.call("delete_guild_sticker", ANN, guild_id=GUILD, sticker_id=one)
     for read in (
         await app.call("get_message", ANN, **where),
@@ -187,8 +187,8 @@ async def test_stickers_of_other_guilds(app: AppHarness) -> None:
     theirs = await app.call("create_my_guild", CAT, {"name": "Theirs"})
     other = int(theirs["id"])
     body, upload = {"name": "far", "tags": "x"}, await a_file(app)
-    made = await app.call("create_guild_sticker", CAT, body, uploads=[upload], guild_id=other)
-    sticker = int(made["id"])
+    created = await app.call("create_guild_sticker", CAT, body, uploads=[upload], guild_id=other)
+    sticker = int(created["id"])
     # Users outside the guild can neither see nor send its stickers.
     await app.call("get_sticker", CAT, sticker_id=sticker)
     app.take_events()

@@ -56,12 +56,12 @@ async def test_images_are_set_changed_and_removed(
     events = [*events, "GUILD_AUDIT_LOG_ENTRY_CREATE"] if audited else events
 
     async def change(value: str | None) -> Any:
-        shown = await app.call(name, ANN, {field: value}, **where)
-        told = app.take_events()
+        result = await app.call(name, ANN, {field: value}, **where)
+        received = app.take_events()
         assert [
-            event for event in told if event != "GUILD_MEMBER_UPDATE" or event in events
+            event for event in received if event != "GUILD_MEMBER_UPDATE" or event in events
         ] == events
-        return shown[field]
+        return result[field]
 
     first = await change(STILL)
     found = await kept(app, path)
@@ -88,8 +88,8 @@ async def test_other_users_see_avatars_icons_and_banners(app: AppHarness) -> Non
     body = {"avatar": MOVING, "banner": STILL}
     there = await app.call("update_my_guild_member", BOB, body, guild_id=GUILD)
     assert there["user"]["avatar"] == mine["avatar"] != there["avatar"]
-    shown = await app.call("get_guild_member", ANN, guild_id=GUILD, user_id=BOB)
-    assert (shown["avatar"], shown["banner"]) == (there["avatar"], there["banner"])
+    result = await app.call("get_guild_member", ANN, guild_id=GUILD, user_id=BOB)
+    assert (result["avatar"], result["banner"]) == (there["avatar"], there["banner"])
     icon = await app.call("update_guild", ANN, {"icon": STILL, "banner": STILL}, guild_id=GUILD)
     guilds = await app.call("list_my_guilds", BOB)
     assert (guilds[0]["icon"], guilds[0]["banner"]) == (icon["icon"], icon["banner"])
@@ -97,14 +97,14 @@ async def test_other_users_see_avatars_icons_and_banners(app: AppHarness) -> Non
 
 
 async def test_a_new_guild_and_a_new_role_have_their_icons(app: AppHarness) -> None:
-    made = await app.call("create_my_guild", ANN, {"name": "New", "icon": STILL})
-    assert await kept(app, f"icons/{made['id']}") == (made["icon"], still())
+    created = await app.call("create_my_guild", ANN, {"name": "New", "icon": STILL})
+    assert await kept(app, f"icons/{created['id']}") == (created["icon"], still())
     role = await app.call("create_guild_role", ANN, {"icon": STILL}, guild_id=GUILD)
     assert await kept(app, f"role-icons/{role['id']}") == (role["icon"], still())
     await app.call("delete_guild_role", ANN, guild_id=GUILD, role_id=int(role["id"]))
     assert await kept(app, f"role-icons/{role['id']}") is None
-    await app.call("delete_guild", ANN, guild_id=int(made["id"]))
-    assert await kept(app, f"icons/{made['id']}") is None
+    await app.call("delete_guild", ANN, guild_id=int(created["id"]))
+    assert await kept(app, f"icons/{created['id']}") is None
 
 
 async def test_metadata_are_removed(app: AppHarness) -> None:
@@ -145,8 +145,8 @@ async def test_invalid_images_are_rejected(
     value: Any,
     code: str,
 ) -> None:
-    refused = await app.expect_error(INVALID_FORM, name, ANN, {field: value}, **where)
-    assert refused.extra["errors"][field]["_errors"][0]["code"] == code
+    error = await app.expect_error(INVALID_FORM, name, ANN, {field: value}, **where)
+    assert error.extra["errors"][field]["_errors"][0]["code"] == code
     assert await kept(app, path) is None
 
 

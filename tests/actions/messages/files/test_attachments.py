@@ -73,8 +73,8 @@ async def follow(app: AppHarness) -> None:
 
 async def test_a_message_can_consist_of_a_file_only(app: AppHarness) -> None:
     upload = await uploaded_file(app, width=3, height=2, placeholder="AA", content_type="image/png")
-    shown = await post(app, upload, attachments=[{"id": 0, "description": "what it is"}])
-    (file,) = shown["attachments"]
+    result = await post(app, upload, attachments=[{"id": 0, "description": "what it is"}])
+    (file,) = result["attachments"]
     url = file.pop("url")
     assert url.startswith(f"http://localhost/cdn/attachments/{TEXT}/{file['id']}/a.txt?ex=")
     assert file.pop("proxy_url") == url.replace("/cdn/", "/media/")
@@ -90,14 +90,14 @@ async def test_a_message_can_consist_of_a_file_only(app: AppHarness) -> None:
         "description": "what it is",
     }
     for name, more in (
-        ("get_message", {"message_id": int(shown["id"])}),
+        ("get_message", {"message_id": int(result["id"])}),
         ("list_messages", {}),
     ):
         again = await app.call(name, ANN, channel_id=TEXT, **more)
         again = again[0] if isinstance(again, list) else again
         assert again["attachments"][0]["url"] == url, "the same for an hour"
     app.clock.seconds += 7200
-    again = await app.call("get_message", ANN, channel_id=TEXT, message_id=int(shown["id"]))
+    again = await app.call("get_message", ANN, channel_id=TEXT, message_id=int(result["id"]))
     assert again["attachments"][0]["url"] != url
     event = next(event for commit in app.commits for event in commit.events)
     assert event.data(app.leader.aggregates[GUILD]).attachments[0].id == file["id"]
@@ -114,20 +114,20 @@ async def test_files_keep_their_names_and_order(app: AppHarness) -> None:
         {"id": 3, "is_spoiler": True, "title": "Dr\u202eei\n"},
         {"id": "7", "filename": "x.md"},
     ]
-    shown = await post(app, *uploads, attachments=wishes)
-    names = [attachment["filename"] for attachment in shown["attachments"]]
+    result = await post(app, *uploads, attachments=wishes)
+    names = [attachment["filename"] for attachment in result["attachments"]]
     assert names == ["SPOILER_drei.txt", "x.md", "passwd"]
-    assert shown["attachments"][0]["title"] == "Drei"
-    assert [each.message_id for each in await stored(app, shown)] == [None] * 3
+    assert result["attachments"][0]["title"] == "Drei"
+    assert [item.message_id for item in await stored(app, result)] == [None] * 3
     await follow(app)
-    assert [each.message_id for each in await stored(app, shown)] == [int(shown["id"])] * 3
+    assert [item.message_id for item in await stored(app, result)] == [int(result["id"])] * 3
 
 
 async def test_an_edit_hides_and_shows_a_file(app: AppHarness) -> None:
-    shown = await post(app, await uploaded_file(app, filename="Überraschung.txt"))
-    (file,) = shown["attachments"]
+    result = await post(app, await uploaded_file(app, filename="Überraschung.txt"))
+    (file,) = result["attachments"]
     assert (file["filename"], file["title"]) == ("Uberraschung.txt", "Überraschung.txt")
-    where = {"channel_id": TEXT, "message_id": int(shown["id"])}
+    where = {"channel_id": TEXT, "message_id": int(result["id"])}
     for spoiler in (True, False):
         body = {"attachments": [{"id": file["id"], "is_spoiler": spoiler}]}
         edited = await app.call("update_message", BOB, body, **where)
@@ -167,10 +167,10 @@ async def test_permissions(app: AppHarness) -> None:
 
 
 async def test_an_edit_keeps_adds_and_removes_files(app: AppHarness) -> None:
-    shown = await post(app, await uploaded_file(app), await uploaded_file(app, "files[1]", b"two"))
+    result = await post(app, await uploaded_file(app), await uploaded_file(app, "files[1]", b"two"))
     await follow(app)
-    first, second = shown["attachments"]
-    where = {"channel_id": TEXT, "message_id": int(shown["id"])}
+    first, second = result["attachments"]
+    where = {"channel_id": TEXT, "message_id": int(result["id"])}
     edited = await app.call("update_message", BOB, {"content": "x"}, **where)
     assert [attachment["id"] for attachment in edited["attachments"]] == [first["id"], second["id"]]
     more = await uploaded_file(app, "files[0]", b"three", filename="c.txt")
@@ -189,8 +189,8 @@ async def test_an_edit_keeps_adds_and_removes_files(app: AppHarness) -> None:
 
 async def test_a_message_has_up_to_ten_files(app: AppHarness) -> None:
     uploads = [await uploaded_file(app, f"files[{i}]", bytes([i])) for i in range(10)]
-    shown = await post(app, *uploads)
-    where = {"channel_id": TEXT, "message_id": int(shown["id"])}
+    result = await post(app, *uploads)
+    where = {"channel_id": TEXT, "message_id": int(result["id"])}
     more = [await uploaded_file(app)]
     app.take_events()
     await app.expect_error(INVALID_FORM, "update_message", BOB, {}, uploads=more, **where)
@@ -219,8 +219,8 @@ async def test_files_are_deleted_with_their_message_and_blobs_later(app: AppHarn
 
 async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) -> None:
     runtime = app.leader
-    shown = await post(app, await uploaded_file(app))
-    (row,) = await stored(app, shown)
+    result = await post(app, await uploaded_file(app))
+    (row,) = await stored(app, result)
     orphan = replace(row, id=runtime.make_id())
     await runtime.write([orphan])
     app.clock.seconds += UPLOAD_TTL_S + 1
@@ -228,15 +228,15 @@ async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) 
     await follow(app)
     assert await collect_files(runtime) == 1
     assert await runtime.metadata.file(orphan.id) is None
-    assert await stored(app, shown) != [None]
+    assert await stored(app, result) != [None]
 
 
 async def announce_upload(
     app: AppHarness, who: int = BOB, size: int = 5, name: str = "a.txt"
 ) -> str:
     wish = {"files": [{"id": "7", "filename": name, "file_size": size}]}
-    made = await app.call("create_attachments", who, wish, channel_id=TEXT)
-    (place,) = made["attachments"]
+    created = await app.call("create_attachments", who, wish, channel_id=TEXT)
+    (place,) = created["attachments"]
     assert place["id"] == "7"
     assert place["upload_url"] == f"http://localhost/upload/{place['upload_filename']}"
     return place["upload_filename"]
@@ -248,11 +248,11 @@ async def test_a_file_sent_before_its_message(app: AppHarness) -> None:
     await app.expect_error(INVALID_FORM, "create_message", BOB, wish, channel_id=TEXT)
     await put_upload(app.leader, name, pieces(photograph()))
     await app.expect_error(INVALID_FORM, "create_message", ANN, wish, channel_id=TEXT)
-    shown = await app.call("create_message", BOB, wish, channel_id=TEXT)
-    (file,) = shown["attachments"]
+    result = await app.call("create_message", BOB, wish, channel_id=TEXT)
+    (file,) = result["attachments"]
     assert (file["filename"], file["content_type"]) == ("p.jpg", "image/jpeg")
     assert (file["width"], file["height"]) == (40, 20)
-    (row,) = await stored(app, shown)
+    (row,) = await stored(app, result)
     data = b"".join([piece async for piece in app.leader.blobs.read(row.blob)])
     assert SECRET not in data
     app.take_events()
@@ -280,11 +280,11 @@ async def test_files_that_cannot_be_read_are_kept_without_a_preview(
     place = await announce_upload(app, size=len(data), name=name)
     await put_upload(app.leader, place, pieces(data))
     wish = {"attachments": [{"id": "0", "filename": name, "uploaded_filename": place}]}
-    shown = await app.call("create_message", BOB, wish, channel_id=TEXT)
-    (file,) = shown["attachments"]
+    result = await app.call("create_message", BOB, wish, channel_id=TEXT)
+    (file,) = result["attachments"]
     assert "width" not in file
     assert "placeholder" not in file
-    (row,) = await stored(app, shown)
+    (row,) = await stored(app, result)
     kept = b"".join([piece async for piece in app.leader.blobs.read(row.blob)])
     assert SECRET not in kept
     assert SECRET in data or kept == data
@@ -319,8 +319,10 @@ async def test_limits_by_size_user_and_guild(app: AppHarness) -> None:
     assert caught.value.error is RATE_LIMITED
     app.clock.seconds += 3600
     await put_upload(runtime, name, pieces(b"abc"))
-    shown = await post(app, await uploaded_file(app), await uploaded_file(app, "files[1]", b"1234"))
-    assert len(shown["attachments"]) == 2
+    result = await post(
+        app, await uploaded_file(app), await uploaded_file(app, "files[1]", b"1234")
+    )
+    assert len(result["attachments"]) == 2
     with pytest.raises(ApiError) as caught:
         await post(app, await uploaded_file(app))
     assert caught.value.error is BODY_TOO_LARGE
@@ -329,7 +331,7 @@ async def test_limits_by_size_user_and_guild(app: AppHarness) -> None:
 async def test_total_size_per_user(app: AppHarness) -> None:
     runtime = app.leader
     runtime.settings.media = app.entry.settings.media = MediaLimits(user_bytes=12)
-    shown = await post(
+    result = await post(
         app, await uploaded_file(app), await uploaded_file(app, "files[1]", b"12345")
     )
     for more in (b"abc", b"12345"):
@@ -339,7 +341,7 @@ async def test_total_size_per_user(app: AppHarness) -> None:
     await post(app, await uploaded_file(app, data=b"abc"), who=ANN)
     await post(app, await uploaded_file(app, data=b"ab"))
     await follow(app)
-    where = {"channel_id": TEXT, "message_id": int(shown["id"])}
+    where = {"channel_id": TEXT, "message_id": int(result["id"])}
     await app.call("delete_message", BOB, **where)
     await follow(app)
     await post(app, await uploaded_file(app, data=b"abc"))
@@ -398,21 +400,27 @@ def test_types_match_content_type_or_ending(
 
 
 async def test_addresses_are_renewed_for_readers_of_the_channel(app: AppHarness) -> None:
-    shown = await post(app, await uploaded_file(app))
+    result = await post(app, await uploaded_file(app))
     hidden = await app.call(
         "create_message", ANN, {}, uploads=[await uploaded_file(app)], channel_id=HIDDEN
     )
-    urls = [each["attachments"][0]["url"] for each in (shown, hidden)]
-    asked = [*urls, "http://x/cdn/attachments/1/2/a", "nonsense", "http://[", urls[0].split("?")[0]]
+    urls = [item["attachments"][0]["url"] for item in (result, hidden)]
+    requested = [
+        *urls,
+        "http://x/cdn/attachments/1/2/a",
+        "nonsense",
+        "http://[",
+        urls[0].split("?")[0],
+    ]
     app.clock.seconds += 86_400 * 3
     for who, seen in ((ANN, 2), (BOB, 1)):
-        made = await app.call("refresh_attachment_urls", who, {"attachment_urls": asked})
-        fresh = made["refreshed_urls"]
-        assert [each["original"] for each in fresh] == asked
-        assert [bool(each["refreshed"]) for each in fresh] == [
+        created = await app.call("refresh_attachment_urls", who, {"attachment_urls": requested})
+        fresh = created["refreshed_urls"]
+        assert [item["original"] for item in fresh] == requested
+        assert [bool(item["refreshed"]) for item in fresh] == [
             True, seen == 2, False, False, False, True,
         ]  # fmt: skip
-        assert fresh[0]["refreshed"] not in asked
+        assert fresh[0]["refreshed"] not in requested
 
 
 class Client:
@@ -471,9 +479,9 @@ async def test_each_upload_counts_once_and_none_is_read_past_the_limit() -> None
 async def test_permissions_are_checked_again_after_an_upload(app: AppHarness) -> None:
     class Slow(Client):
         async def send(self, check: PermissionCheck) -> RequestContent:
-            made = await super().send(check)
+            created = await super().send(check)
             await self.app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)
-            return made
+            return created
 
     with pytest.raises(ApiError) as caught:
         await Slow(app).post(BOB, TEXT)

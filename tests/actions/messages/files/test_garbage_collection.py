@@ -45,12 +45,12 @@ async def test_blobs_stored_again_during_the_collection_stay(app: AppHarness) ->
 async def test_unused_variants_are_deleted(app: AppHarness) -> None:
     runtime = app.leader
     hash = (await store_blob(runtime, still())).hash
-    for asked in range(2):
+    for requested in range(2):
         app.clock.seconds += IMAGE_CACHE_TTL_S
         await runtime.blobs.touch(hash)
         key = await runtime.images.make_variant(hash, "webp", 16, animated=False)
         await collect_blobs(runtime)
-        assert await runtime.images.cache.size(key) is not None, asked
+        assert await runtime.images.cache.size(key) is not None, requested
     app.clock.seconds += IMAGE_CACHE_TTL_S + 1
     await collect_blobs(runtime)
     assert await runtime.images.cache.size(key) is None

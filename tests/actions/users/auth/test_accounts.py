@@ -164,16 +164,16 @@ async def test_logins_are_rejected_when_too_many_wait_for_hashing(
         return verify(password_hash, password)
 
     monkeypatch.setattr(passwords, "_verify", late)
-    asked = [
+    requested = [
         asyncio.ensure_future(log_in(app, f"n{i}", "wrong"))
         for i in range(passwords.MAX_PENDING_HASHES + 5)
     ]
-    for each in itertools.islice(asyncio.as_completed(asked), 5):
+    for item in itertools.islice(asyncio.as_completed(requested), 5):
         with pytest.raises(ApiError):
-            await each
+            await item
     all_are_here.set()
-    done = await asyncio.gather(*asked, return_exceptions=True)
-    errors = [each.error for each in done if isinstance(each, ApiError)]
+    done = await asyncio.gather(*requested, return_exceptions=True)
+    errors = [item.error for item in done if isinstance(item, ApiError)]
     assert errors.count(RATE_LIMITED) == 5
     assert errors.count(INVALID_FORM) == passwords.MAX_PENDING_HASHES
 
@@ -198,7 +198,7 @@ async def test_users_list_and_end_their_sessions(app: AppHarness) -> None:
     shown = (await call_with_token(app, second, "list_auth_sessions"))["user_sessions"]
     assert len(shown) == 2
     assert {"os": "Linux", "platform": "Firefox", "location": None} in [
-        each["client_info"] for each in shown
+        item["client_info"] for item in shown
     ]
     assert "10.0.0.1" not in repr(shown)
     known = await app.entry.tokens.authenticate(first)
@@ -276,8 +276,8 @@ async def test_a_new_username_is_announced_in_every_guild_of_the_user(app: AppHa
     assert changed["username"] == "daniel"
     assert "token" not in changed
     assert app.take_events() == ["USER_UPDATE", "GUILD_MEMBER_UPDATE"]
-    shown = await app.call("get_guild_member", BOB, guild_id=GUILD, user_id=int(changed["id"]))
-    assert shown["user"]["username"] == "daniel"
+    result = await app.call("get_guild_member", BOB, guild_id=GUILD, user_id=int(changed["id"]))
+    assert result["user"]["username"] == "daniel"
     await call_with_token(app, token, "update_my_user", {"username": "dan", "password": PASSWORD})
     await expect_error(app, RATE_LIMITED, token, "update_my_user", {**body, "username": "danny"})
     # Setting the current name again does not count against the rate limit.
@@ -290,12 +290,12 @@ async def test_a_new_username_is_announced_in_every_guild_of_the_user(app: AppHa
 async def test_a_profile_is_visible_only_with_a_shared_guild_or_dm(app: AppHarness) -> None:
     dan, eve = await register(app, "dan"), await register(app, "eve")
     me = int((await call_with_token(app, dan, "get_my_user"))["id"])
-    said = {"bio": "I am Dan", "pronouns": "he", "accent_color": 255}
+    reported = {"bio": "I am Dan", "pronouns": "he", "accent_color": 255}
     app.take_events()
-    assert (await call_with_token(app, dan, "update_my_profile", said))["bio"] == "I am Dan"
+    assert (await call_with_token(app, dan, "update_my_profile", reported))["bio"] == "I am Dan"
     assert app.take_events() == ["USER_UPDATE"]
     mine = await call_with_token(app, dan, "get_my_user")
-    assert {**mine, **said} == mine
+    assert {**mine, **reported} == mine
     query = OPERATIONS["get_user_profile"].query
     assert query is not None
 
@@ -372,7 +372,7 @@ async def leaver(app: AppHarness) -> tuple[str, int]:
 async def test_deleting_an_account_keeps_its_messages(app: AppHarness) -> None:
     token, me = await leaver(app)
     dm = await call_with_token(app, token, "create_dm", {"recipient_id": BOB})
-    directory = app.leader.metadata
+    store = app.leader.metadata
     own = await call_with_token(app, token, "create_my_guild", {"name": "Mine"})
     await expect_error(app, OWNS_GUILDS, token, "delete_my_account", {"password": PASSWORD})
     await call_with_token(app, token, "delete_guild", guild_id=int(own["id"]))
@@ -382,31 +382,31 @@ async def test_deleting_an_account_keeps_its_messages(app: AppHarness) -> None:
     assert "GUILD_MEMBER_REMOVE" in app.take_events()
     assert await app.entry.tokens.authenticate(token) is None
     for user_id in (me, 4001):
-        (left,) = await directory.users([user_id])
+        (left,) = await store.users([user_id])
         assert left.username == f"deleted_user_{user_id:x}"
         assert left.skeleton is left.global_name is None
-        assert await directory.user_guild_ids(user_id) == []
-        assert await directory.user_tokens(user_id) == []
-        assert await directory.second_factor(user_id) is None
-        assert await directory.recovery_codes(user_id) == []
-    assert await directory.credential(me) is None
-    assert await directory.bot_application(4001) is None
-    account = await directory.account(me)
+        assert await store.user_guild_ids(user_id) == []
+        assert await store.user_tokens(user_id) == []
+        assert await store.second_factor(user_id) is None
+        assert await store.recovery_codes(user_id) == []
+    assert await store.credential(me) is None
+    assert await store.bot_application(4001) is None
+    account = await store.account(me)
     assert account is not None
     assert account.bio == ""
     assert me not in (await app.snapshot()).members
     (message,) = [
-        each
-        for each in await app.call("list_messages", BOB, channel_id=TEXT)
-        if each["content"] == "I was here"
+        item
+        for item in await app.call("list_messages", BOB, channel_id=TEXT)
+        if item["content"] == "I was here"
     ]
     assert message["author"]["username"] == f"deleted_user_{me:x}"
-    shown = await app.call("get_channel", BOB, channel_id=int(dm["id"]))
-    assert [recipient["id"] for recipient in shown["recipients"]] == [str(me)]
+    result = await app.call("get_channel", BOB, channel_id=int(dm["id"]))
+    assert [recipient["id"] for recipient in result["recipients"]] == [str(me)]
     await expect_error(app, INVALID_FORM, None, "login", {"login": "dan", "password": PASSWORD})
     # The username is free again, and deleting the account twice fails.
     assert await register(app, "dan")
-    assert await directory.check() == []
+    assert await store.check() == []
     with pytest.raises(ApiError):
         await operate(app, "delete_user", {"user": str(me)})
 
@@ -415,7 +415,7 @@ async def test_the_operator_can_delete_a_user_with_all_messages(app: AppHarness)
     _, me = await leaver(app)
     await app.call("create_message", BOB, {"content": "I stay"}, channel_id=TEXT)
     await operate(app, "delete_user", {"user": "dan", "purge": True})
-    texts = [each["content"] for each in await app.call("list_messages", BOB, channel_id=TEXT)]
+    texts = [item["content"] for item in await app.call("list_messages", BOB, channel_id=TEXT)]
     assert "I stay" in texts
     assert "I was here" not in texts
     assert await app.leader.metadata.user_guild_ids(me) == []
@@ -423,13 +423,13 @@ async def test_the_operator_can_delete_a_user_with_all_messages(app: AppHarness)
 
 async def test_an_interrupted_deletion_continues_after_a_restart(app: AppHarness) -> None:
     _, me = await leaver(app)
-    directory = app.leader.metadata
-    await directory.commit([Account(user_id=each, disabled=DELETED) for each in (me, 4001)], [])
-    assert await directory.pending_deletions() == [4001, me]
+    store = app.leader.metadata
+    await store.commit([Account(user_id=item, disabled=DELETED) for item in (me, 4001)], [])
+    assert await store.pending_deletions() == [4001, me]
     await finish_deletions(app.leader)
-    assert await directory.pending_deletions() == []
-    assert await directory.user_guild_ids(me) == await directory.user_guild_ids(4001) == []
-    assert await directory.credential(me) is None
+    assert await store.pending_deletions() == []
+    assert await store.user_guild_ids(me) == await store.user_guild_ids(4001) == []
+    assert await store.credential(me) is None
 
 
 async def test_the_operator_suspends_and_restores_accounts(app: AppHarness) -> None:

@@ -51,10 +51,10 @@ async def test_login_asks_for_the_second_factor(app: AppHarness) -> None:
     assert await app.entry.tokens.authenticate(first) is None
     assert await app.entry.tokens.authenticate(second) is None
     assert (await call_with_token(app, token, "get_my_user"))["mfa_enabled"] is True
-    asked = await log_in(app, "dan")
-    assert (asked["mfa"], asked["totp"]) == (True, True)
-    assert "token" not in asked
-    ticket = asked["ticket"]
+    requested = await log_in(app, "dan")
+    assert (requested["mfa"], requested["totp"]) == (True, True)
+    assert "token" not in requested
+    ticket = requested["ticket"]
     # Each code works once, including the one that enabled two-factor authentication.
     body = {"ticket": ticket, "code": totp_code(app)}
     await expect_error(app, INVALID_MFA_CODE, None, "login_with_totp", body)
@@ -64,8 +64,8 @@ async def test_login_asks_for_the_second_factor(app: AppHarness) -> None:
         *(call_with_token(app, None, "login_with_totp", body) for _ in range(2)),
         return_exceptions=True,
     )
-    assert [type(each) for each in done].count(ApiError) == 1
-    (given,) = [each["token"] for each in done if not isinstance(each, BaseException)]
+    assert [type(item) for item in done].count(ApiError) == 1
+    (given,) = [item["token"] for item in done if not isinstance(item, BaseException)]
     who = await app.entry.tokens.authenticate(given)
     assert who is not None
     assert who.mfa
@@ -84,8 +84,8 @@ async def test_recovery_codes_work_once(app: AppHarness) -> None:
     assert (await call_with_token(app, None, "login_with_backup_code", body))["token"]
     await expect_error(app, INVALID_MFA_CODE, None, "login_with_backup_code", body)
     token = enabled["token"]
-    asked = {"password": PASSWORD, "regenerate": False}
-    await expect_error(app, INVALID_FORM, token, "regenerate_backup_codes", asked)
+    request = {"password": PASSWORD, "regenerate": False}
+    await expect_error(app, INVALID_FORM, token, "regenerate_backup_codes", request)
     new = await call_with_token(app, token, "regenerate_backup_codes", {"password": PASSWORD})
     assert not {code["code"] for code in new["backup_codes"]} & {*codes}
     body["code"] = codes[1]
@@ -145,8 +145,8 @@ async def test_the_authenticator_secret_is_stored_encrypted(app: AppHarness) -> 
 async def test_a_guild_can_require_a_second_factor_from_moderators(app: AppHarness) -> None:
     """A moderator without a second factor is rejected. Only an owner with one can require it."""
     dan = await register(app, "dan")
-    made = await call_with_token(app, dan, "create_my_guild", {"name": "Guarded"})
-    at = {"guild_id": int(made["id"])}
+    created = await call_with_token(app, dan, "create_my_guild", {"name": "Guarded"})
+    at = {"guild_id": int(created["id"])}
     await expect_error(app, MFA_NEEDED, dan, "set_guild_mfa_level", {"level": 1}, **at)
     dan = (await enable_totp(app, dan))["token"]
     assert await call_with_token(app, dan, "set_guild_mfa_level", {"level": 1}, **at) == {

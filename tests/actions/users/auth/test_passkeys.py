@@ -54,8 +54,8 @@ async def test_a_passkey_is_added_named_used_and_deleted(app: AppHarness) -> Non
     (shown,) = await call_with_token(app, token, "list_passkeys")
     assert (shown["name"], shown["type"], shown["usable"]) == ("Old phone", 1, True)
     assert shown["last_used"] is not None
-    asked = await call_with_token(app, token, "create_passkey", {"password": PASSWORD})
-    (excluded,) = json.loads(asked["challenge"])["publicKey"]["excludeCredentials"]
+    requested = await call_with_token(app, token, "create_passkey", {"password": PASSWORD})
+    (excluded,) = json.loads(requested["challenge"])["publicKey"]["excludeCredentials"]
     assert excluded["id"] == shown["cred_id"]
 
     other = await register(app, "eve")
@@ -117,18 +117,20 @@ async def test_a_new_passkey_belongs_to_one_session_and_account(
 ) -> None:
     token, other = await register(app, "dan"), await register(app, "eve")
     device, create = Authenticator(), "create_passkey"
-    asked = await call_with_token(app, token, create, {"password": PASSWORD})
-    body = {"name": "Key", **device.create(asked)}
+    requested = await call_with_token(app, token, create, {"password": PASSWORD})
+    body = {"name": "Key", **device.create(requested)}
     second = (await log_in(app, "dan"))["token"]
     for wrong in (other, second):
         assert await field_error(app, wrong, create, body) == "INVALID_TICKET"
     assert await field_error(app, token, create, {**body, "credential": "{}"}) == "INVALID_PASSKEY"
-    assert await field_error(app, token, create, device.create(asked)) == "BASE_TYPE_REQUIRED"
+    assert await field_error(app, token, create, device.create(requested)) == "BASE_TYPE_REQUIRED"
     await call_with_token(app, token, create, body)
-    again = {"name": "Key", **Authenticator().create(asked)}
+    again = {"name": "Key", **Authenticator().create(requested)}
     assert await field_error(app, token, create, again) == "INVALID_TICKET"
-    asked = await call_with_token(app, other, create, {"password": PASSWORD})
-    assert await field_error(app, other, create, body | device.create(asked)) == "PASSKEY_EXISTS"
+    requested = await call_with_token(app, other, create, {"password": PASSWORD})
+    assert (
+        await field_error(app, other, create, body | device.create(requested)) == "PASSKEY_EXISTS"
+    )
     monkeypatch.setattr(passkeys, "MAX_PASSKEYS", 1)
     assert await field_error(app, token, create, {"password": PASSWORD}) == "TOO_MANY_PASSKEYS"
 
@@ -142,11 +144,11 @@ async def test_second_factor_and_disabled_accounts_hold(app: AppHarness) -> None
         app, None, LOGIN, {**await passkey_login_body(app, device), "undelete": True}
     )
     await enable_totp(app, back["token"])
-    asked = await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
-    assert "token" not in asked
+    requested = await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
+    assert "token" not in requested
     app.clock.seconds += PERIOD_S
     await call_with_token(
-        app, None, "login_with_totp", {"ticket": asked["ticket"], "code": totp_code(app)}
+        app, None, "login_with_totp", {"ticket": requested["ticket"], "code": totp_code(app)}
     )
     await operate(app, "suspend_user", {"user": "dan"})
     body = {**await passkey_login_body(app, device), "undelete": True}
@@ -175,9 +177,9 @@ async def test_a_proof_stands_for_the_password_in_one_session(app: AppHarness) -
         await field_error(app, token, prove, await passkey_login_body(app, device))
         == "INVALID_TICKET"
     )
-    asked = await call_with_token(app, token, "start_passkey_proof")
-    assert await field_error(app, token, prove, others.get(asked)) == "UNKNOWN_PASSKEY"
-    proof = {"password": (await call_with_token(app, token, prove, device.get(asked)))["proof"]}
+    requested = await call_with_token(app, token, "start_passkey_proof")
+    assert await field_error(app, token, prove, others.get(requested)) == "UNKNOWN_PASSKEY"
+    proof = {"password": (await call_with_token(app, token, prove, device.get(requested)))["proof"]}
     await call_with_token(app, token, "update_my_user", {**proof, "username": "daniel"})
     await expect_error(app, INVALID_FORM, None, "login", {**proof, "login": "daniel"})
     for wrong in (other, (await log_in(app, "daniel"))["token"]):
@@ -194,21 +196,23 @@ async def test_the_operator_removes_what_is_lost(app: AppHarness) -> None:
     await asyncio.sleep(0)
     assert await app.entry.tokens.authenticate(token) is None
     assert "token" in await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
-    made = await operate(app, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
+    created = await operate(app, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
     assert (
         await field_error(app, None, LOGIN, await passkey_login_body(app, device))
         == "UNKNOWN_PASSKEY"
     )
-    body = {"token": made.link.partition("#reset=")[2], "password": "another horse"}
+    body = {"token": created.link.partition("#reset=")[2], "password": "another horse"}
     assert "token" in await call_with_token(app, None, "reset_password", body)
 
 
 async def test_calls_that_waited_for_a_recovery_change_nothing(app: AppHarness) -> None:
     token = await register(app, "dan")
     device, _ = await add_passkey(app, token)
-    asked = await call_with_token(app, token, "start_passkey_proof")
-    proof = (await call_with_token(app, token, "prove_with_passkey", device.get(asked)))["proof"]
-    asked = await call_with_token(app, token, "create_passkey", {"password": proof})
+    requested = await call_with_token(app, token, "start_passkey_proof")
+    proof = (await call_with_token(app, token, "prove_with_passkey", device.get(requested)))[
+        "proof"
+    ]
+    requested = await call_with_token(app, token, "create_passkey", {"password": proof})
     # A call knows its caller before it waits for the lock that the recovery holds.
     who = await app.entry.tokens.authenticate(token)
     assert who is not None
@@ -216,7 +220,7 @@ async def test_calls_that_waited_for_a_recovery_change_nothing(app: AppHarness) 
     await operate(app, "recover_user", {"user": "dan", "remove": remove})
     for name, body in (
         ("update_my_user", {"password": proof, "new_password": "stolen horse"}),
-        ("create_passkey", {"name": "Key", **Authenticator().create(asked)}),
+        ("create_passkey", {"name": "Key", **Authenticator().create(requested)}),
     ):
         operation = OPERATIONS[name]
         form = decode(operation.body, json.dumps(body).encode())
@@ -252,10 +256,10 @@ async def test_a_removed_passkey_finishes_no_log_in(app: AppHarness) -> None:
     token = await register(app, "dan")
     device, _ = await add_passkey(app, token)
     await enable_totp(app, token)
-    asked = await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
+    requested = await call_with_token(app, None, LOGIN, await passkey_login_body(app, device))
     await operate(app, "recover_user", {"user": "dan", "remove": {"passkeys": True}})
     app.clock.seconds += PERIOD_S
-    body = {"ticket": asked["ticket"], "code": totp_code(app)}
+    body = {"ticket": requested["ticket"], "code": totp_code(app)}
     await expect_error(app, INVALID_MFA_TICKET, None, "login_with_totp", body)
 
 
@@ -272,7 +276,7 @@ async def test_passkeys_stay_with_their_domain(app: AppHarness) -> None:
     token = await register(app, "dan")
     await add_passkey(app, token)
     app.leader.settings.origin = "https://chat.example.org"
-    assert [each["usable"] for each in await call_with_token(app, token, "list_passkeys")] == [
+    assert [item["usable"] for item in await call_with_token(app, token, "list_passkeys")] == [
         False
     ]
     app.leader.settings.origin = "https://192.168.1.5"

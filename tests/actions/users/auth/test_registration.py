@@ -71,7 +71,7 @@ async def test_the_last_use_of_an_invite_admits_one_of_two_accounts(app: AppHarn
     done = await asyncio.gather(
         *(call_with_token(app, None, "register", body) for body in bodies), return_exceptions=True
     )
-    assert sorted(isinstance(each, ApiError) for each in done) == [False, True]
+    assert sorted(isinstance(item, ApiError) for item in done) == [False, True]
     names = [await app.leader.metadata.user_by_name(name) for name in ("dan", "eve")]
     assert names.count(None) == 1
 
@@ -111,7 +111,7 @@ async def test_a_username_that_looks_like_another_is_rejected(app: AppHarness) -
 
 async def test_two_simultaneous_registrations_cannot_share_a_username(app: AppHarness) -> None:
     done = await asyncio.gather(*(register(app, "dan") for _ in range(3)), return_exceptions=True)
-    assert sum(isinstance(each, ApiError) for each in done) == 2
+    assert sum(isinstance(item, ApiError) for item in done) == 2
 
 
 # Links
@@ -126,8 +126,8 @@ async def test_a_claim_link_creates_one_owner(app: AppHarness) -> None:
         call_with_token(app, None, "register", {**body, "username": "eve"}),
         return_exceptions=True,
     )
-    (token,) = [each["token"] for each in done if not isinstance(each, BaseException)]
-    (error,) = [each.error for each in done if isinstance(each, ApiError)]
+    (token,) = [item["token"] for item in done if not isinstance(item, BaseException)]
+    (error,) = [item.error for item in done if isinstance(item, ApiError)]
     assert error is INVALID_LINK
     me = int((await call_with_token(app, token, "get_my_user"))["id"])
     account = await app.leader.metadata.account(me)
@@ -158,7 +158,7 @@ async def test_a_reset_link_sets_a_password_once_and_ends_all_sessions(app: AppH
         *(call_with_token(app, None, "reset_password", body) for _ in range(2)),
         return_exceptions=True,
     )
-    (new,) = [each["token"] for each in done if not isinstance(each, BaseException)]
+    (new,) = [item["token"] for item in done if not isinstance(item, BaseException)]
     assert await app.entry.tokens.authenticate(token) is None
     assert (await call_with_token(app, new, "get_my_user"))["id"] == str(me)
     await expect_error(app, INVALID_LINK, None, "reset_password", body)
@@ -169,11 +169,11 @@ async def test_a_reset_link_sets_a_password_once_and_ends_all_sessions(app: AppH
 
 
 async def test_a_user_without_a_password_sets_one_with_a_link(app: AppHarness) -> None:
-    made = await operate(app, "create_user", {"username": "eve"})
+    created = await operate(app, "create_user", {"username": "eve"})
     for wrong in ("", PASSWORD):
         await expect_error(app, INVALID_FORM, None, "login", {"login": "eve", "password": wrong})
     change = {"password": PASSWORD, "new_password": PASSWORD}
-    await expect_error(app, INVALID_FORM, made.token, "update_my_user", change)
-    link = await create_link_code(app.entry, "reset", int(made.id))
+    await expect_error(app, INVALID_FORM, created.token, "update_my_user", change)
+    link = await create_link_code(app.entry, "reset", int(created.id))
     await call_with_token(app, None, "reset_password", {"token": link, "password": PASSWORD})
     assert (await log_in(app, "eve"))["token"]

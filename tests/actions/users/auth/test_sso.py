@@ -45,8 +45,8 @@ LOGIN, REGISTER = "login_with_sso", "register_with_sso"
 
 @pytest.fixture(scope="module")
 def running() -> Iterator[OidcProvider]:
-    with provider() as made:
-        yield made
+    with provider() as created:
+        yield created
 
 
 @pytest.fixture
@@ -165,7 +165,7 @@ async def test_a_ticket_works_once(app: AppHarness, idp: OidcProvider) -> None:
     started = await call_with_token(app, None, "start_sso_login", {"provider": "club"})
     # The provider gives a new code for each visit to the same address.
     visits = [await idp.visit(started, "dan") for _ in range(3)]
-    both = [call_with_token(app, None, LOGIN, each) for each in visits[:2]]
+    both = [call_with_token(app, None, LOGIN, item) for item in visits[:2]]
     assert (
         sum(isinstance(r, dict) for r in await asyncio.gather(*both, return_exceptions=True)) == 1
     )
@@ -238,11 +238,11 @@ async def test_an_account_needs_no_password(app: AppHarness, idp: OidcProvider) 
     idp.claims = {}
 
     token = (await enable_totp(app, token, await proof(app, idp, token)))["token"]
-    asked = (await call_with_token(app, None, LOGIN, await back(app, idp, "dan")))["login"]
-    assert "token" not in asked
+    requested = (await call_with_token(app, None, LOGIN, await back(app, idp, "dan")))["login"]
+    assert "token" not in requested
     app.clock.seconds += PERIOD_S
     await call_with_token(
-        app, None, "login_with_totp", {"ticket": asked["ticket"], "code": totp_code(app)}
+        app, None, "login_with_totp", {"ticket": requested["ticket"], "code": totp_code(app)}
     )
     body = {"password": await proof(app, idp, token)}
     await call_with_token(app, token, "regenerate_backup_codes", body)
@@ -307,8 +307,8 @@ def test_providers_come_from_the_file_and_the_environment(tmp_path: Path) -> Non
     file = tmp_path / "hearth.toml"
     file.write_text(CLUB + CLUB.replace("club", "work").replace("//a", "//b"))
     found = load(file, {"HEARTH_SSO_WORK_CLIENT_SECRET": "s"}).sso
-    assert {id: each.client_secret for id, each in found.items()} == {"club": None, "work": "s"}
-    for text, said in (
+    assert {id: item.client_secret for id, item in found.items()} == {"club": None, "work": "s"}
+    for text, reported in (
         ("[sso]\nissuer = 'https://a.example'", r"such as \[sso.club\]"),
         ("[sso.club]", "needs both issuer and client_id"),
         (CLUB.replace("club", "my_club"), "lowercase letters and digits"),
@@ -319,5 +319,5 @@ def test_providers_come_from_the_file_and_the_environment(tmp_path: Path) -> Non
         (CLUB + CLUB.replace("club", "work"), "the same issuer"),
     ):
         file.write_text(text)
-        with pytest.raises(ConfigError, match=said):
+        with pytest.raises(ConfigError, match=reported):
             load(file, {})

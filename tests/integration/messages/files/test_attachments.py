@@ -17,14 +17,14 @@ from tests.support.samples.images import SECRET, animation, decode_image, photog
 
 def form(payload: Any = None, **files: tuple[str, bytes]) -> aiohttp.FormData:
     """Return a multipart body. `n0` becomes files[0]."""
-    made = aiohttp.FormData(default_to_multipart=True, quote_fields=False)  # as bots do
+    created = aiohttp.FormData(default_to_multipart=True, quote_fields=False)  # as bots do
     for name, (filename, data) in files.items():
-        made.add_field(
+        created.add_field(
             f"files[{name[1:]}]", io.BytesIO(data), filename=filename, content_type="text/html"
         )
     if payload is not None:
-        made.add_field("payload_json", json.dumps(payload), content_type="application/json")
-    return made
+        created.add_field("payload_json", json.dumps(payload), content_type="application/json")
+    return created
 
 
 async def send(
@@ -36,29 +36,31 @@ async def send(
 
 
 async def sent(guild_env: GuildEnv, **files: tuple[str, bytes]) -> list[Any]:
-    answer = await send(guild_env, guild_env.bob, **files)
-    assert answer.status == 200, answer.body
-    return answer.body["attachments"]
+    response = await send(guild_env, guild_env.bob, **files)
+    assert response.status == 200, response.body
+    return response.body["attachments"]
 
 
 @pytest.fixture
 async def http() -> AsyncIterator[aiohttp.ClientSession]:
-    async with aiohttp.ClientSession() as made:
-        yield made
+    async with aiohttp.ClientSession() as created:
+        yield created
 
 
 async def test_files_arrive_unchanged(guild_env: GuildEnv, http: aiohttp.ClientSession) -> None:
     await guild_env.ann.connect()
     noise = os.urandom(3_000_000)
     payload = {"content": "two", "attachments": [{"id": 4, "description": "noise"}]}
-    answer = await send(guild_env, guild_env.bob, payload, n4=("n.bin", noise), n9=("t.txt", b"hi"))
-    files = answer.body["attachments"]
+    response = await send(
+        guild_env, guild_env.bob, payload, n4=("n.bin", noise), n9=("t.txt", b"hi")
+    )
+    files = response.body["attachments"]
     assert [(file["filename"], file["size"]) for file in files] == [
         ("n.bin", 3_000_000),
         ("t.txt", 2),
     ]
-    told = await guild_env.ann.event("MESSAGE_CREATE")
-    assert told["attachments"] == files
+    event = await guild_env.ann.event("MESSAGE_CREATE")
+    assert event["attachments"] == files
     assert files[0]["description"] == "noise"
     assert all(file["url"].startswith(f"{guild_env.server.url}/cdn/attachments/") for file in files)
     async with http.get(files[0]["url"]) as got:
@@ -125,8 +127,8 @@ async def test_file_names_that_are_not_utf8_are_rejected(guild_env: GuildEnv, wr
     data = b"--x\r\nContent-Disposition: form-data; " + wrong + b"\r\n\r\nhello\r\n--x--\r\n"
     headers = {"Content-Type": "multipart/form-data; boundary=x"}
     path = f"/channels/{guild_env.channel}/messages"
-    answer = await guild_env.bob.call("POST", path, data=data, headers=headers)
-    assert (answer.status, answer.code) == (400, 50035)
+    response = await guild_env.bob.call("POST", path, data=data, headers=headers)
+    assert (response.status, response.code) == (400, 50035)
 
 
 async def test_audio_and_video_have_a_duration(
@@ -140,11 +142,11 @@ async def test_audio_and_video_have_a_duration(
         n3=("d.mp3", b"ID3, but none"),
         n4=("SPOILER_e.gif", animation()),
     )
-    told = [
+    received = [
         [f.get(name) for name in ("content_type", "duration_secs", "width", "height", "flags")]
         for f in files
     ]
-    assert told == [
+    assert received == [
         ["audio/wav", 1.5, None, None, None],
         ["video/mp4", 2.5, 640, 360, None],
         ["audio/webm", 3.25, None, None, None],
@@ -160,10 +162,10 @@ async def test_audio_and_video_have_a_duration(
     async with http.put(place["upload_url"], data=audio_video.webm()) as got:
         assert got.status == 200
     named = [{"id": 0, "filename": "v.webm", "uploaded_filename": place["upload_filename"]}]
-    answer = await guild_env.bob.post(
+    response = await guild_env.bob.post(
         f"/channels/{guild_env.channel}/messages", {"attachments": named}
     )
-    (file,) = answer.body["attachments"]
+    (file,) = response.body["attachments"]
     assert (file["duration_secs"], file["width"], file["height"]) == (3.25, 320, 240)
 
 
@@ -198,12 +200,12 @@ async def test_file_urls_are_signed_and_expire(
     (file,) = await sent(guild_env, n0=("a.txt", b"hello"))
     url = file["url"]
     bare, _, query = url.partition("?")
-    told = dict(part.split("=") for part in query.split("&"))
-    later = f"{int(told['ex'], 16) + 1:x}"
+    result = dict(part.split("=") for part in query.split("&"))
+    later = f"{int(result['ex'], 16) + 1:x}"
     for wrong in (
         bare,
         url[:-1] + ("0" if url[-1] != "0" else "1"),
-        url.replace(told["ex"], later),
+        url.replace(result["ex"], later),
         url.replace("a.txt", "b.txt"),
         url.replace(file["id"], str(int(file["id"]) + 1)),
         url.replace(f"/{guild_env.channel}/", "/5/"),
@@ -211,25 +213,25 @@ async def test_file_urls_are_signed_and_expire(
     ):
         async with http.get(wrong) as got:
             assert got.status == 404, wrong
-    answer = await guild_env.bob.post("/attachments/refresh-urls", {"attachment_urls": [bare]})
-    (fresh,) = answer.body["refreshed_urls"]
+    response = await guild_env.bob.post("/attachments/refresh-urls", {"attachment_urls": [bare]})
+    (fresh,) = response.body["refreshed_urls"]
     async with http.get(fresh["refreshed"]) as got:
         assert await got.read() == b"hello"
     stranger = guild_env.create_user("eve")
-    answer = await stranger.post("/attachments/refresh-urls", {"attachment_urls": [url]})
-    assert answer.body["refreshed_urls"] == [{"original": url, "refreshed": None}]
+    response = await stranger.post("/attachments/refresh-urls", {"attachment_urls": [url]})
+    assert response.body["refreshed_urls"] == [{"original": url, "refreshed": None}]
 
 
 async def test_deleting_a_message_deletes_its_files(
     guild_env: GuildEnv, http: aiohttp.ClientSession
 ) -> None:
-    answer = await send(guild_env, guild_env.bob, n0=("a.txt", b"hello"))
-    path = f"/channels/{guild_env.channel}/messages/{answer.body['id']}"
+    response = await send(guild_env, guild_env.bob, n0=("a.txt", b"hello"))
+    path = f"/channels/{guild_env.channel}/messages/{response.body['id']}"
     edit = await guild_env.bob.call(
         "PATCH", path, data=form({"attachments": []}, n0=("b.txt", b"new"))
     )
     assert [attachment["filename"] for attachment in edit.body["attachments"]] == ["b.txt"]
-    urls = [answer.body["attachments"][0]["url"], edit.body["attachments"][0]["url"]]
+    urls = [response.body["attachments"][0]["url"], edit.body["attachments"][0]["url"]]
     await guild_env.bob.delete(path)
     for url in urls:
         while True:  # This takes a few seconds. The timeout of the test limits the loop.
@@ -242,12 +244,12 @@ async def test_rejected_uploads_are_not_stored(guild_env: GuildEnv) -> None:
     blobs = guild_env.server.data / "blobs"
     stranger = guild_env.create_user("eve")
     before = sorted(blobs.rglob("*"))
-    answer = await send(guild_env, stranger, n0=("n.bin", os.urandom(100_000)))
-    assert (answer.status, answer.code) == (403, 50001)
+    response = await send(guild_env, stranger, n0=("n.bin", os.urandom(100_000)))
+    assert (response.status, response.code) == (403, 50001)
     hide = {"type": 0, "deny": str(1 << 15)}
     await guild_env.ann.put(f"/channels/{guild_env.channel}/permissions/{guild_env.guild}", hide)
-    answer = await send(guild_env, guild_env.bob, n0=("n.bin", os.urandom(100_000)))
-    assert (answer.status, answer.code) == (403, 50013)
+    response = await send(guild_env, guild_env.bob, n0=("n.bin", os.urandom(100_000)))
+    assert (response.status, response.code) == (403, 50013)
     assert sorted(blobs.rglob("*")) == before
     assert (await send(guild_env, guild_env.bob, {"content": "no file"})).status == 200
 
@@ -259,24 +261,26 @@ async def test_files_in_a_dm_are_visible_only_to_its_participants(
         await guild_env.ann.post("/users/@me/channels", {"recipient_id": str(guild_env.bob.id)})
     ).body
     path = f"/channels/{dm['id']}"
-    answer = await guild_env.ann.call("POST", f"{path}/messages", data=form(n0=("a.txt", b"hello")))
-    assert answer.status == 200, answer.body
+    response = await guild_env.ann.call(
+        "POST", f"{path}/messages", data=form(n0=("a.txt", b"hello"))
+    )
+    assert response.status == 200, response.body
     (shown,) = (await guild_env.bob.get(f"{path}/messages")).body
     (file,) = shown["attachments"]
     async with http.get(file["url"]) as got:
         assert await got.read() == b"hello"
-    asked = {"attachment_urls": [file["url"]]}
+    request = {"attachment_urls": [file["url"]]}
     seen = [
-        await who.post("/attachments/refresh-urls", asked)
+        await who.post("/attachments/refresh-urls", request)
         for who in (guild_env.bob, guild_env.create_user("eve"))
     ]
-    assert [bool(each.body["refreshed_urls"][0]["refreshed"]) for each in seen] == [True, False]
+    assert [bool(item.body["refreshed_urls"][0]["refreshed"]) for item in seen] == [True, False]
 
 
 async def test_a_message_has_up_to_ten_files(guild_env: GuildEnv) -> None:
     files = {f"n{i}": (f"{i}.txt", b"x") for i in range(11)}
-    answer = await send(guild_env, guild_env.bob, **files)
-    assert (answer.status, answer.code) == (400, 50035)
+    response = await send(guild_env, guild_env.bob, **files)
+    assert (response.status, response.code) == (400, 50035)
     assert len(await sent(guild_env, **dict(list(files.items())[:10]))) == 10
 
 
@@ -304,10 +308,10 @@ async def test_confirmed_files_survive_a_crash(
     guild_env: GuildEnv, http: aiohttp.ClientSession
 ) -> None:
     noise = os.urandom(500_000)
-    answer = await send(guild_env, guild_env.bob, n0=("n.bin", noise))
+    response = await send(guild_env, guild_env.bob, n0=("n.bin", noise))
     guild_env.server.kill()
     guild_env.server.start()
-    path = f"/channels/{guild_env.channel}/messages/{answer.body['id']}"
+    path = f"/channels/{guild_env.channel}/messages/{response.body['id']}"
     (file,) = (await guild_env.ann.get(path)).body["attachments"]
     async with http.get(file["url"]) as got:
         assert await got.read() == noise

@@ -39,9 +39,9 @@ async def send(ann: Client, channel: int, data: bytes) -> dict[str, Any]:
     form = aiohttp.FormData(default_to_multipart=True)
     form.add_field("files[0]", data, filename="f.bin")
     form.add_field("payload_json", json.dumps({"content": data[:8].hex()}))
-    answer = await ann.call("POST", f"/channels/{channel}/messages", data=form)
-    assert answer.status == 200, answer.body
-    return answer.body
+    response = await ann.call("POST", f"/channels/{channel}/messages", data=form)
+    assert response.status == 200, response.body
+    return response.body
 
 
 @pytest.mark.timeout(0 if SOAK else 120)
@@ -98,24 +98,24 @@ async def test_a_scheduled_file_survives_a_crash(server: Server, ann: Client) ->
     _, channel = server.guild("Den", "ann")
     wish = {"files": [{"filename": "a.txt", "file_size": 5}]}
     (place,) = (await ann.post(f"/channels/{channel}/attachments", wish)).body["attachments"]
-    async with aiohttp.request("PUT", place["upload_url"], data=b"hello") as answer:
-        assert answer.status < 300
+    async with aiohttp.request("PUT", place["upload_url"], data=b"hello") as response:
+        assert response.status < 300
     later = {
         "channel_id": str(channel),
         "scheduled_at": "2100-01-01T00:00:00Z",
         "attachments": [{"id": "0", "uploaded_filename": place["upload_filename"]}],
     }
-    made = await ann.post("/users/@me/scheduled-messages", later)
-    assert made.status == 200, made.body
+    created = await ann.post("/users/@me/scheduled-messages", later)
+    assert created.status == 200, created.body
     server.kill()
     server.start()
     assert server.admin_call("check_storage")["faults"] == []
     await ann.connect()
     now = {"scheduled_at": "2020-01-01T00:00:00Z"}
-    path = f"/users/@me/scheduled-messages/{made.body['id']}"
+    path = f"/users/@me/scheduled-messages/{created.body['id']}"
     assert (await ann.patch(path, now)).status == 200
     (file,) = (await ann.event("MESSAGE_CREATE"))["attachments"]
-    assert file["id"] == made.body["attachments"][0]["id"]
-    async with aiohttp.request("GET", file["url"]) as answer:
-        assert await answer.read() == b"hello"
+    assert file["id"] == created.body["attachments"][0]["id"]
+    async with aiohttp.request("GET", file["url"]) as response:
+        assert await response.read() == b"hello"
     assert server.admin_call("check_storage")["faults"] == []

@@ -46,7 +46,7 @@ def highest(pid: int) -> int:
 def workers(pid: int) -> list[int]:
     """Return the child processes of a process."""
     threads = Path(f"/proc/{pid}/task").iterdir()
-    return [int(each) for thread in threads for each in (thread / "children").read_text().split()]
+    return [int(part) for thread in threads for part in (thread / "children").read_text().split()]
 
 
 async def settled(folder: Path) -> None:
@@ -71,21 +71,21 @@ def body(random: random.Random, image: bytes) -> bytes:
 
 def broken(random: random.Random, data: bytes) -> bytes:
     """Return `data` with a few bytes changed, removed or inserted, or with its end missing."""
-    made = bytearray(data)
+    created = bytearray(data)
     for _ in range(random.randint(0, 4)):
-        if not made:
+        if not created:
             break
-        at = random.randrange(len(made))
+        at = random.randrange(len(created))
         match random.randrange(4):
             case 0:
-                made[at] ^= 1 << random.randrange(8)
+                created[at] ^= 1 << random.randrange(8)
             case 1:
-                del made[at : at + random.randint(1, 40)]
+                del created[at : at + random.randint(1, 40)]
             case 2:
-                made[at:at] = random.randbytes(random.randint(1, 40))
+                created[at:at] = random.randbytes(random.randint(1, 40))
             case _:
-                del made[max(1, at) :]
-    return bytes(made)
+                del created[max(1, at) :]
+    return bytes(created)
 
 
 @pytest.mark.parametrize(
@@ -105,14 +105,14 @@ async def test_broken_uploads_get_an_answer_and_leave_nothing(
             image = fuzz.choice(FILES)
             data = body(fuzz, broken(fuzz, image) if number % 2 else image)
             data = data if number % 2 else broken(fuzz, data)
-            answer = await guild_env.bob.call("POST", path, data=data, headers=headers)
-            assert answer.status in (200, 400), (number, answer.status, answer.body)
-            if answer.status == 400:
+            response = await guild_env.bob.call("POST", path, data=data, headers=headers)
+            assert response.status in (200, 400), (number, response.status, response.body)
+            if response.status == 400:
                 refused += 1
-                assert answer.code in (50006, 50035, 50109), (number, answer.body)
+                assert response.code in (50006, 50035, 50109), (number, response.body)
                 continue
             taken += 1
-            for file in answer.body["attachments"]:
+            for file in response.body["attachments"]:
                 async with http.get(file["url"]) as got:
                     assert got.status == 200
                     if file.get("width"):

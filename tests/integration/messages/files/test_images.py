@@ -17,8 +17,8 @@ LARGE = still("png", 300, 200)
 
 @pytest.fixture
 async def http(guild_env: GuildEnv) -> AsyncIterator[aiohttp.ClientSession]:
-    async with aiohttp.ClientSession(f"{guild_env.server.url}/cdn/") as made:
-        yield made
+    async with aiohttp.ClientSession(f"{guild_env.server.url}/cdn/") as created:
+        yield created
 
 
 async def test_each_kind_of_image_has_its_url(
@@ -30,39 +30,39 @@ async def test_each_kind_of_image_has_its_url(
     ).body
     there = await ann.patch(f"/guilds/{guild}/members/@me", {"avatar": data_uri(LARGE)})
     images = {name: data_uri(LARGE) for name in ("icon", "splash", "banner", "discovery_splash")}
-    shown = (await ann.patch(f"/guilds/{guild}", images)).body
+    result = (await ann.patch(f"/guilds/{guild}", images)).body
     cat = guild_env.member("cat")
-    made = await ann.post(
+    created = await ann.post(
         "/users/@me/channels", {"recipients": [str(guild_env.bob.id), str(cat.id)]}
     )
-    group = made.body["id"]
+    group = created.body["id"]
     icon = (await ann.patch(f"/channels/{group}", {"icon": data_uri(LARGE)})).body["icon"]
     for path in (
         f"channel-icons/{group}/{icon}",
         f"avatars/{ann.id}/{me['avatar']}",
         f"banners/{ann.id}/{me['banner']}",
         f"guilds/{guild}/users/{ann.id}/avatars/{there.body['avatar']}",
-        f"icons/{guild}/{shown['icon']}",
-        f"splashes/{guild}/{shown['splash']}",
-        f"banners/{guild}/{shown['banner']}",
-        f"discovery-splashes/{guild}/{shown['discovery_splash']}",
+        f"icons/{guild}/{result['icon']}",
+        f"splashes/{guild}/{result['splash']}",
+        f"banners/{guild}/{result['banner']}",
+        f"discovery-splashes/{guild}/{result['discovery_splash']}",
     ):
-        async with http.get(f"{path}.png") as answer:
-            assert (answer.status, await answer.read()) == (200, LARGE), path
-        async with http.get(f"{path}.webp?size=64") as answer:
-            image = decode_image(await answer.read())
-            assert (answer.content_type, image.size) == ("image/webp", (64, 43)), path
+        async with http.get(f"{path}.png") as response:
+            assert (response.status, await response.read()) == (200, LARGE), path
+        async with http.get(f"{path}.webp?size=64") as response:
+            image = decode_image(await response.read())
+            assert (response.content_type, image.size) == ("image/webp", (64, 43)), path
         wrong = "0" * 32
         for other in (
             path[:-32] + wrong,
             path.replace(group, "1").replace(str(guild), "1").replace(str(ann.id), "1"),
         ):
-            async with http.get(f"{other}.png") as answer:
-                assert answer.status == 404
+            async with http.get(f"{other}.png") as response:
+                assert response.status == 404
     # Replacing an image deletes the old one.
     await ann.patch("/users/@me", {"avatar": data_uri(animation())})
-    async with http.get(f"avatars/{ann.id}/{me['avatar']}.png") as answer:
-        assert answer.status == 404
+    async with http.get(f"avatars/{ann.id}/{me['avatar']}.png") as response:
+        assert response.status == 404
 
 
 @pytest.mark.parametrize(
@@ -74,23 +74,23 @@ async def test_images_are_available_in_several_sizes(
 ) -> None:
     avatar = (await guild_env.ann.patch("/users/@me", {"avatar": data_uri(LARGE)})).body["avatar"]
     url = f"avatars/{guild_env.ann.id}/{avatar}.png?size={asked}"
-    async with http.get(url) as answer:
-        assert decode_image(await answer.read()).width == width
-        tag = answer.headers["ETag"]
-    async with http.get(url, headers={"If-None-Match": tag}) as answer:
-        assert answer.status == 304
+    async with http.get(url) as response:
+        assert decode_image(await response.read()).width == width
+        tag = response.headers["ETag"]
+    async with http.get(url, headers={"If-None-Match": tag}) as response:
+        assert response.status == 304
 
 
 async def test_default_avatars(http: aiohttp.ClientSession) -> None:
     seen = set[bytes]()
     for index in range(6):
-        async with http.get(f"embed/avatars/{index}.png") as answer:
-            assert answer.headers["X-Content-Type-Options"] == "nosniff"
-            seen.add(await answer.read())
-    assert {decode_image(each).size for each in seen} == {(128, 128)}
+        async with http.get(f"embed/avatars/{index}.png") as response:
+            assert response.headers["X-Content-Type-Options"] == "nosniff"
+            seen.add(await response.read())
+    assert {decode_image(item).size for item in seen} == {(128, 128)}
     assert len(seen) == 6
-    async with http.get("embed/avatars/6.png") as answer:
-        assert answer.status == 404
+    async with http.get("embed/avatars/6.png") as response:
+        assert response.status == 404
 
 
 async def long(client: Client, method: str, path: str, body: object) -> ApiResponse:
@@ -116,5 +116,5 @@ async def test_images_survive_a_restart(guild_env: GuildEnv) -> None:
     guild_env.server.start()
     async with aiohttp.ClientSession() as http:
         url = f"{guild_env.server.url}/cdn/avatars/{guild_env.ann.id}/{avatar}.png"
-        async with http.get(url) as answer:
-            assert await answer.read() == LARGE
+        async with http.get(url) as response:
+            assert await response.read() == LARGE

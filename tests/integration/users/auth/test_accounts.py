@@ -58,9 +58,9 @@ async def test_the_first_start_logs_a_link_for_the_first_account(fresh: Server) 
         "mail": False,
     }.items()
     assert (await client.post("/auth/register", body)).code == 20024
-    made = await client.post("/auth/register", {**body, "claim": link})
-    assert made.status == 200
-    headers = {"Authorization": made.body["token"]}
+    created = await client.post("/auth/register", {**body, "claim": link})
+    assert created.status == 200
+    headers = {"Authorization": created.body["token"]}
     assert (await client.get("/users/@me", headers=headers)).body["username"] == "ann"
     body["username"] = "bob"
     assert (await client.post("/auth/register", {**body, "claim": link})).code == 50020
@@ -70,7 +70,7 @@ async def test_the_first_start_logs_a_link_for_the_first_account(fresh: Server) 
     fresh.start()
     log = fresh.log.read_text()
     assert len(re.findall("#claim=", log)) == 1
-    assert made.body["token"] not in log
+    assert created.body["token"] not in log
     assert PASSWORD not in log
 
 
@@ -109,16 +109,16 @@ async def test_registering_with_an_invite_joins_the_guild(guild_env: GuildEnv) -
     client = anybody(guild_env.server)
     guild_env.clients.append(client)
     name = f"new{guild_env.ann.name}"
-    made = await client.post(
+    created = await client.post(
         "/auth/register",
         {"username": name, "password": PASSWORD, "invite": invite.body["code"]},
         headers={"X-Super-Properties": properties},
     )
-    assert made.status == 200, made.body
+    assert created.status == 200, created.body
     assert (await gateway.event("GUILD_MEMBER_ADD"))["user"]["username"] == name
-    headers = {"Authorization": made.body["token"]}
+    headers = {"Authorization": created.body["token"]}
     shown = (await client.get("/auth/sessions", headers=headers)).body["user_sessions"]
-    assert [each["client_info"] for each in shown] == [
+    assert [item["client_info"] for item in shown] == [
         {"os": "Linux", "platform": "Hearth page", "location": None}
     ]
 
@@ -138,8 +138,8 @@ async def test_logging_out_and_password_changes_close_the_right_sessions(
     ready = next(d for _, t, d in ended.dispatches if t == "READY")
     headers = {"Authorization": tokens[0]}
     body = {"session_id_hashes": [ready["auth_session_id_hash"]]}
-    answer = await guild_env.bob.post("/auth/sessions/logout", body, headers=headers)
-    assert answer.status == 204
+    response = await guild_env.bob.post("/auth/sessions/logout", body, headers=headers)
+    assert response.status == 204
     assert await ended.closed() == 4004
     # A new password ends all other sessions. The current one continues, and resumes with the new
     # token.
@@ -148,8 +148,8 @@ async def test_logging_out_and_password_changes_close_the_right_sessions(
     changed = await guild_env.bob.patch("/users/@me", change, headers=headers)
     assert changed.status == 200
     assert await own.closed() == 4004
-    told = await kept.event("AUTH_SESSION_CHANGE")
-    assert told["auth_session_id_hash"]
+    event = await kept.event("AUTH_SESSION_CHANGE")
+    assert event["auth_session_id_hash"]
     assert (await guild_env.bob.get("/users/@me", headers=headers)).status == 401
     await guild_env.say(guild_env.ann, "still here?")
     assert (await kept.event("MESSAGE_CREATE"))["content"] == "still here?"
@@ -173,12 +173,12 @@ async def test_two_factor_authentication_works_on_a_real_server(guild_env: Guild
     assert enabled.status == 200, enabled.body
     assert (await gateway.event("USER_UPDATE"))["mfa_enabled"] is True
     login = {"login": guild_env.ann.name, "password": PASSWORD}
-    asked = (await guild_env.bob.post("/auth/login", login)).body
-    assert asked["mfa"] is True
-    assert "token" not in asked
+    requested = (await guild_env.bob.post("/auth/login", login)).body
+    assert requested["mfa"] is True
+    assert "token" not in requested
     # The code of the next step is valid already. The code that enabled the second factor does not
     # work again.
-    given = {"ticket": asked["ticket"], "code": body["code"]}
+    given = {"ticket": requested["ticket"], "code": body["code"]}
     assert (await guild_env.bob.post("/auth/mfa/totp", given)).code == 60008
     given["code"] = code(1)
     done = await guild_env.bob.post("/auth/mfa/totp", given)

@@ -74,8 +74,8 @@ async def test_logging_out_revokes_the_token(guild_env: GuildEnv) -> None:
     await gateway.event("READY")
     other = await guild_env.bob.connect()
     headers = {"Authorization": token}
-    answer = await guild_env.bob.post("/auth/logout", headers=headers)
-    assert (answer.status, answer.body) == (204, None)
+    response = await guild_env.bob.post("/auth/logout", headers=headers)
+    assert (response.status, response.body) == (204, None)
     # Sessions of this token end. Sessions of the user's other tokens continue.
     assert await gateway.closed() == 4004
     await gateway.close()
@@ -98,10 +98,10 @@ async def test_a_slow_request_does_not_outlive_its_token(guild_env: GuildEnv) ->
         assert (await guild_env.bob.post("/auth/logout", headers=headers)).status == 204
         yield b'"late"}'
 
-    answer = await guild_env.bob.call(
+    response = await guild_env.bob.call(
         "POST", f"/channels/{guild_env.channel}/messages", data=body(), headers=headers
     )
-    assert answer.status == 401
+    assert response.status == 401
 
 
 def test_invalid_names_and_passwords_of_new_users_are_rejected(guild_env: GuildEnv) -> None:

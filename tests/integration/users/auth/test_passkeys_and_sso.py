@@ -23,10 +23,10 @@ async def post(server: Server, path: str, body: Any = None, token: str = "") -> 
     """Send a request on a connection of its own, which any worker can take."""
     client = Client(server, 0, token, name="dan")
     try:
-        answer = await client.post(path, body or {})
+        response = await client.post(path, body or {})
     finally:
         await client.close()
-    return answer.body
+    return response.body
 
 
 async def visit(server: Server, club: OidcProvider, path: str, token: str = "", **more: str) -> Any:
@@ -46,8 +46,8 @@ async def test_log_ins_go_on_in_other_processes(tmp_path: Path) -> None:
             back = await visit(server, club, "/users/@me/sso/start", token, purpose="proof")
             proof = (await post(server, "/users/@me/proofs/sso", back, token))["proof"]
             device = Authenticator(f"http://localhost:{port}")
-            asked = await post(server, MINE, {"password": proof}, token)
-            await post(server, MINE, {"name": "Phone", **device.create(asked)}, token)
+            requested = await post(server, MINE, {"password": proof}, token)
+            await post(server, MINE, {"name": "Phone", **device.create(requested)}, token)
             used, waiting = [
                 device.get(await post(server, "/auth/passwordless/start")) for _ in "ab"
             ]
@@ -82,8 +82,8 @@ def nodes(tmp_path: Path, s3: S3Server) -> Iterator[tuple[OidcProvider, list[Nod
     """A provider, and a cluster that uses it."""
     with provider() as club:
         settings = {**club.settings(new_accounts="open"), "HEARTH_HTTP_PUBLIC_URL": PUBLIC}
-        with three_nodes(tmp_path, s3, **settings) as made:
-            yield club, made
+        with three_nodes(tmp_path, s3, **settings) as created:
+            yield club, created
 
 
 @pytest.mark.slow
@@ -96,8 +96,8 @@ async def test_each_step_can_reach_another_node(nodes: tuple[OidcProvider, list[
     back = await visit(two, club, "/users/@me/sso/start", token, purpose="proof")
     proof = (await post(one, "/users/@me/proofs/sso", back, token))["proof"]
     device = Authenticator(PUBLIC)
-    asked = await post(three, MINE, {"password": proof}, token)
-    await post(two, MINE, {"name": "Phone", **device.create(asked)}, token)
+    requested = await post(three, MINE, {"password": proof}, token)
+    await post(two, MINE, {"name": "Phone", **device.create(requested)}, token)
     body = device.get(await post(one, "/auth/passwordless/start"))
     assert "token" in await post(three, FINISH, body)
     assert "ticket" in (await post(two, FINISH, body))["errors"]

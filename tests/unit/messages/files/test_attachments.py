@@ -19,27 +19,29 @@ NOW = 1_764_000_000
 
 def parts(address: str) -> tuple[str, str, str, str]:
     path, _, query = address.partition("?")
-    told = dict(each.split("=") for each in query.split("&"))
-    return path, told["ex"], told["is"], told["hm"]
+    result = dict(part.split("=") for part in query.split("&"))
+    return path, result["ex"], result["is"], result["hm"]
 
 
 @given(st.integers(0, 1 << 40), st.integers(0, (1 << 63) - 1), st.text(max_size=20))
 def test_a_file_url_is_valid_for_24_to_25_hours(now: int, id: int, name: str) -> None:
-    told = parts(sign_attachment_path(KEY, now, 5, id, url_filename(name)))
-    assert has_valid_signature(KEY, now, *told)
-    assert has_valid_signature(KEY, now + SIGNED_URL_TTL_S - HOUR_S, *told)
-    assert not has_valid_signature(KEY, now + SIGNED_URL_TTL_S, *told)
-    assert told == parts(sign_attachment_path(KEY, now - now % HOUR_S, 5, id, url_filename(name)))
-    assert not has_valid_signature(bytes(32), now, *told)
+    received = parts(sign_attachment_path(KEY, now, 5, id, url_filename(name)))
+    assert has_valid_signature(KEY, now, *received)
+    assert has_valid_signature(KEY, now + SIGNED_URL_TTL_S - HOUR_S, *received)
+    assert not has_valid_signature(KEY, now + SIGNED_URL_TTL_S, *received)
+    assert received == parts(
+        sign_attachment_path(KEY, now - now % HOUR_S, 5, id, url_filename(name))
+    )
+    assert not has_valid_signature(bytes(32), now, *received)
 
 
 @pytest.mark.parametrize("at", range(4))
 @pytest.mark.parametrize("wrong", ["", "0", "x", "f" * 64, "é", "0" * 200])
 def test_the_signature_covers_every_part_of_the_url(at: int, wrong: str) -> None:
-    told = [*parts(sign_attachment_path(KEY, NOW, 1, 2, "a.png"))]
-    assert has_valid_signature(KEY, NOW, *told)
-    told[at] = wrong
-    assert not has_valid_signature(KEY, NOW, *told)
+    received = [*parts(sign_attachment_path(KEY, NOW, 1, 2, "a.png"))]
+    assert has_valid_signature(KEY, NOW, *received)
+    received[at] = wrong
+    assert not has_valid_signature(KEY, NOW, *received)
 
 
 def test_the_quota_counts_per_user_and_hour() -> None:

@@ -61,10 +61,10 @@ def test_file_names_are_cleaned(name: str) -> None:
 
 @given(st.text(max_size=1500), st.booleans())
 def test_every_name_is_safe_in_urls(name: str, spoiler: bool) -> None:
-    made = url_filename(name, spoiler=spoiler)
-    assert re.fullmatch(rf"[A-Za-z0-9._-]{{1,{MAX_URL_NAME_LENGTH}}}", made)
-    assert url_filename(made, spoiler=spoiler) == made
-    assert made.startswith("SPOILER_") or not spoiler
+    created = url_filename(name, spoiler=spoiler)
+    assert re.fullmatch(rf"[A-Za-z0-9._-]{{1,{MAX_URL_NAME_LENGTH}}}", created)
+    assert url_filename(created, spoiler=spoiler) == created
+    assert created.startswith("SPOILER_") or not spoiler
 
 
 @given(st.text(st.characters(exclude_categories=["C", "Z"], exclude_characters="./\\"), min_size=1))

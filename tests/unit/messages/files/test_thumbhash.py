@@ -8,12 +8,14 @@ from hearth.core.messages.files.thumbhash import thumbhash
 
 
 def pixels(width: int, height: int, *, see_through: bool) -> bytes:
-    made = bytearray()
+    created = bytearray()
     for y in range(height):
         for x in range(width):
-            made += bytes((255 * x // max(1, width - 1), 255 * y // max(1, height - 1)))
-            made += bytes(((x * 7 + y * 13) % 256, (x * 31 + y * 17) % 256 if see_through else 255))
-    return bytes(made)
+            created += bytes((255 * x // max(1, width - 1), 255 * y // max(1, height - 1)))
+            created += bytes(
+                ((x * 7 + y * 13) % 256, (x * 31 + y * 17) % 256 if see_through else 255)
+            )
+    return bytes(created)
 
 
 @pytest.mark.parametrize(
@@ -28,5 +30,5 @@ def pixels(width: int, height: int, *, see_through: bool) -> bytes:
 def test_thumbhashes_match_the_reference(
     width: int, height: int, see_through: bool, expected: str
 ) -> None:
-    made = thumbhash(width, height, pixels(width, height, see_through=see_through))
-    assert base64.b64encode(made).decode() == expected
+    created = thumbhash(width, height, pixels(width, height, see_through=see_through))
+    assert base64.b64encode(created).decode() == expected

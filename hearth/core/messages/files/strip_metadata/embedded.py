@@ -45,21 +45,21 @@ def tiff_edits(data: FileData) -> Iterator[Edit]:
 def edits(data: FileData) -> Iterator[Edit]:
     """Clean a non-TIFF raw photo, or a Photoshop, AVI, FLV or WMV file."""
     yield from block_edits(data)
-    for found in _COORDINATES.finditer(data, 0, TAG_BYTES):
-        yield found.start(), found.end(), re.sub(rb"\d", b"0", found[0])
+    for match in _COORDINATES.finditer(data, 0, TAG_BYTES):
+        yield match.start(), match.end(), re.sub(rb"\d", b"0", match[0])
 
 
 def block_edits(data: FileData) -> Iterator[Edit]:
     """Clean Exif, IPTC and XMP blocks, wherever they are."""
     for pattern in _EXIF:
-        for found in pattern.finditer(data):
-            yield from directory_edits(data, found.end())
-    for found in _IPTC.finditer(data):
-        yield found.end(), found.end() + int.from_bytes(found[1]), b""
-    at, closing = 0, b"</x:xmpmeta>"
-    while (start := data.find(b"<x:xmpmeta", at)) >= 0 and (at := data.find(closing, start)) >= 0:
-        at += len(closing)
-        yield start, at, b" " * (at - start)
+        for match in pattern.finditer(data):
+            yield from directory_edits(data, match.end())
+    for match in _IPTC.finditer(data):
+        yield match.end(), match.end() + int.from_bytes(match[1]), b""
+    pos, closing = 0, b"</x:xmpmeta>"
+    while (start := data.find(b"<x:xmpmeta", pos)) >= 0 and (pos := data.find(closing, start)) >= 0:
+        pos += len(closing)
+        yield start, pos, b" " * (pos - start)
 
 
 def directory_edits(data: FileData, base: int, *, is_gps: bool = False) -> Iterator[Edit]:
@@ -97,7 +97,7 @@ def directory_edits(data: FileData, base: int, *, is_gps: bool = False) -> Itera
                 yield value, value + unit * count, b""
             elif tag == _GPS or tag in _NESTED:
                 starts = range(value, value + unit * min(count, 64), unit)
-                pending += [(number(at, unit), tag == _GPS) for at in starts]
+                pending += [(number(pos, unit), tag == _GPS) for pos in starts]
         if is_gps:
             yield base + offset, end, b""
         else:

@@ -90,9 +90,9 @@ def _child_edits(data: FileData, parent: _Box, base: int, depth: int) -> Iterato
         elif name == b"uuid":
             yield from _uuid_edits(data, box, is_top=depth == 0)
         elif name == b"gps ":  # The index of a dashcam's positions, which lie between the frames.
-            for at, size in _iter_table(data, box, 8, ">II"):
-                if data[at + 4 : at + 12] == b"freeGPS ":
-                    yield at + 8, at + size, b""
+            for pos, size in _iter_table(data, box, 8, ">II"):
+                if data[pos + 4 : pos + 12] == b"freeGPS ":
+                    yield pos + 8, pos + size, b""
         elif name == b"meta" or name in _REMOVED:
             yield from box.to_padding()
 
@@ -148,10 +148,10 @@ def _iter_samples(data: FileData, track: _Box, base: int) -> Iterator[tuple[int,
     sizes = repeat((fixed,), len(data) // fixed) if fixed else _iter_table(data, size_box, 12, ">I")
     counts, count = {first: count for first, count, _ in _iter_table(data, runs, 8, ">III")}, 0
     for number, (offset,) in enumerate(_iter_table(data, chunks, 8, ">I" if narrow else ">Q"), 1):
-        count, at = counts.get(number, count), min(base + offset, len(data))
+        count, pos = counts.get(number, count), min(base + offset, len(data))
         for (size,) in islice(sizes, count):
-            yield at, at + size
-            at += size
+            yield pos, pos + size
+            pos += size
 
 
 def _iter_table(data: FileData, box: _Box, skip: int, row: str) -> Iterator[tuple[int, ...]]:
@@ -161,13 +161,13 @@ def _iter_table(data: FileData, box: _Box, skip: int, row: str) -> Iterator[tupl
 
 def _metadata_items(data: FileData, start: int, end: int) -> Iterator[Edit]:
     """Yield where the metadata items of a `meta` box have their data."""
-    inside = {name: (at, after) for name, _, at, after in _iter_boxes(data, start, end)}
+    inside = {name: (pos, after) for name, _, pos, after in _iter_boxes(data, start, end)}
     if b"iinf" not in inside or b"iloc" not in inside:
         raise MalformedFileError
-    at, after = inside[b"iinf"]
-    wide = data[at] > 0
+    pos, after = inside[b"iinf"]
+    wide = data[pos] > 0
     replacements: dict[int, bytes] = {}
-    for name, _, info, _ in _iter_boxes(data, at + (8 if wide else 6), after):
+    for name, _, info, _ in _iter_boxes(data, pos + (8 if wide else 6), after):
         if name == b"infe" and data[info] >= 2:
             id_bytes = 2 if data[info] == 2 else 4
             kind = data[info + 6 + id_bytes : info + 10 + id_bytes]

@@ -19,16 +19,16 @@ MAX_DEPTH = 3
 
 def edits(data: FileData, start: int = 0, end: int | None = None, depth: int = 0) -> list[Edit]:
     """Turn the private elements into padding."""
-    found: list[Edit] = []
+    result: list[Edit] = []
     checksums: list[Edit] = []
-    for id, at, inside, after in _iter_elements(data, start, len(data) if end is None else end):
+    for id, pos, inside, after in _iter_elements(data, start, len(data) if end is None else end):
         if id in (_SEGMENT, _INFO, _TAGS, _TAG) and depth < MAX_DEPTH:
-            found += edits(data, inside, after, depth + 1)
+            result += edits(data, inside, after, depth + 1)
         elif id == _DATE or (id == _SIMPLE_TAG and _PRIVATE.search(data, inside, after)):
-            found.append(_void(at, after))
+            result.append(_void(pos, after))
         elif id == _CRC:
-            checksums.append(_void(at, after))
-    return found + checksums if found else []
+            checksums.append(_void(pos, after))
+    return result + checksums if result else []
 
 
 def _void(start: int, end: int) -> Edit:

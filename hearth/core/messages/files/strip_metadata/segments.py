@@ -67,19 +67,19 @@ def stripped_parts(type: str, data: FileData) -> list[memoryview | bytes]:
 
 def _png_segments(data: FileData) -> Iterator[Segment]:
     yield 0, 8, KEEP
-    at = 8
+    pos = 8
     while True:
-        end = at + 12 + int.from_bytes(data[at : at + 4])
-        name = data[at + 4 : at + 8]
+        end = pos + 12 + int.from_bytes(data[pos : pos + 4])
+        name = data[pos + 4 : pos + 8]
         if not name.isalpha():
             raise MalformedFileError
         if name == b"eXIf":
-            yield at, end, _png_chunk(_minimal_exif(data[at + 8 : end - 4]))
+            yield pos, end, _png_chunk(_minimal_exif(data[pos + 8 : end - 4]))
         elif name == b"IDAT":
-            yield at, end, PIXELS
+            yield pos, end, PIXELS
         else:
-            yield at, end, KEEP if name in _PNG_KEPT else DROP
-        at = end
+            yield pos, end, KEEP if name in _PNG_KEPT else DROP
+        pos = end
         if name == b"IEND":
             return
 
@@ -87,40 +87,40 @@ def _png_segments(data: FileData) -> Iterator[Segment]:
 def _png_chunk(exif: bytes) -> bytes:
     if not exif:
         return b""
-    named = b"eXIf" + exif
-    return len(exif).to_bytes(4) + named + zlib.crc32(named).to_bytes(4)
+    typed_payload = b"eXIf" + exif
+    return len(exif).to_bytes(4) + typed_payload + zlib.crc32(typed_payload).to_bytes(4)
 
 
 def _jpeg_segments(data: FileData) -> Iterator[Segment]:
     yield 0, 2, KEEP
-    at = 2
+    pos = 2
     while True:
-        at = data.find(b"\xff", at)
-        if at < 0 or at + 4 > len(data):
+        pos = data.find(b"\xff", pos)
+        if pos < 0 or pos + 4 > len(data):
             break
-        marker = data[at + 1]
+        marker = data[pos + 1]
         if marker == 0xD9:
             break
-        end = at + 2 + int.from_bytes(data[at + 2 : at + 4])
-        if marker in (0x00, 0xFF) or end < at + 4:  # padding, or a corrupt segment
-            at += 1
+        end = pos + 2 + int.from_bytes(data[pos + 2 : pos + 4])
+        if marker in (0x00, 0xFF) or end < pos + 4:  # padding, or a corrupt segment
+            pos += 1
             continue
         if end > len(data):
             break
         if marker == 0xDA:
             end = _scan_end(data, end)
-            yield at, end, PIXELS
-        elif marker == 0xE1 and data[at + 4 : at + 10] == b"Exif\0\0":
-            yield at, end, _jpeg_exif_segment(_minimal_exif(data[at + 10 : end]))
+            yield pos, end, PIXELS
+        elif marker == 0xE1 and data[pos + 4 : pos + 10] == b"Exif\0\0":
+            yield pos, end, _jpeg_exif_segment(_minimal_exif(data[pos + 10 : end]))
         else:
             yield (
-                at,
+                pos,
                 end,
-                KEEP if _is_essential_jpeg_segment(marker, data[at + 4 : at + 16]) else DROP,
+                KEEP if _is_essential_jpeg_segment(marker, data[pos + 4 : pos + 16]) else DROP,
             )
-        at = end
+        pos = end
     # If the photo is cut short, decoders need the end marker to show the part that is there.
-    yield at, at, b"\xff\xd9"
+    yield pos, pos, b"\xff\xd9"
 
 
 def _jpeg_exif_segment(exif: bytes) -> bytes:
@@ -149,20 +149,20 @@ def _scan_end(data: FileData, at: int) -> int:
 
 
 def _gif_segments(data: FileData) -> Iterator[Segment]:
-    at = 13 + _color_table_size(data[10])
-    yield 0, at, KEEP
-    while (found := _GIF_BLOCK.search(data, at)) is not None:
-        start, kind = found.start(), found[0]
+    pos = 13 + _color_table_size(data[10])
+    yield 0, pos, KEEP
+    while (match := _GIF_BLOCK.search(data, pos)) is not None:
+        start, kind = match.start(), match[0]
         if kind == b"\x3b":
             yield start, start + 1, KEEP
             return
         if kind == b"\x2c":
-            at = _blocks_end(data, start + 11 + _color_table_size(data[start + 9]))
-            yield start, at, PIXELS
+            pos = _blocks_end(data, start + 11 + _color_table_size(data[start + 9]))
+            yield start, pos, PIXELS
         else:
-            at = _blocks_end(data, start + 2)
+            pos = _blocks_end(data, start + 2)
             loops = data[start + 1] == 0xFF and data[start + 3 : start + 14] in _GIF_LOOPS
-            yield start, at, KEEP if loops or data[start + 1] == 0xF9 else DROP
+            yield start, pos, KEEP if loops or data[start + 1] == 0xF9 else DROP
 
 
 _GIF_BLOCK = re.compile(rb"[\x21\x2c\x3b]")
@@ -185,25 +185,25 @@ def _webp_segments(data: FileData) -> Iterator[Segment]:
     end = min(8 + int.from_bytes(data[4:8], "little"), len(data))
     chunks: list[tuple[int, int, bytes]] = []
     exif = b""
-    at = 12
-    while at + 8 <= end:
-        name = data[at : at + 4]
-        length = int.from_bytes(data[at + 4 : at + 8], "little")
-        after = at + 8 + length
+    pos = 12
+    while pos + 8 <= end:
+        name = data[pos : pos + 4]
+        length = int.from_bytes(data[pos + 4 : pos + 8], "little")
+        after = pos + 8 + length
         if name == b"EXIF":
-            exif = _webp_chunk(_minimal_exif(data[at + 8 : after].removeprefix(b"Exif\0\0")))
+            exif = _webp_chunk(_minimal_exif(data[pos + 8 : after].removeprefix(b"Exif\0\0")))
         elif name in _WEBP_KEPT:
-            chunks.append((at, after, name))
-        at = after + length % 2
-    size = 4 + len(exif) + sum(after - at + (after - at) % 2 for at, after, _ in chunks)
+            chunks.append((pos, after, name))
+        pos = after + length % 2
+    size = 4 + len(exif) + sum(after - pos + (after - pos) % 2 for pos, after, _ in chunks)
     yield 0, 12, b"RIFF" + size.to_bytes(4, "little") + b"WEBP"
-    for at, after, name in chunks:
+    for pos, after, name in chunks:
         if name == b"VP8X":
             # Bits 3 and 2 of the flags announce Exif and XMP.
-            flags = data[at + 8] & ~0x0C | (0x08 if exif else 0)
-            yield at, after, data[at : at + 8] + bytes([flags]) + data[at + 9 : after]
+            flags = data[pos + 8] & ~0x0C | (0x08 if exif else 0)
+            yield pos, after, data[pos : pos + 8] + bytes([flags]) + data[pos + 9 : after]
         else:
-            yield at, after, PIXELS if name in (b"VP8 ", b"VP8L", b"ANMF") else KEEP
+            yield pos, after, PIXELS if name in (b"VP8 ", b"VP8L", b"ANMF") else KEEP
         if after % 2 and after <= end:
             yield after, after + 1, b"\0"
     yield end, len(data), exif
@@ -234,9 +234,9 @@ def _orientation(tiff: bytes) -> int:
     if order is None:
         return 1
     try:
-        (at,) = struct.unpack_from(f"{order}I", tiff, 4)
-        (count,) = struct.unpack_from(f"{order}H", tiff, at)
-        for entry in range(at + 2, at + 2 + 12 * count, 12):
+        (pos,) = struct.unpack_from(f"{order}I", tiff, 4)
+        (count,) = struct.unpack_from(f"{order}H", tiff, pos)
+        for entry in range(pos + 2, pos + 2 + 12 * count, 12):
             tag, _, _, value = struct.unpack_from(f"{order}HHIH", tiff, entry)
             if tag == _ORIENTATION:
                 return value if 1 <= value <= 8 else 1
