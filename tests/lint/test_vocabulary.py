@@ -60,9 +60,11 @@ def test_names_use_standard_terms(folder: str) -> None:
         # Parsing is slow, so skip the files that cannot match.
         text = source.lower()
         can_match = any(word.lower() in text for word in PREFERRED_TERMS | PREFERRED_PREFIXES)
-        for name in sorted({path, *(defined_names(source) if can_match else ())}):
-            if (preferred := preferred_term(name)) and (path, name) not in ALLOWED:
-                problems.append(f"{path}: rename {name} (use {preferred})")
+        problems.extend(
+            f"{path}: rename {name} (use {preferred})"
+            for name in sorted({path, *(defined_names(source) if can_match else ())})
+            if (preferred := preferred_term(name)) and (path, name) not in ALLOWED
+        )
     assert not problems, "\n".join(problems)
 
 

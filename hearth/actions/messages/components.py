@@ -1,4 +1,4 @@
-"""Who may send components, and what select menus offer in a channel."""
+"""Permission to send components, and the choices that select menus offer in a channel."""
 
 from collections.abc import Mapping
 

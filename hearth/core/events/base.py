@@ -50,7 +50,7 @@ KNOWN_INTENTS = (1 << 28) - 1
 PRIVILEGED_INTENTS = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
 
 AudienceKind = Literal["guild", "channel", "messages", "user", "place"]
-"""Who receives an event: a guild's members, a channel's viewers or readers, or one user.
+"""The audience of an event: a guild's members, a channel's viewers or readers, or one user.
 
 "place" means the event's channel, or the guild if its `channel_id` is 0.
 """

@@ -70,7 +70,7 @@ class ClosedChannelObject(Struct):
 
 
 class PreflightObject(Struct, kw_only=True):
-    """What an import will include and skip, and what it will cost."""
+    """A preview of an import: included and skipped items, and the estimated cost."""
 
     counts: ImportCounts
     exact: bool
@@ -125,7 +125,7 @@ class ImportList(Struct):
 
 
 class ImportUndoPreview(Struct, kw_only=True):
-    """What users have added since the import. An undo deletes it too."""
+    """Content that users have added since the import. An undo deletes it too."""
 
     members: int
     """Members besides the owner."""

@@ -40,7 +40,7 @@ class Alert(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class AlertText(Struct, frozen=True, gc=False):
-    """What happened, and what to do about it."""
+    """The problem and its remedy."""
 
     text: str
     remedy: str

@@ -1,4 +1,4 @@
-"""Who may stay in a voice channel, speak, listen and stream.
+"""Permissions to stay in a voice channel, speak, listen and stream.
 
 See Discord's "Permissions", "Voice resource" and "Stage instance".
 """

@@ -61,7 +61,7 @@ ERROR_DELAY_S = 1.0
 
 
 class FailoverGap(Struct, frozen=True):
-    """What a worker missed while it had no leader."""
+    """The changes that a worker missed while it had no leader."""
 
     complete: bool
     """Whether the worker gets every commit of the current leader."""

@@ -66,7 +66,7 @@ _SIGNALS = {*_STOP_SIGNALS, signal.SIGCHLD, signal.SIGHUP, restart.RECOVERY_SIGN
 
 
 class Worker(Struct):
-    """What a child process receives from the supervisor."""
+    """The resources that a child process receives from the supervisor."""
 
     slot: int
     """A worker shares its slot with its replacement during a rolling restart."""

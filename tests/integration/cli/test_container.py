@@ -1,4 +1,4 @@
-"""What a container needs from the server: a health check, and a setup link that works."""
+"""Running in a container: the health check and the setup link."""
 
 import os
 import signal

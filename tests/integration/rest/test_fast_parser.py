@@ -166,7 +166,7 @@ async def test_a_message_is_stored_if_its_client_leaves(guild_env: GuildEnv) -> 
 # The connection
 
 
-class Door:
+class ParserServer:
     """An `HttpServer` in this process. Its answers name the path and the way that they took."""
 
     def __init__(self) -> None:
@@ -205,8 +205,8 @@ class Door:
 
 
 @pytest.fixture
-async def parser_server() -> AsyncIterator[Door]:
-    created = Door()
+async def parser_server() -> AsyncIterator[ParserServer]:
+    created = ParserServer()
     await created.listener.open()
     yield created
     for writer in created.writers:
@@ -220,7 +220,9 @@ async def said(reader: asyncio.StreamReader) -> list[str]:
     return json.loads((await response(reader))[2])
 
 
-async def test_an_unusual_request_gives_the_connection_to_aiohttp(parser_server: Door) -> None:
+async def test_an_unusual_request_gives_the_connection_to_aiohttp(
+    parser_server: ParserServer,
+) -> None:
     reader, writer = await parser_server.ask("/api/1")
     assert await said(reader) == ["ordinary", "/api/1", ""]
     data = request("POST", "/api/2", b"[1]")
@@ -232,7 +234,9 @@ async def test_an_unusual_request_gives_the_connection_to_aiohttp(parser_server:
     assert parser_server.http.limiter.by_key == {"127.0.0.1": 1}
 
 
-async def send_to_aiohttp(parser_server: Door, writer: asyncio.StreamWriter, data: bytes) -> None:
+async def send_to_aiohttp(
+    parser_server: ParserServer, writer: asyncio.StreamWriter, data: bytes
+) -> None:
     """Send data and wait until the server has read it, so that later data arrives separately."""
     (handler,) = parser_server.http.connections
     handler._received_at = 0.0
@@ -249,7 +253,7 @@ async def load_page(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) 
         assert await said(reader) == ["aiohttp", "/api/streak", ""]
 
 
-async def test_api_calls_return_to_the_fast_path_after_a_page(parser_server: Door) -> None:
+async def test_api_calls_return_to_the_fast_path_after_a_page(parser_server: ParserServer) -> None:
     reader, writer = await parser_server.ask("/api/1")
     await said(reader)
     for _ in range(3):
@@ -279,7 +283,7 @@ SMUGGLED = request("GET", "/api/smuggled")
     ids=["header", "body", "chunk"],
 )
 async def test_part_of_a_request_never_takes_the_fast_path(
-    parser_server: Door, outer: bytes
+    parser_server: ParserServer, outer: bytes
 ) -> None:
     reader, writer = await parser_server.ask("/api/1")
     await said(reader)
@@ -292,7 +296,7 @@ async def test_part_of_a_request_never_takes_the_fast_path(
 
 @pytest.mark.parametrize(("count", "way"), [(1, "ordinary"), (3, "aiohttp")])
 async def test_early_requests_wait_for_their_turn(
-    parser_server: Door, count: int, way: str
+    parser_server: ParserServer, count: int, way: str
 ) -> None:
     parser_server.may_answer.clear()
     reader, writer = await parser_server.ask("/api/first")
@@ -306,7 +310,7 @@ async def test_early_requests_wait_for_their_turn(
         assert await said(reader) == [way, f"/api/{n}", ""]
 
 
-async def test_no_call_runs_while_an_answer_is_unread(parser_server: Door) -> None:
+async def test_no_call_runs_while_an_answer_is_unread(parser_server: ParserServer) -> None:
     reader, writer = await parser_server.ask("/api/big")
     writer.write(request("GET", "/api/next"))
     (caller,) = parser_server.http.fast_connections
@@ -316,14 +320,14 @@ async def test_no_call_runs_while_an_answer_is_unread(parser_server: Door) -> No
     assert await said(reader) == ["ordinary", "/api/next", ""]
 
 
-async def test_a_client_that_reads_nothing_is_cut(parser_server: Door) -> None:
+async def test_a_client_that_reads_nothing_is_cut(parser_server: ParserServer) -> None:
     await parser_server.ask("/api/big")
     await wait_until(lambda: parser_server.http.sweep() or not parser_server.http.fast_connections)
     assert parser_server.http.slow == 1
 
 
 async def test_a_connection_is_closed_after_idling_but_not_during_a_call(
-    parser_server: Door,
+    parser_server: ParserServer,
 ) -> None:
     parser_server.may_answer.clear()
     reader, _ = await parser_server.ask("/api/1")
@@ -337,14 +341,14 @@ async def test_a_connection_is_closed_after_idling_but_not_during_a_call(
     assert await reader.read() == b""
 
 
-async def test_half_a_later_head_is_cut(parser_server: Door) -> None:
+async def test_half_a_later_head_is_cut(parser_server: ParserServer) -> None:
     reader, writer = await parser_server.ask("/api/1")
     await said(reader)
     writer.write(b"GET /api")
     await wait_until(lambda: parser_server.http.sweep() or parser_server.http.slow)
 
 
-async def test_the_last_answer_ends_the_connection(parser_server: Door) -> None:
+async def test_the_last_answer_ends_the_connection(parser_server: ParserServer) -> None:
     reader, _ = await parser_server.ask("/api/last")
     assert (await response(reader))[1]["Connection"] == "close"
     assert await reader.read() == b""
@@ -352,7 +356,7 @@ async def test_the_last_answer_ends_the_connection(parser_server: Door) -> None:
 
 @pytest.mark.parametrize("ends_in_time", [True, False])
 async def test_a_server_that_stops_waits_for_its_calls(
-    parser_server: Door, ends_in_time: bool
+    parser_server: ParserServer, ends_in_time: bool
 ) -> None:
     parser_server.may_answer.clear()
     reader, _ = await parser_server.ask("/api/1")
@@ -367,7 +371,7 @@ async def test_a_server_that_stops_waits_for_its_calls(
 
 
 async def test_a_server_that_stops_waits_for_a_call_whose_client_has_left(
-    parser_server: Door,
+    parser_server: ParserServer,
 ) -> None:
     parser_server.may_answer.clear()
     _, writer = await parser_server.ask("/api/1")
@@ -380,7 +384,9 @@ async def test_a_server_that_stops_waits_for_a_call_whose_client_has_left(
     assert call.result() is None
 
 
-async def test_a_server_that_stops_waits_until_a_long_answer_is_read(parser_server: Door) -> None:
+async def test_a_server_that_stops_waits_until_a_long_answer_is_read(
+    parser_server: ParserServer,
+) -> None:
     reader, _ = await parser_server.ask("/api/big")
     stopping = asyncio.create_task(parser_server.http.shutdown(30))
     assert not (await asyncio.wait([stopping], timeout=0.1))[0]

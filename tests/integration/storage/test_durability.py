@@ -153,11 +153,11 @@ def server(tmp_path: Path) -> Iterator[Server]:
     assert "Traceback" not in running.log.read_text()
 
 
-House = tuple[int, list[Client]]
+GuildSetup = tuple[int, list[Client]]
 
 
 @pytest.fixture
-async def app(server: Server) -> AsyncIterator[House]:
+async def app(server: Server) -> AsyncIterator[GuildSetup]:
     """Create a guild with a channel and several clients. The first client owns the guild."""
     posters = [server.create_user(f"poster{i}") for i in range(POSTERS)]
     guild, channel = server.guild("Den", posters[0].name)
@@ -169,7 +169,9 @@ async def app(server: Server) -> AsyncIterator[House]:
 
 
 @pytest.mark.timeout(36_000 if SOAK else 300)
-async def test_confirmed_messages_survive_crashes_under_load(server: Server, app: House) -> None:
+async def test_confirmed_messages_survive_crashes_under_load(
+    server: Server, app: GuildSetup
+) -> None:
     """In each round: put load on the server, kill it, restart it, send again, and compare the
     history.
     """
@@ -200,7 +202,7 @@ async def test_confirmed_messages_survive_crashes_under_load(server: Server, app
     assert ledger.known >= ROUNDS
 
 
-async def test_nonces_are_known_after_every_restart(server: Server, app: House) -> None:
+async def test_nonces_are_known_after_every_restart(server: Server, app: GuildSetup) -> None:
     channel, (ann, bob, _) = app
     path = f"/channels/{channel}/messages"
     body = {"content": "once", "nonce": "n", "enforce_nonce": True}
@@ -217,7 +219,7 @@ async def test_nonces_are_known_after_every_restart(server: Server, app: House) 
 
 
 async def test_simultaneous_requests_with_one_nonce_create_one_message(
-    server: Server, app: House
+    server: Server, app: GuildSetup
 ) -> None:
     """Repeated requests that overtake each other create one message and one event."""
     channel, (ann, bob, cat) = app
@@ -289,7 +291,7 @@ async def test_a_nonce_is_kept_for_ten_minutes(tmp_path: Path) -> None:
 
 
 @pytest.fixture
-async def stopped(server: Server, app: House) -> tuple[Server, int, int]:
+async def stopped(server: Server, app: GuildSetup) -> tuple[Server, int, int]:
     """Return a stopped server with a guild and one message, with the IDs of channel and message."""
     channel, (ann, *_) = app
     message = await ann.post(f"/channels/{channel}/messages", {"content": "hello"})
@@ -303,7 +305,9 @@ def _check(data: Path) -> tuple[int, str]:
     return done.returncode, done.stdout + done.stderr
 
 
-async def test_check_names_a_damaged_record(stopped: tuple[Server, int, int], app: House) -> None:
+async def test_check_names_a_damaged_record(
+    stopped: tuple[Server, int, int], app: GuildSetup
+) -> None:
     ann = app[1][0]
     server, channel, message = stopped
     assert _check(server.data) == (0, "All is well.\n")

@@ -1,4 +1,4 @@
-"""What each error of a database means, and when it becomes an alert."""
+"""Classification of database errors, and the alerts that they raise."""
 
 import sqlite3
 

@@ -59,7 +59,7 @@ SubmittedParts = Annotated[list[SubmittedPart], Meta(max_length=5)]
 
 
 class AvailableChoices(Struct, kw_only=True):
-    """What a member can select in a channel.
+    """The choices that a member can select in a channel.
 
     `channel_type` returns a channel's type, or None if the member cannot view it. `files` maps each
     upload's `id` in the request to its attachment ID.

@@ -504,7 +504,7 @@ class RequestedLists(Struct):
 
 
 class SentRows(Struct):
-    """What a list's subscribers have received: their windows, and each window's rows."""
+    """The state last sent to the subscribers: their windows, and each window's rows."""
 
     subscribers: dict[Windows, list[Any]]
     rows: dict[Window, list[ListRow]]
