@@ -109,8 +109,8 @@ class MaintenanceService:
 
     async def generate_backup_key(self) -> tuple[str, str]:
         age = await asyncio.to_thread(import_module, "hearth.store.backups.age")
-        private_key = age.new_private_key()
-        return private_key, age.public_key_of(private_key)
+        private_key = age.generate_private_key()
+        return private_key, age.derive_public_key(private_key)
 
     def _certificate_state(self) -> CertificateState:
         tls, https = self._live.config.tls, self.https
