@@ -2,6 +2,7 @@
 
 run.py [--quick] [--year] [--rounds N] [SCENARIO …]   without names: all; --list shows the names
 run.py --note KEY TEXT                                explain what limits a result that misses
+run.py --render                                       regenerate RESULTS.md and its chart
 
 With --year, the server also holds a year of data, and the results are stored separately: their keys
 begin with "year.", also for --note.
@@ -18,7 +19,7 @@ from pathlib import Path
 # A script starts with its own directory on the path, but `perf` and `tests` are one level up.
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from perf.support import harness, seed, year_dataset
+from perf.support import harness, report, seed, year_dataset
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import ALIASES, SCENARIOS, Scale
 from tests.support.paths import ROOT
@@ -38,6 +39,7 @@ def main() -> int:
     parser.add_argument("--rounds", type=int, default=0)
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--note", nargs=2, metavar=("KEY", "TEXT"))
+    parser.add_argument("--render", action="store_true", help="only regenerate RESULTS.md")
     args = parser.parse_args()
     load_scenarios()
     if args.list:
@@ -45,7 +47,8 @@ def main() -> int:
         return 0
     if args.note:
         harness.annotate(*args.note)
-        harness.render()
+    if args.note or args.render:
+        report.write()
         return 0
     names = [ALIASES.get(name, name) for name in args.scenarios]
     unknown = [name for name in names if name not in SCENARIOS]
@@ -80,7 +83,7 @@ def main() -> int:
                     rounds=scale.rounds,
                     detail=figure.detail,
                 )
-                harness.render()
+                report.write()
     return failed
 
 

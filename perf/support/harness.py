@@ -19,13 +19,11 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 
-from perf.support.metrics import METRICS, MetricLabel
 from tests.support.paths import ROOT
 
 PERF = ROOT / "perf"
 BUILD = PERF / ".build"
 RESULTS = PERF / "results.json"
-RESULTS_PAGE = PERF / "RESULTS.md"
 
 CORES = sorted(os.sched_getaffinity(0))
 SERVER_CORE, LOAD_CORE = CORES[0], CORES[-1]
@@ -296,7 +294,7 @@ def load_results() -> dict[str, Any]:
 
 
 def record(name: str, **fields: object) -> None:
-    """Store one result and write RESULTS.md. An earlier note stays."""
+    """Store one result, keeping its existing note."""
     rows = load_results()
     old = rows.get(name, {})
     rows[name] = {"note": old.get("note", ""), **fields}
@@ -309,64 +307,6 @@ def annotate(name: str, note: str) -> None:
         raise BenchmarkError(f"{name} has no result to put a note on")
     rows[name]["note"] = note
     RESULTS.write_text(json.dumps(rows, indent=1, ensure_ascii=False) + "\n")
-
-
-def render() -> None:
-    """Write RESULTS.md from results.json."""
-    rows = load_results()
-    plain = [name for name in METRICS if name in rows and not name.startswith("year.")]
-    lived = [f"year.{name}" for name in METRICS if f"year.{name}" in rows]
-    lived += [name for name in METRICS if name in rows and name.startswith("year.")]
-    dates = sorted({rows[name]["date"] for name in (*plain, *lived)})
-    out = [
-        "# Results",
-        "",
-        "`make bench` writes this page, and [README.md](README.md) explains each scenario.",
-        "A value is the median of interleaved rounds, with the range in brackets. The unit × is a",
-        "ratio to the peer that the measure names, in the same run. **Bold** values miss the goal.",
-        "A goal in brackets is the one after that.",
-        "",
-        *_table(rows, plain),
-        "",
-        "## With a year of data",
-        "",
-        "The server also holds 1,000,000 messages and 10,000 files of 200 people.",
-        "",
-        *_table(rows, lived),
-        "",
-        f"Measured from {dates[0]} to {dates[-1]} on {'; '.join(_machines(rows, plain + lived))}.",
-    ]
-    limits = {_name(name): rows[name]["note"] for name in (*lived, *plain) if rows[name]["note"]}
-    if limits:
-        out += ["", "## Limits today", "", "| Figure | Limit |", "| --- | --- |"]
-        out += [f"| {name.scenario}: {name.measure} | {note} |" for name, note in limits.items()]
-    RESULTS_PAGE.write_text("\n".join(out) + "\n")
-
-
-def _name(key: str) -> MetricLabel:
-    return METRICS.get(key) or METRICS[key.removeprefix("year.")]
-
-
-def _machines(rows: dict[str, Any], names: list[str]) -> list[str]:
-    return sorted({rows[name]["machine"] for name in names})
-
-
-def _table(rows: dict[str, Any], names: list[str]) -> list[str]:
-    out = [
-        "| Area | Scenario | Measure | Unit | Value | Goal | Command |",
-        "| --- | --- | --- | --- | --- | --- | --- |",
-    ]
-    for key in names:
-        row, name = rows[key], _name(key)
-        value = row["result"].partition("; ")[0]
-        value = f"**{value}**" if row["met"] is False else value
-        command = row["command"].removeprefix("python perf/run.py ")
-        command = f"'{command}'" if " " in command else command
-        out.append(
-            f"| {name.area} | {name.scenario} | {name.measure} | {name.unit} | {value} "
-            f"| {row['goal']} | `make bench ARGS={command}` |"
-        )
-    return out
 
 
 def progress(text: str) -> None:
