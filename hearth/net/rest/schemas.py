@@ -132,7 +132,7 @@ def _required(struct: type[Struct], form: bool) -> Iterator[str]:
     """Return the required keys. In responses, these are all that cannot be unset."""
     omitted = form or struct.__struct_config__.omit_defaults
     for field in fields(struct):
-        can_be_unset = UnsetType in get_args(field.type)
+        can_be_unset = field.default is UNSET or UnsetType in get_args(field.type)
         if field.required or not (omitted or can_be_unset):
             yield field.encode_name
 
