@@ -1,6 +1,9 @@
-"""Compatibility entry point: a pre-0.1.0 server starts this module until it is restarted."""
+"""Compatibility entry point: a pre-0.1.0 server starts this module until it is restarted.
 
-from hearth.server.imports.reader_process import main
+That server exchanges pickles of its own classes with the reader, so this version cannot serve it.
+"""
+
+import sys
 
 if __name__ == "__main__":
-    main()
+    sys.exit("Hearth was updated while it was running. Restart it, then resume the import.")
