@@ -173,6 +173,18 @@ def test_archives_that_zipfile_rejects_are_still_read(tmp_path: Path) -> None:
             assert (contents(archive), archive.losses) == ({name: b"1"}, [])
 
 
+def test_one_bad_name_does_not_hide_the_files_of_a_streamed_zip(tmp_path: Path) -> None:
+    class Pipe(io.BytesIO):
+        def seek(self, *_):
+            raise OSError
+
+    with zipfile.ZipFile(pipe := Pipe(), "w") as writer:
+        for name in ("a", "é", "z"):
+            writer.writestr(zipfile.ZipInfo(name), b"1")
+    with opened(tmp_path, pipe.getvalue().replace("é".encode(), b"\x82s")) as archive:
+        assert (contents(archive), archive.losses) == (dict.fromkeys(("a", "és", "z"), b"1"), [])
+
+
 def test_a_bad_checksum_is_reported_after_the_whole_content(tmp_path: Path) -> None:
     content, received = FILES["Export/Café/a.bin"], bytearray()
     data = bytearray(zipped({"a": content}))
