@@ -172,18 +172,19 @@ def test_only_known_code_stores_bytes_as_they_are():
     root = ROOT / "hearth"
     found = {
         file.relative_to(root).as_posix()
-        for layer in ("actions", "net", "world", "server", "commands")
+        for layer in ("actions", "net", "runtime", "server", "commands")
         for file in (root / layer).rglob("*.py")
         if "blobs.put(" in (source := file.read_text())
         or (
             "assets import" in source
             and any(
-                isinstance(n, ast.alias) and n.name == "keep" for n in ast.walk(ast.parse(source))
+                isinstance(n, ast.alias) and n.name == "store_blob"
+                for n in ast.walk(ast.parse(source))
             )
         )
     }
     assert found == {
-        "actions/messages/files/assets.py",  # Defines `keep`.
+        "actions/messages/files/assets.py",  # Defines `store_blob`.
         "actions/messages/expressions/emojis.py",  # Moves the emojis of early versions unchanged.
         "actions/voice/soundboard.py",  # MP3, Ogg and WAV only.
         "actions/webhooks/avatars.py",  # A smaller copy of a cleaned image.
