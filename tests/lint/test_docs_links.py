@@ -60,16 +60,13 @@ def test_the_site_menu_has_every_page() -> None:
     nav = tomllib.loads((ROOT / "zensical.toml").read_text())["project"]["nav"]
     menu = list(shown(nav))
     assert len(menu) == len({*menu})
-    pages = {*DOCS.rglob("*.md")} - {*DOCS.glob("decisions/[0-9]*.md")}
-    assert {DOCS / page for page in menu} == pages
+    assert {DOCS / page for page in menu} == {*DOCS.rglob("*.md")}
 
 
-def test_the_index_of_decisions_is_complete() -> None:
-    decisions = DOCS / "decisions"
-    pages = {page.name for page in decisions.glob("[0-9]*.md")}
-    assert pages == {*links(decisions / "index.md")}
-    for page in pages:
-        assert re.fullmatch(r"\d{4}-[a-z0-9-]+\.md", page)
+def test_the_design_index_lists_every_page() -> None:
+    design = DOCS / "develop" / "design"
+    pages = {page.name for page in design.glob("*.md")} - {"index.md"}
+    assert pages == {link for link in links(design / "index.md") if "/" not in link}
 
 
 def test_links_are_recognized() -> None:

@@ -1,4 +1,4 @@
-// Moves the main gateway away from a machine that hangs (decision 0120). Only calls load this file.
+// Moves the main gateway away from a machine that hangs (docs/develop/design/voice.md). Only calls load this file.
 import { GATEWAY_FORM } from "../core/early.ts";
 import type { Connection } from "./socket.ts";
 

@@ -1,4 +1,4 @@
-// The direct connection to the other person of a private call. It exists beside the one to the server (decision 0032).
+// The direct connection to the other person of a private call. It exists beside the one to the server (docs/develop/design/voice.md).
 import { type Carried, Counting } from "./counting.ts";
 import { EVERY_MS, Handover, type Output } from "./handover.ts";
 import { DIRECT } from "./hearing.ts";

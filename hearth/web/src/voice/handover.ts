@@ -1,5 +1,5 @@
 // Decides when a private call uses the direct connection, and when the server's. Sound and video change over one by
-// one, each after it has arrived directly (decision 0032). This is a pure state machine.
+// one, each after it has arrived directly (docs/develop/design/voice.md). This is a pure state machine.
 
 export type Output =
   /** Tell the other person what arrives directly. */
