@@ -30,7 +30,7 @@ CONCURRENCY = 500
 class StubRuntime:
     """The parts of a runtime that sending needs."""
 
-    class settings:  # noqa: N801 - an attribute of World
+    class settings:  # noqa: N801 - an attribute of Runtime
         key = bytes(32)
         origin = "https://chat.example.org"
 
