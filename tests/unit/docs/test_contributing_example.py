@@ -66,7 +66,7 @@ def test_a_declared_function_has_a_route_validation_and_docs() -> None:
     assert 'id="get_weather"' in render_page(shown)
 
     row = "| `GET /guilds/{guild_id}/weather` | `get_weather` | members of the guild |"
-    assert f"{row} `MANAGE_GUILD` | 3 in 60 s | Return the weather forecast. |" in test_api.page()
+    assert f"{row} `MANAGE_GUILD` | 3 per 60 s | Return the weather forecast. |" in test_api.page()
 
 
 def test_the_example_is_not_part_of_the_api() -> None:
