@@ -38,7 +38,7 @@ function flatten(stream: TokenStream, tokens: Token[], kind?: Kind): void {
 export async function tokenize(text: string, language: Language): Promise<Token[]> {
   await import(`./grammars/${language.chunk}.ts`);
   const grammar = Prism.languages[language.grammar];
-  if (!grammar) throw new Error(`The chunk ${language.chunk} has no grammar ${language.grammar}.`);
+  if (!grammar) throw new Error(`missing grammar: ${language.chunk}/${language.grammar}`);
   const tokens: Token[] = [];
   flatten(Prism.tokenize(text, grammar), tokens);
   return tokens;
