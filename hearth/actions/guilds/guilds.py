@@ -350,7 +350,7 @@ def _new_channels(
             replace(
                 overwrite,
                 id=role_ids.get(overwrite.id, overwrite.id),
-                allow=overwrite.set_permissions & ALL_PERMISSIONS,
+                allow=overwrite.allow & ALL_PERMISSIONS,
                 deny=overwrite.deny & ALL_PERMISSIONS,
             )
             for overwrite in overwrites

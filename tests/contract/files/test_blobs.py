@@ -64,7 +64,7 @@ async def blobs(
 
 
 def in_bucket(
-    bucket: S3Bucket, path: Path, wall: FakeWallClock, recent_bytes: int = MANY
+    bucket: S3Bucket, path: Path, wall: FakeWallClock, cache_bytes: int = MANY
 ) -> S3BlobStore:
     """Return the files of a bucket that nothing refers to."""
 
@@ -75,7 +75,7 @@ def in_bucket(
         return True
 
     recent = DiskBlobStore(path / "recent", wall=wall)
-    extra: dict[str, Any] = {"wall": wall, "may_delete": may_delete, "recent_bytes": recent_bytes}
+    extra: dict[str, Any] = {"wall": wall, "may_delete": may_delete, "cache_bytes": cache_bytes}
     return S3BlobStore(bucket, recent, path, held, **extra)
 
 
