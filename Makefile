@@ -70,10 +70,9 @@ test: $(DEV) $(WEB)
 	@packaging/test-deps.sh fast
 	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n 3)
 
-# Many slow tests wait for timeouts and elections, so it takes five workers to keep two cores busy.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
-	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 5)
+	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 3)
 
 quick: $(DEV)
 	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
