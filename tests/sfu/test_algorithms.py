@@ -181,7 +181,7 @@ def test_screens_and_then_large_videos_come_first():
     assert allocate(asks, 50e6) == {1: 0, 2: 2, 3: 2}
     # Keeping a layer needs less bandwidth than switching to it.
     assert allocate([ask(1)], 710e3) == {1: 0}
-    assert allocate([ask(1, now=1)], 710e3) == {1: 1}
+    assert allocate([ask(1, current_layer=1)], 710e3) == {1: 1}
 
 
 @given(
