@@ -128,7 +128,7 @@ async def test_only_operators_get_alerts(app: AppHarness) -> None:
     await app.expect_error(UNAUTHORIZED, "put_alert", BOB, {"key": "oven", "problem": None})
     await operate(app, "remove_operator", user="bob")
     assert await shown(app) == [(BOB, [])]
-    await raise_alert(app.entry, "roof", "The roof leaks.", "Mend it.")
+    await raise_alert(app.entry, "roof", "The roof leaks.", "Fix it.")
     assert await shown(app) == []
     await app.leader.save([User(id=77, username="robot", bot=True)])
     await is_refused(app, INVALID_ACCOUNT_TYPE, "add_operator", user="robot")
@@ -139,7 +139,7 @@ async def test_only_operators_get_alerts(app: AppHarness) -> None:
 
 async def test_an_alert_is_mailed_once_and_then_weekly(app: AppHarness, box: Mailbox) -> None:
     await raise_alert(app.entry, *OVEN)
-    await raise_alert(app.entry, "roof", "The {roof} leaks.", "Mend it.")
+    await raise_alert(app.entry, "roof", "The {roof} leaks.", "Fix it.")
     (letter,) = await mailed(app, box)
     assert "The oven is cold.\n\n→ Light it." in letter
     assert "The {roof} leaks." in letter

@@ -273,10 +273,10 @@ async def test_a_device_stays_known_at_another_address(app: AppHarness, box: Mai
         ({"address": "203.0.7.7"}, 0),
         ({"address": "198.51.100.7"}, 1),
     ]
-    for more, mails in facts:
-        await log_in(app, "dan", **{**FIREFOX, **more})
+    for login_details, expected_emails in facts:
+        await log_in(app, "dan", **{**FIREFOX, **login_details})
         await wait_until(lambda: not len(app.entry.tasks))
-        assert await send_due_emails(app.leader) == mails, more
+        assert await send_due_emails(app.leader) == expected_emails, login_details
 
 
 async def test_nobody_can_flood_an_address(app: AppHarness, box: Mailbox) -> None:

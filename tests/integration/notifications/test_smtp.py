@@ -149,7 +149,7 @@ async def test_one_click_ends_digests_and_opening_the_page_does_not(server: Serv
     ann = server.create_user("ann")
     code = seal_ticket(load_secret_key(server.data), "unsubscribe", str(ann.id).encode(), bytes(16))
 
-    async def mails() -> str:
+    async def digest_frequency() -> str:
         return (await ann.get("/users/@me/notification-preferences")).body["mail"]
 
     async with aiohttp.ClientSession() as mail_program:
@@ -159,13 +159,13 @@ async def test_one_click_ends_digests_and_opening_the_page_does_not(server: Serv
         async with mail_program.get(url, headers={"Accept-Language": "de"}) as page:
             assert '<html lang="de">' in await page.text()
             assert "Diese E-Mails abbestellen?" in await page.text()
-        assert await mails() == "hourly"
+        assert await digest_frequency() == "hourly"
         async with mail_program.post(f"{url}x", data={}) as wrong:
             assert wrong.status == 404
         one_click = {"List-Unsubscribe": "One-Click"}
         async with mail_program.post(url, data=one_click) as done:
             assert (done.status, "no more of these emails" in await done.text()) == (200, True)
-    assert await mails() == "never"
+    assert await digest_frequency() == "never"
     await ann.close()
 
 
