@@ -22,6 +22,7 @@ from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
 from hearth.core.cluster.jobs import JobDispatcher
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
@@ -64,6 +65,7 @@ from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
 from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.load import LoadTracker
+from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.replica_demand import ReplicaDemand
 from hearth.runtime.settings import RuntimeSettings
 from hearth.runtime.state.activity import ActivityTracker
@@ -128,6 +130,7 @@ class Runtime:
         epoch: int = 0,
         search: SearchIndex | None = None,
         backups: BackupWriter | None = None,
+        partitions: LedPartitions | None = None,
     ) -> None:
         self.metadata = metadata
         self.log = log
@@ -135,8 +138,11 @@ class Runtime:
         self.images = images
         self.bus = bus
         self.placement = placement
-        self.is_leader = isinstance(placement, LocalPlacement)
-        """Whether this process owns every aggregate."""
+        leads_all = isinstance(placement, LocalPlacement)
+        self.is_leader = leads_all or partitions is not None
+        """Whether this process writes to the stores. Otherwise it is a worker."""
+        self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
+        self.leads = self.partitions.leads
         self.clock = clock
         self.ids = ids
         self.tasks = tasks
@@ -470,6 +476,7 @@ class Runtime:
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         entry.context = PendingAppend(aggregate, events, done)
+        entry.aggregate_id = aggregate.id
         try:
             self.log.put(entry)
         except StorageFullError as error:

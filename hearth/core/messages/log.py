@@ -68,6 +68,8 @@ class LogEntry(Struct, gc=False):
     """Whether the entry may wait briefly to share an fsync with a normal one."""
     backdated: bool = False
     """Whether a pin keeps its timestamp instead of becoming the newest."""
+    aggregate_id: int = 0
+    """The channel's guild or DM, which determines the journal. `Runtime.append` sets it."""
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
         """Return a timestamp that is unique among `pins`, because clients paginate by it."""
