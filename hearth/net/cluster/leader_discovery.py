@@ -1,10 +1,7 @@
-"""Leader discovery within a node: the agent notifies its workers of the leader's address.
-
-Workers use the same connection to pass search jobs to the agent.
-"""
+"""Leader discovery within a node: the agent tells its workers who leads each partition."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
@@ -12,12 +9,12 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.nodes import Node, NodeAddress
+from hearth.core.cluster.partitions import COORDINATOR_PARTITION, LeaseHolder, PartitionMap
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.services import connect_service
-from hearth.net.workers.connection import FrameKind, PeerClosedError, RpcConnection
+from hearth.net.workers.connection import FrameKind, RpcConnection
 from hearth.net.workers.voice_relay import listen_unix, unlink_socket
-from hearth.util.tasks import BackgroundTasks
 
 P = TypeVar("P", bound=asyncio.Protocol)
 
@@ -30,14 +27,19 @@ RETRY_DELAY_S = 0.05
 class ClusterView(Struct, frozen=True):
     """The cluster as a node's agent sees it."""
 
-    owner: NodeAddress | None = None
-    epoch: int = 0
+    partitions: PartitionMap = PartitionMap()
+    """A hint for routing. A listed leader may not have opened a partition yet, or have let go."""
+    peers: tuple[Node, ...] = ()
+    """The other nodes that gossip has not declared dead, whatever their roles."""
     cut_off: bool = False
-    """Whether this node has lost its quorum."""
-    searches: bool = False
-    """Whether the agent accepts search jobs."""
+    """Whether this node has lost both the database and most peers, so its replicas may be stale."""
     in_doubt: bool = False
-    """Whether this node is about to lose its quorum."""
+    """Whether this node is about to be cut off."""
+
+    @property
+    def coordinator(self) -> LeaseHolder | None:
+        """The leader that runs the server-wide jobs, if there is one."""
+        return self.partitions.leader_of(COORDINATOR_PARTITION)
 
 
 class WorkerLoad(Struct, frozen=True):
@@ -45,17 +47,37 @@ class WorkerLoad(Struct, frozen=True):
 
     sessions: int = 0
     lag_s: float | None = None
-    """The latest round-trip time to the leader, queued behind events. None without a leader."""
-    rules: tuple[str, str] | None = None
-    """`NodeLoad.rules`, if this worker does jobs."""
+    """The slowest leader's latest round-trip time. None while the worker cannot serve."""
+
+
+class Discovery:
+    """One process's view of the cluster, on the node `name`."""
+
+    def __init__(self, name: str, key: ClusterKey) -> None:
+        self._name, self._key = name, key
+        self.view = ClusterView()
+        self.has_view = asyncio.Event()
+        """Set with the first view."""
+        self.hooks: list[Callable[[], None]] = []
+        """Called after each new view."""
+
+    def update(self, view: ClusterView) -> None:
+        """Replace the view, and call the hooks."""
+        self.view = view
+        self.has_view.set()
+        for hook in self.hooks:
+            hook()
+
+    async def connect(self, address: NodeAddress, service: str, factory: Callable[[], P]) -> P:
+        """Open a connection to a service of any node; return its protocol. Raises OSError."""
+        return await connect_service(address, self._key, service, self._name, factory)
 
 
 class DiscoveryServer:
-    """The agent's side. It listens at `path`, and passes workers' jobs to `run_job`."""
+    """The agent's side, which listens at `path`."""
 
-    def __init__(self, path: Path, run_job: Callable[[bytes], Awaitable[bytes]]) -> None:
-        self._path, self._run_job = path, run_job
-        self._tasks = BackgroundTasks()
+    def __init__(self, path: Path) -> None:
+        self._path = path
         self._server: asyncio.Server | None = None
         self.view: ClusterView | None = None
         self.loads: dict[RpcConnection, WorkerLoad] = {}
@@ -81,35 +103,21 @@ class DiscoveryServer:
     def _on_frame(
         self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
     ) -> None:
-        if kind is FrameKind.JOB:
-            self._tasks.start(self._respond(connection, number, data), name="job")
-            return
         if connection not in self.loads and self.view is not None:
             connection.send(FrameKind.VIEW, msgspec.msgpack.encode(self.view))
         self.loads[connection] = msgspec.msgpack.decode(data, type=WorkerLoad)
-
-    async def _respond(self, connection: RpcConnection, number: int, data: bytes) -> None:
-        response = b""
-        try:
-            response = await self._run_job(data)
-        finally:
-            connection.send(FrameKind.ANSWER, response, number)
 
     def _on_close(self, connection: RpcConnection) -> None:
         self.loads.pop(connection, None)
 
 
-class DiscoveryClient:
+class DiscoveryClient(Discovery):
     """A worker's side, on the node `name`. It keeps the last view while the agent restarts."""
 
     def __init__(self, path: Path, name: str, key: ClusterKey) -> None:
-        self._path, self._name, self._key = path, name, key
+        super().__init__(name, key)
+        self._path = path
         self._wire: RpcConnection | None = None
-        self.view = ClusterView()
-        self.has_view = asyncio.Event()
-        """Set with the first view."""
-        self.hooks: list[Callable[[], None]] = []
-        """Called after each new view."""
 
     async def run(self) -> None:
         """Stay connected to the agent until canceled."""
@@ -133,21 +141,7 @@ class DiscoveryClient:
         if self._wire is not None:
             self._wire.send(FrameKind.LOAD, msgspec.msgpack.encode(load))
 
-    async def run_job(self, job: bytes) -> bytes:
-        """Return the agent's result for a job, or empty bytes."""
-        if self._wire is not None and self.view.searches:
-            with suppress(PeerClosedError):
-                return await self._wire.request(FrameKind.JOB, job)
-        return b""
-
-    async def connect(self, address: NodeAddress, service: str, factory: Callable[[], P]) -> P:
-        """Open a connection to a service of any node; return its protocol. Raises OSError."""
-        return await connect_service(address, self._key, service, self._name, factory)
-
     def _on_frame(
         self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
     ) -> None:
-        self.view = msgspec.msgpack.decode(data, type=ClusterView)
-        self.has_view.set()
-        for hook in self.hooks:
-            hook()
+        self.update(msgspec.msgpack.decode(data, type=ClusterView))

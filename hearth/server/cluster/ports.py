@@ -3,22 +3,26 @@
 from typing import Protocol
 
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.partitions import LeaseHolder
 from hearth.net.cluster.encryption import ClusterKey
+from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.services import NodeServices
-from hearth.store.sql.postgres_claim import FencingToken
 
 
 class ClusterMembership(Protocol):
     """This node's access to its peers and their shared notes. `NodeAgent` implements it."""
 
+    name: str
+    address: NodeAddress
     url: str
     key: ClusterKey
     services: NodeServices
-    leadership: FencingToken | None
-    """Set once this node is the leader."""
+    discovery: Discovery
+    """The same view that the workers get. Its hooks run on the main event loop."""
 
-    async def peer_addresses(self) -> list[NodeAddress]:
-        """Return the addresses of the other running nodes."""
+    @property
+    def holder(self) -> LeaseHolder:
+        """This process as the partition map names it. Only a leader has one."""
         ...
 
     async def wait_until_serving(self) -> None:
@@ -30,5 +34,5 @@ class ClusterMembership(Protocol):
         ...
 
     async def write_note(self, name: str, content: bytes) -> None:
-        """Store a value for all nodes. Only the leader may call this."""
+        """Store a value for all nodes. Only a leader may call this."""
         ...
