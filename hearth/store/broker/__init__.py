@@ -1,0 +1,1 @@
+"""Drivers of the broker: in memory, and in Valkey or Redis."""
