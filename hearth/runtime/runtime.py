@@ -66,6 +66,7 @@ from hearth.runtime.caches.webhooks import WebhookCache
 from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.load import LoadTracker
 from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.presence.directory import PresenceDirectory
 from hearth.runtime.replica_demand import ReplicaDemand
 from hearth.runtime.settings import RuntimeSettings
 from hearth.runtime.state.activity import ActivityTracker
@@ -184,6 +185,7 @@ class Runtime:
         self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}
+        self.presence = PresenceDirectory(self.aggregates, self.users.loaded, self.activity)
         self.null_aggregate = Aggregate(self, 0)
         """The aggregate for calls that don't belong to a guild, channel or user."""
         self.receivers: list[CommitReceiver] = []
@@ -193,6 +195,8 @@ class Runtime:
         """Called with each message log batch, before its events are published."""
         self.after_batch_hooks: list[Callable[[], None]] = []
         """Called after each message log batch."""
+        self.load_hooks: list[Callable[[Aggregate], None]] = []
+        """Called before `on_loaded`, to add derived state to the snapshot."""
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
         """Called with each newly loaded aggregate, before its first commit."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None
@@ -274,6 +278,8 @@ class Runtime:
                 aggregate.version = self._version_floor if leader is None else snapshot.n
                 aggregate.set_snapshot(snapshot)
                 self.aggregates[aggregate_id] = aggregate
+                for hook in self.load_hooks:
+                    hook(aggregate)
                 self.on_loaded(aggregate)
             for commit in self._buffered.pop(aggregate_id):
                 if leader is None or commit.version > aggregate.version:

@@ -394,7 +394,7 @@ class Notifier:
             kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in to_notify]
             location = to_notify[0][0].guild_id, channel_id
             at_ms = self.grouper.next_allowed_ms(user_id, location, kinds)
-        return_ms = int(self.runtime.activity.remaining_grace_s(user_id) * 1000)
+        return_ms = int(self.runtime.presence.remaining_grace_s(user_id) * 1000)
         wait_ms = max(at_ms - now_ms, return_ms)
         if wait_ms > 0:
             self._defer(batch, user_id, due, wait_ms)

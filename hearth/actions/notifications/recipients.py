@@ -92,8 +92,7 @@ class RecipientCache:
 
     def is_offline(self, user_id: int) -> bool:
         """Return whether a user has no connected client. This check is cheap."""
-        aggregate = self._runtime.aggregates.get(user_id)
-        return aggregate is None or not aggregate.presences
+        return not self._runtime.presence.sessions(user_id)
 
     def is_active(self, user_id: int) -> bool:
         """Return whether a user is using a client."""
@@ -111,14 +110,13 @@ class RecipientCache:
     ) -> NotificationRecipient:
         """Return a loaded user's current state for a guild or DM."""
         runtime, settings = self._runtime, self.get_settings(user_id)
-        aggregate = runtime.aggregates.get(user_id)
-        presences = () if aggregate is None else aggregate.presences
+        presences = runtime.presence.sessions(user_id)
         active_ms, do_not_disturb = 0, settings.do_not_disturb
         if presences:
             do_not_disturb = any(presence.put.status == "dnd" for presence in presences)
-            last = runtime.activity.active_at.get(user_id)
+            last = runtime.presence.active_at(user_id)
             idle = all(presence.put.afk or presence.put.status == "idle" for presence in presences)
-            if last is not None and not idle and user_id not in runtime.activity.disconnected_at:
+            if last is not None and not idle:
                 active_ms = runtime.wall_ms() - int((runtime.clock.now() - last) * 1000)
         return NotificationRecipient(
             user_id=user_id,

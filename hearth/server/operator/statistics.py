@@ -148,11 +148,8 @@ class StatisticsCollector:
 
 def _count_users(runtime: Runtime) -> tuple[int, int]:
     """Return the number of users who are connected to any worker, and of those in voice."""
-    online = in_voice = 0
-    for key, aggregate in runtime.aggregates.items():
+    in_voice = 0
+    for aggregate in runtime.aggregates.values():
         if aggregate.snapshot is not None:
             in_voice += len(aggregate.snapshot.voice_states)
-        elif aggregate.presences:
-            user = runtime.cached_user(key)
-            online += user is None or not user.bot
-    return online, in_voice
+    return runtime.presence.count_people(), in_voice
