@@ -12,6 +12,7 @@ from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissi
 from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelete, EphemeralUpdate
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog
+from hearth.core.cluster.invalidations import StandingChange, TokenRotation
 from hearth.core.community.models import (
     InviteTargets,
     JoinRequest,
@@ -87,7 +88,7 @@ from hearth.core.threads.snapshots import (
 )
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
-from hearth.core.users.events import FriendPresence
+from hearth.core.users.events import AuthSessionChange, FriendPresence
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.presence import Presence, intern_presence
 from hearth.core.users.relationships import Relationship, UserNote
@@ -113,6 +114,8 @@ class AggregateLoaded(Struct, frozen=True, gc=False, array_like=True):
 
 Entity = (
     AggregateLoaded
+    | StandingChange
+    | TokenRotation
     | Guild
     | Channel
     | ThreadMember
@@ -275,6 +278,34 @@ class Commit(Struct, gc=False):
                     return True
         return False
 
+    def changes_user(self, user: User) -> bool:
+        """Return whether a saved user is a change, as opposed to a copy for a guild's replicas."""
+        return not self.version or self.aggregate_id == user.id
+
+
+_BROADCAST_TYPES = frozenset({Application, Relationship, StoredSettings, StandingChange})
+
+
+def broadcast_part(commit: Commit) -> Commit | None:
+    """Return the cache invalidations that every other process of a cluster needs, if any."""
+    if commit.is_presence or not (commit.save or commit.delete):
+        return None
+    save = [
+        entity
+        for entity in commit.save
+        if type(entity) in _BROADCAST_TYPES
+        or (type(entity) is User and commit.changes_user(entity))
+        # A login's token is unversioned, and in no cache yet. Others may have been paused.
+        or (type(entity) is Token and commit.version)
+    ]
+    save += [
+        TokenRotation(event.user, event.before, event.after)
+        for event in commit.events
+        if type(event) is AuthSessionChange
+    ]
+    delete = [e for e in commit.delete if type(e) in _BROADCAST_TYPES or type(e) is Token]
+    return Commit(0, 0, 0, save, delete) if save or delete else None
+
 
 SNAPSHOT_TABLES: dict[type[Any], tuple[str, str]] = {
     Channel: ("channels", "id"),
@@ -360,6 +391,8 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
             table("scheduled_events").pop(entity.id, None)
         elif isinstance(entity, Presence):
             _apply_presence(before, entity)
+        elif isinstance(entity, User):  # The table is the user cache, which decides on updates.
+            before.users.setdefault(entity.id, entity)
         elif (location := SNAPSHOT_TABLES.get(type(entity))) is not None and not _is_thread(entity):
             table(location[0])[getattr(entity, location[1])] = entity
             if isinstance(entity, Recipient):

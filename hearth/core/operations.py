@@ -12,6 +12,9 @@ from hearth.core.rate_limits import Rate, RateLimitStatus
 
 Handler = Callable[..., Awaitable[Any]]
 
+Affinity = Callable[[Any, Any, Any], Awaitable[int | None]]
+"""Takes the runtime, path parameters and body. Returns the aggregate that a call will need."""
+
 MAX_BODY_BYTES = 1 << 20
 """Default maximum size of a request body without its files, in bytes."""
 
@@ -117,6 +120,8 @@ class Operation(Struct, frozen=True, kw_only=True):
     oauth: str = ""
     quiet: bool = False
     anywhere: bool = False
+    any_leader: bool = False
+    affinity: Affinity | None = None
     text_type: str = "text/plain"
 
     @property
@@ -152,6 +157,8 @@ def operation(
     oauth: str = "",
     quiet: bool = False,
     anywhere: bool = False,
+    any_leader: bool = False,
+    affinity: Affinity | None = None,
     text_type: str = "text/plain",
 ) -> Callable[[Handler], Handler]:
     """Declare the function below as an operation.
@@ -172,6 +179,10 @@ def operation(
     With `anywhere`, any worker may run the operation on its copy of the aggregate. Such an
     operation changes nothing. It reads only the snapshot, users, SQL, and the methods of the log
     that `net/cluster/remote_log.py` has.
+
+    In a cluster, the coordinator runs the operations that have no aggregate. With `any_leader`,
+    every leader can, so the handler must not rely on a lock or on state in memory. Workers spread
+    such calls by client address, or send them to the leader of the aggregate that `affinity` finds.
     """
     if not path and not name:
         raise ValueError("an operation without a path needs a name")
@@ -207,6 +218,8 @@ def operation(
             oauth=oauth,
             quiet=quiet,
             anywhere=anywhere,
+            any_leader=any_leader or affinity is not None,
+            affinity=affinity,
             text_type=text_type,
         )
         return handler

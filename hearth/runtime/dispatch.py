@@ -11,16 +11,19 @@ operation gets the same checks in the same order:
 6. Enforce sanctions such as timeouts and blocks.
 7. Run the handler, and roll back its partial work if it raises `ApiError`.
 
-These steps run in the leader. A worker reads the request and forwards it there over RPC, unless
-the operation is a read that the worker can serve from its own replica.
+These steps run in the aggregate's leader. Any other process reads the request and forwards it there
+over RPC, unless the operation is a read that a worker can serve from its own replica.
 """
 
+import asyncio
+import zlib
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any, cast
 
-from msgspec import Struct
+from msgspec import Raw, Struct
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, ApiError
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
@@ -38,6 +41,7 @@ from hearth.core.unsupported_params import reject_unsupported_params
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.moderation.sanctions import enforce_sanctions
 from hearth.runtime.rate_limits import count_call
+from hearth.runtime.results import decode_value
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
@@ -86,7 +90,8 @@ async def dispatch(
     """Run `operation` on behalf of `caller`. The first failed check raises `ApiError`.
 
     `params` holds the path parameters. Internal callers pass a decoded `body` and `query`. The
-    HTTP server passes `read` instead, which defers reading the request until it is needed.
+    HTTP server passes `read` instead, which defers reading the request until it is needed. It may
+    get the result as encoded JSON. Internal callers always get the handler's return type.
     """
     if caller.bearer is not None:
         _check_oauth_scope(operation, caller.bearer)
@@ -100,10 +105,44 @@ async def dispatch(
         raise
     content = RequestContent(body=body, query=query, reason=reason, uploads=uploads)
     call = _Call(runtime, operation, caller, params, aggregate_id, content)
+    if operation.any_leader:
+        if runtime.is_leader:
+            return await _dispatch_in_leader(call, read)
+        aggregate_id = _spread(call)
     leader = runtime.placement.leader_for(aggregate_id)
-    if leader is None:
+    if leader is not None:
+        result = await _dispatch_in_worker(call, leader, read)
+        if read is None and isinstance(result.value, Raw):
+            result.value = decode_value(operation, result.value)
+        return result
+    running, partition = runtime.partitions.calls, partition_of(aggregate_id)
+    running[partition] += 1
+    try:
         return await _dispatch_in_leader(call, read)
-    return await _dispatch_in_worker(call, leader, read)
+    finally:
+        running[partition] -= 1
+
+
+async def dispatch_to_all(
+    runtime: Runtime, operation: Operation, caller: Principal, params: Params, body: Any = None
+) -> list[Any]:
+    """Run an internal `any_leader` operation in every leader, and return their values.
+
+    If one fails, its error is raised after all have finished. A partition that moves meanwhile can
+    be seen twice or not at all.
+    """
+    assert operation.any_leader
+    call = _Call(runtime, operation, caller, params, 0, RequestContent(body=body))
+    calls = [
+        _dispatch_in_leader(call, None) if leader is None else _forward(call, leader)
+        for leader in runtime.placement.leaders()
+    ]
+    values: list[Any] = []
+    for result in await asyncio.gather(*calls, return_exceptions=True):
+        if isinstance(result, BaseException):
+            raise result
+        values.append(result.value)
+    return values
 
 
 async def charge_rate_limit(
@@ -172,19 +211,29 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
     state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
     try:
         async with state.lock:
+            call.runtime.require_led(aggregate)
             version = aggregate.version
+            # A handover waits for the holder, or the next leader would grant the same lock.
+            writes, partition = call.runtime.partitions.writes, partition_of(aggregate.id)
+            writes[partition] += 1
             try:
                 return await _run(call, aggregate, scope)
             finally:
+                writes[partition] -= 1
                 # Any commit can cost a member the permission to stay in a voice channel.
-                if aggregate.version != version:
+                if aggregate.version != version and call.runtime.leads(aggregate.id):
                     reconcile_voice_states(call.runtime, aggregate)
     finally:
         state.calls -= 1
         aggregate.release_if_idle()
 
 
-# In a worker
+# In a worker, or in the leader of other aggregates
+
+
+def _spread(call: _Call) -> int:
+    """Return a routing key that keeps each client, and so its rate limits, on one leader."""
+    return call.caller.user_id or zlib.crc32(str(call.params.get("address", "")).encode())
 
 
 async def _dispatch_in_worker(
@@ -196,7 +245,14 @@ async def _dispatch_in_worker(
         except ApiError as exc:
             exc.rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
             raise
-    if not call.operation.anywhere:
+    runtime, affinity = call.runtime, call.operation.affinity
+    if (
+        affinity is not None
+        and len(runtime.placement.leaders()) > 1
+        and (aggregate_id := await affinity(runtime, call.params, call.content.body))
+    ):
+        leader = runtime.placement.leader_for(aggregate_id) or leader
+    if not call.operation.anywhere or runtime.is_leader:
         return await _forward(call, leader)
     result = await _run_on_replica(call, leader)
     if result is None:

@@ -9,6 +9,18 @@ from hearth.core.cluster.partitions import (
     PartitionGrant,
     partition_of,
 )
+from hearth.core.errors import SHUTTING_DOWN, ApiError
+
+
+class NotLeaderError(ApiError):
+    """This process tried to change an aggregate that it does not lead. Nothing was written.
+
+    Work that outlasts a handover ends this way. At any other time it is a bug.
+    """
+
+    def __init__(self, aggregate_id: int) -> None:
+        super().__init__(SHUTTING_DOWN, {"retry_after": 1}, {"Retry-After": "1"})
+        self.args = (f"this process does not lead aggregate {aggregate_id}",)
 
 
 class LedPartitions:
@@ -25,6 +37,12 @@ class LedPartitions:
         """The epoch of each partition that this process may change."""
         self.draining: set[int] = set()
         """Partitions that accept no more calls from other processes."""
+        self.calls = [0] * PARTITIONS
+        """How many calls are running, by partition."""
+        self.writes = [0] * PARTITIONS
+        """How many commits, log entries and lock holders are unfinished, by partition."""
+        self.rejected_writes = 0
+        """How often `NotLeaderError` was raised."""
         self.acquiring: list[Callable[[Sequence[PartitionGrant]], Awaitable[None]]] = []
         """Hooks that recover from the previous leader, before anything is served."""
         self.acquired: list[Callable[[Set[int]], None]] = []
@@ -46,6 +64,11 @@ class LedPartitions:
     def leads(self, aggregate_id: int) -> bool:
         """Return whether this process may change an aggregate."""
         return partition_of(aggregate_id) in self.epochs
+
+    def reject(self, aggregate_id: int) -> NotLeaderError:
+        """Count a change that this process may not make, and return its error."""
+        self.rejected_writes += 1
+        return NotLeaderError(aggregate_id)
 
     async def acquire(self, grants: Sequence[PartitionGrant]) -> None:
         """Start leading partitions whose journals are open."""

@@ -1,8 +1,11 @@
 """The runtime: a process's in-memory state, and the only ways to change it.
 
-State is partitioned into aggregates: one per guild, DM and user. The leader process loads them from
-the metadata store and makes all changes. Workers hold read-only replicas. A change is stored first,
-and then travels as a `Commit` over the bus to `Runtime.receive`, in the leader and workers alike.
+State is divided into aggregates: one per guild, DM and user. An aggregate's leader loads it from
+the metadata store and makes all its changes. Workers hold read-only replicas. A change is stored
+first, and then travels as a `Commit` over the bus to `Runtime.receive`, in leader and workers.
+
+A cluster has many leaders. Each keeps only the aggregates that it leads. It reads the others
+through throwaway copies, and changes them through `dispatch`.
 
 Choose the write method by where the data lives:
 
@@ -11,22 +14,23 @@ Choose the write method by where the data lives:
 - `save`: in SQL and in the caches, such as a token.
 - `write`: only in SQL.
 - `publish`: only in memory, such as a presence.
+- `notify_user`: nowhere. It only sends an event, from any leader.
 """
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
 
 from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
 from hearth.core.cluster.jobs import JobDispatcher
-from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
-from hearth.core.guilds.models import Guild
+from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.events import MessageAck
 from hearth.core.messages.files.attachments import (
@@ -59,7 +63,7 @@ from hearth.runtime.caches.archived_threads import ArchivedThreadCache
 from hearth.runtime.caches.commands import CommandListCache
 from hearth.runtime.caches.read_states import ReadStateBuffer
 from hearth.runtime.caches.relationships import RelationshipCache
-from hearth.runtime.caches.sanctions import SanctionCache
+from hearth.runtime.caches.sanctions import SanctionCache, standing_changes
 from hearth.runtime.caches.tokens import TokenCache
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
@@ -104,6 +108,7 @@ class PendingAppend(Struct, gc=False):
     """Context that `Runtime.append` attaches to a log entry for `Runtime.on_batch_written`."""
 
     aggregate: Aggregate
+    epoch: int
     events: tuple[Event, ...]
     done: asyncio.Future[None]
 
@@ -128,7 +133,6 @@ class Runtime:
         ids: SnowflakeGenerator,
         tasks: BackgroundTasks,
         settings: RuntimeSettings | None = None,
-        epoch: int = 0,
         search: SearchIndex | None = None,
         backups: BackupWriter | None = None,
         partitions: LedPartitions | None = None,
@@ -142,13 +146,14 @@ class Runtime:
         leads_all = isinstance(placement, LocalPlacement)
         self.is_leader = leads_all or partitions is not None
         """Whether this process writes to the stores. Otherwise it is a worker."""
+        self.has_peers = partitions is not None
+        """Whether this process is a leader in a cluster, where there can be others."""
         self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
         self.leads = self.partitions.leads
         self.clock = clock
         self.ids = ids
         self.tasks = tasks
         self.settings = settings or RuntimeSettings()
-        self.epoch = epoch
         self.counters = PersistentCounters()
         self.job_dispatcher = JobDispatcher()
         self.load = LoadTracker()
@@ -162,7 +167,7 @@ class Runtime:
         self.command_lists = CommandListCache()
         self.read_states = ReadStateBuffer(metadata, tasks)
         self.relationships = RelationshipCache(metadata)
-        self.sanctions = SanctionCache(metadata, cached=self.is_leader)
+        self.sanctions = SanctionCache(metadata, self.partitions, cached=self.is_leader)
         self.webhooks = WebhookCache(metadata, tasks)
 
         # Feature state (runtime/state). A new lock or queue belongs in its feature's class.
@@ -223,16 +228,21 @@ class Runtime:
 
     # Aggregates
 
-    async def load_aggregate(self, aggregate_id: int) -> Aggregate:
+    async def load_aggregate(
+        self, aggregate_id: int, *, members: Collection[int] | None = None
+    ) -> Aggregate:
         """Return a guild's or DM's aggregate, loading it if necessary.
 
-        In a follower, this is a replica that tracks the leader's commits. An unknown ID yields an
-        uncached aggregate without a snapshot.
+        In a worker, this is a replica that tracks the leader's commits. If another leader has the
+        aggregate, it is a throwaway copy that has at least `members` (by default, all of them). An
+        unknown ID yields an uncached aggregate without a snapshot.
         """
         # Look the aggregate up again after each await: a missed commit may have dropped it.
         while True:
             aggregate = self.aggregates.get(aggregate_id)
             if aggregate is None:
+                if self.has_peers and not self.leads(aggregate_id):
+                    return await self._fetch_copy(aggregate_id, members)
                 loaded = await asyncio.shield(self._start_loading(aggregate_id))
                 if loaded.snapshot is None:
                     return loaded
@@ -242,11 +252,34 @@ class Runtime:
                 aggregate.used_at = self.clock.now()
                 return aggregate
 
+    async def _fetch_copy(self, aggregate_id: int, members: Collection[int] | None) -> Aggregate:
+        copy = Aggregate(self, aggregate_id)
+        if not aggregate_id:
+            return copy
+        leader = self.placement.leader_for(aggregate_id)
+        if leader is None:
+            raise self.partitions.reject(aggregate_id)
+        if (snapshot := await leader.snapshot(aggregate_id, members)) is not None:
+            copy.version = snapshot.n
+            copy.set_snapshot(self._share_users(snapshot))
+        return copy
+
+    def _share_users(self, snapshot: Snapshot) -> Snapshot:
+        """Give a snapshot the process's user table, so each user is in memory only once."""
+        self.users.add(snapshot.users.values())
+        snapshot.users = self.users.loaded
+        return snapshot
+
     async def load_aggregates(self, aggregate_ids: Iterable[int]) -> None:
-        """Load aggregates concurrently, so their SQL queries and RPC frames are batched."""
+        """Load aggregates concurrently, so their SQL queries and RPC frames are batched.
+
+        A leader skips those of other leaders, because it would not keep them.
+        """
         missing = [
             aggregate_id
-            for aggregate_id in aggregate_ids
+            for aggregate_id in (
+                filter(self.leads, aggregate_ids) if self.has_peers else aggregate_ids
+            )
             if aggregate_id not in self.aggregates
             or self.aggregates[aggregate_id].version == UNCONFIRMED
         ]
@@ -264,19 +297,24 @@ class Runtime:
 
     async def _load(self, aggregate_id: int) -> Aggregate:
         try:
-            leader = self.placement.leader_for(aggregate_id)
+            leader = None if self.is_leader else self.placement.leader_for(aggregate_id)
+            epochs, partition = self.partitions.epochs, partition_of(aggregate_id)
+            epoch = epochs.get(partition)
             self._buffered[aggregate_id] = []
             if leader is None:
                 snapshot = await self.metadata.load_snapshot(aggregate_id)
+                if snapshot is not None and self.has_peers and partition in epochs:
+                    channel_ids = [*snapshot.channels, *snapshot.threads]
+                    await self.log.open_aggregate(aggregate_id, channel_ids)
             else:
                 snapshot = await leader.snapshot(aggregate_id)
             aggregate = Aggregate(self, aggregate_id)
             if snapshot is not None:
-                # All snapshots share one user table, so each user is in memory only once.
-                self.users.loaded.update(snapshot.users)
-                snapshot.users = self.users.loaded
                 aggregate.version = self._version_floor if leader is None else snapshot.n
-                aggregate.set_snapshot(snapshot)
+                aggregate.set_snapshot(self._share_users(snapshot))
+                if self.has_peers and (epoch is None or epochs.get(partition) != epoch):
+                    self.log.close_aggregate(aggregate_id)
+                    return aggregate  # The partition moved meanwhile, so the caller starts over.
                 self.aggregates[aggregate_id] = aggregate
                 for hook in self.load_hooks:
                     hook(aggregate)
@@ -290,10 +328,12 @@ class Runtime:
             del self._loading[aggregate_id]
 
     def user_aggregate(self, user_id: int) -> Aggregate:
-        """Return a user's aggregate, which has no snapshot."""
+        """Return a user's aggregate, which has no snapshot. Another leader's user gets a blank."""
         aggregate = self.aggregates.get(user_id)
         if aggregate is None:
-            aggregate = self.aggregates[user_id] = Aggregate(self, user_id)
+            aggregate = Aggregate(self, user_id)
+            if not self.has_peers or self.leads(user_id):
+                self.aggregates[user_id] = aggregate
         return aggregate
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
@@ -337,12 +377,18 @@ class Runtime:
             and not (aggregate.snapshot and aggregate.snapshot.voice_states)
             and not in_use(aggregate_id)
         ]
-        for aggregate_id in idle:
-            evicted = self.aggregates.pop(aggregate_id)
-            self._version_floor = max(self._version_floor, evicted.version)
+        self.evict(idle)
         self.null_aggregate.prune(now)
         self.replica_demand.reset()
         return len(idle)
+
+    def evict(self, aggregate_ids: Iterable[int]) -> None:
+        """Remove loaded aggregates from memory."""
+        for aggregate_id in aggregate_ids:
+            evicted = self.aggregates.pop(aggregate_id)
+            self._version_floor = max(self._version_floor, evicted.version)
+            if self.has_peers and evicted.snapshot is not None:
+                self.log.close_aggregate(aggregate_id)
 
     # Users and attachments for responses and events
 
@@ -386,6 +432,17 @@ class Runtime:
 
     # Writes. docs/develop/architecture.md compares these methods.
 
+    def require_led(self, aggregate: Aggregate) -> int:
+        """Return the epoch in which this process leads an aggregate, or raise `NotLeaderError`."""
+        if not self.has_peers:
+            return 0
+        epoch = self.partitions.epochs.get(partition_of(aggregate.id))
+        # A throwaway copy, or an object from an earlier epoch, would fork the aggregate's history.
+        is_current = aggregate.snapshot is None or self.aggregates.get(aggregate.id) is aggregate
+        if epoch is None or not is_current:
+            raise self.partitions.reject(aggregate.id)
+        return epoch
+
     async def commit(
         self,
         aggregate: Aggregate,
@@ -405,16 +462,20 @@ class Runtime:
             raise RuntimeError("a commit needs the lock of its aggregate")
         if self._commits_ended:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
+        epoch, partition = self.require_led(aggregate), partition_of(aggregate.id)
+        self.partitions.writes[partition] += 1
 
         async def store_and_publish() -> ApiError | None:
             try:
                 await self.write([*save, *store_only], delete)
             except ApiError as exc:
                 return exc  # Raising would log an expected error as a failed task.
+            finally:
+                self.partitions.writes[partition] -= 1
             removed = [*delete, *hide]
             all_saved = with_capped_bots(aggregate.snapshot, save, removed)
             all_events = with_left_threads(aggregate.snapshot, removed, events)
-            self.publish(aggregate, all_saved, removed, all_events)
+            self._publish(aggregate, epoch, all_saved, removed, all_events)
             return None
 
         # Even if the caller is canceled, memory must end up matching the database.
@@ -439,16 +500,19 @@ class Runtime:
             raise error.to_api_error() from error
         finally:
             self.sanctions.invalidate((*save, *delete))
+            if self.has_peers and (changes := standing_changes((*save, *delete))):
+                self.bus.publish(Commit(0, 0, 0, changes))
 
     async def save(
         self, entities: Sequence[Entity], *, aggregate_id: int = 0, delete: Sequence[Entity] = ()
     ) -> None:
         """Store accounts, tokens or a new guild, and update every process's caches.
 
-        The objects must not be in a snapshot yet. Sends no events and needs no lock.
+        The objects must not be in a snapshot yet. Sends no events and needs no lock. The commit is
+        unversioned, so any leader may save a new guild or DM.
         """
         await self.write(entities, delete)
-        self.bus.publish(Commit(aggregate_id, self.epoch, 0, entities, delete))
+        self.bus.publish(Commit(aggregate_id, 0, 0, entities, delete))
 
     def publish(
         self,
@@ -461,8 +525,25 @@ class Runtime:
 
         Use this for changes that are already stored, or are transient, such as presences.
         """
-        version = aggregate.version + 1
-        self.bus.publish(Commit(aggregate.id, self.epoch, version, save, delete, events))
+        epoch = self.require_led(aggregate) if aggregate.id else 0
+        self._publish(aggregate, epoch, save, delete, events)
+
+    def _publish(
+        self,
+        aggregate: Aggregate,
+        epoch: int,
+        save: Sequence[Entity],
+        delete: Sequence[Entity],
+        events: Sequence[Event],
+    ) -> None:
+        version = aggregate.version + 1 if aggregate.id else 0
+        self.bus.publish(Commit(aggregate.id, epoch, version, save, delete, events))
+
+    def notify_user(self, event: Event) -> None:
+        """Send an event whose audience is one user, whichever process leads that user."""
+        user_id = event.user_id
+        aggregate = self.user_aggregate(user_id) if self.leads(user_id) else self.null_aggregate
+        self.publish(aggregate, events=[event])
 
     # Writing to the message log
 
@@ -481,7 +562,7 @@ class Runtime:
         entry (see `EntryKind`), and with `ApiError` if the disk is full.
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        entry.context = PendingAppend(aggregate, events, done)
+        entry.context = PendingAppend(aggregate, self.require_led(aggregate), events, done)
         entry.aggregate_id = aggregate.id
         try:
             self.log.put(entry)
@@ -489,6 +570,8 @@ class Runtime:
             raise error.to_api_error() from error
         if not entry.low_priority:
             self.pending_appends += 1
+        if self.has_peers:
+            self.partitions.writes[partition_of(aggregate.id)] += 1
         return done
 
     def on_batch_written(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
@@ -496,6 +579,8 @@ class Runtime:
         for entry, _ in results:
             if not entry.low_priority:
                 self.pending_appends -= 1
+            if self.has_peers:
+                self.partitions.writes[partition_of(entry.aggregate_id)] -= 1
         for before_batch in self.before_batch_hooks:
             before_batch(results)
         # Schedule the callers of a larger batch first, so their responses don't wait for the whole
@@ -508,7 +593,7 @@ class Runtime:
                 pending = entry.context
                 assert isinstance(pending, PendingAppend)
                 if error is None and pending.events:
-                    self.publish(pending.aggregate, events=pending.events)
+                    self._publish(pending.aggregate, pending.epoch, (), (), pending.events)
             if not respond_first:
                 _resolve_futures(results)
         finally:  # Workers receive no commits until these hooks have ended the batch.
@@ -518,9 +603,12 @@ class Runtime:
     # Read states
 
     def acknowledge(self, ack: MessageAck) -> None:
-        """Publish a user's read position to their sessions, and store it within two seconds."""
+        """Publish a user's read position to their sessions, and store it within two seconds.
+
+        Call it in the channel's leader, which orders and buffers that channel's read states.
+        """
         self.read_states.set(ack.user, ack.channel, ack.message_id, rewind=ack.manual)
-        self.publish(self.user_aggregate(ack.user), events=[ack])
+        self.notify_user(ack)
 
     async def delete_read_state(self, user_id: int, channel_id: int) -> None:
         """Delete a user's read state for a channel."""
@@ -544,6 +632,7 @@ class Runtime:
         if (commit.save or commit.delete) and not commit.is_presence:
             for cache in (self.users, self.tokens, self.applications, self.relationships):
                 cache.apply_commit(commit)
+            self.sanctions.apply_commit(commit)
 
         aggregate = self.aggregates.get(commit.aggregate_id)
         if aggregate is None:
@@ -551,7 +640,7 @@ class Runtime:
         elif (
             buffered is None
             and aggregate.snapshot is not None  # A user's aggregate has nothing that can go stale.
-            and self.placement.leader_for(aggregate.id) is not None
+            and not self.is_leader
         ):
             self._apply_to_replica(aggregate, commit)
         else:
@@ -562,6 +651,7 @@ class Runtime:
         self.tokens.clear()
         self.applications.clear()
         self.relationships.clear()
+        self.sanctions.clear()
 
     def _apply_to_replica(self, replica: Aggregate, commit: Commit) -> None:
         expected = replica.version + 1
@@ -593,8 +683,8 @@ class Runtime:
             aggregate.mark_cache_stale()
         if commit.delete and any(isinstance(entity, Guild) for entity in commit.delete):
             # Calls that are queued on the lock still hold this object, and must find it empty.
+            self.evict([aggregate.id])
             aggregate.snapshot = aggregate.visibility = None
-            del self.aggregates[aggregate.id]
         elif aggregate.snapshot is not None and (commit.save or commit.delete):
             rebuild = not commit.is_presence and commit.changes_visibility
             aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)

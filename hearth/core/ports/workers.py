@@ -4,7 +4,7 @@ The leader owns every aggregate (`LocalPlacement`). Tests also run the same rule
 runtime.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Protocol
 
 from msgspec import Struct
@@ -65,8 +65,10 @@ class RpcClient(Protocol):
         """Charge the rate limit for a call served or rejected locally. Can raise a 429."""
         ...
 
-    async def snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return the leader's current snapshot of a guild."""
+    async def snapshot(
+        self, aggregate_id: int, members: Collection[int] | None = None
+    ) -> Snapshot | None:
+        """Return the leader's current snapshot. With `members`, it may omit all other members."""
         ...
 
 
@@ -79,6 +81,10 @@ class Placement(Protocol):
         """
         ...
 
+    def leaders(self) -> Sequence[RpcClient | None]:
+        """Return a client for each leader. None stands for this process."""
+        ...
+
 
 class LocalPlacement:
     """The placement of a single process, which owns every aggregate."""
@@ -86,3 +92,7 @@ class LocalPlacement:
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         """Return None, because every aggregate is local."""
         return None
+
+    def leaders(self) -> Sequence[RpcClient | None]:
+        """Return only this process."""
+        return (None,)

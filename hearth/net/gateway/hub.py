@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from hearth.core.bots.commands.events import CommandIndexUpdate
+from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit
 from hearth.core.events.base import Event
 from hearth.core.guilds.events import (
@@ -375,11 +376,11 @@ class Hub:
 
     def _apply_token_changes(self, commit: Commit) -> None:
         """Update the sessions of rotated tokens, and close those of revoked ones."""
-        for event in commit.events:
-            if isinstance(event, AuthSessionChange):
-                for session in self.by_user.get(event.user, ()):
-                    if session.token == event.before:
-                        session.token = event.after
+        for change in (*commit.events, *commit.save):
+            if isinstance(change, AuthSessionChange | TokenRotation):
+                for session in self.by_user.get(change.user, ()):
+                    if session.token == change.before:
+                        session.token = change.after
         for entity in commit.delete:
             if isinstance(entity, Token):
                 for pending in self.pending_sessions.for_user(entity.user_id):

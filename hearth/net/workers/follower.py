@@ -279,6 +279,10 @@ class LeaderClient:
 
     # `Placement` and `RpcClient` implementation
 
+    def leaders(self) -> Sequence["LeaderClient"]:
+        """Return this client, because one machine has one leader."""
+        return (self,)
+
     def leader_for(self, aggregate_id: int) -> "LeaderClient":
         """Return this follower, because every aggregate is remote."""
         return self
@@ -329,7 +333,9 @@ class LeaderClient:
         )
         return rpc.decode_result(name, response).limit
 
-    async def snapshot(self, aggregate_id: int) -> Snapshot | None:
+    async def snapshot(
+        self, aggregate_id: int, members: Collection[int] | None = None
+    ) -> Snapshot | None:
         """Return the leader's snapshot of an aggregate, and follow the aggregate."""
         return rpc.decode_snapshot(
             await self._request(FrameKind.SNAPSHOT, aggregate_id.to_bytes(8))

@@ -4,12 +4,14 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
-from hearth.core.commits import Entity
+from hearth.core.cluster.invalidations import StandingChange
+from hearth.core.commits import Commit, Entity
 from hearth.core.community.models import WelcomeSettings
 from hearth.core.guilds.members import Departure
 from hearth.core.notifications.email.models import EmailAddress
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.auth.models import DELETED, SUSPENDED, Account
+from hearth.runtime.partitions import LedPartitions
 
 MAX_ENTRIES = 65_536
 """Maximum cached results per query."""
@@ -17,13 +19,27 @@ MAX_ENTRIES = 65_536
 T = TypeVar("T")
 
 
-class SanctionCache:
-    """Queries about a user's standing, cached only in the process that sees every write."""
+def standing_changes(written: Iterable[Entity]) -> list[StandingChange]:
+    """Return what other leaders must learn about a write."""
+    return [
+        StandingChange(entity.user_id, entity.disabled if isinstance(entity, Account) else None)
+        for entity in written
+        if isinstance(entity, Account | EmailAddress)
+    ]
 
-    def __init__(self, metadata: MetadataStore, *, cached: bool) -> None:
+
+class SanctionCache:
+    """Queries about a user's standing, cached only in processes that learn of every write.
+
+    All leaders learn of changes to accounts. Only a guild's leader sees changes to that guild.
+    """
+
+    def __init__(self, metadata: MetadataStore, partitions: LedPartitions, *, cached: bool) -> None:
         self._metadata = metadata
         self._cached = cached
-        self._caches: defaultdict[object, dict[object, Any]] = defaultdict(dict)
+        self._leads = partitions.leads
+        partitions.released.append(lambda _: self._drop_foreign_guilds())
+        self._caches: defaultdict[object, dict[tuple[Any, ...], Any]] = defaultdict(dict)
         """Results by query, then by arguments."""
         self._version = 0
 
@@ -33,7 +49,7 @@ class SanctionCache:
 
     async def departure(self, guild_id: int, user_id: int) -> Departure | None:
         """Return how a user last left a guild."""
-        departures = await self._read(self._metadata.list_departures, guild_id, (user_id,))
+        departures = await self._read_guild(self._metadata.list_departures, guild_id, (user_id,))
         return departures[0] if departures else None
 
     async def has_verified_email(self, user_id: int) -> bool:
@@ -43,7 +59,7 @@ class SanctionCache:
 
     async def onboarding_roles(self, guild_id: int) -> set[int]:
         """Return the roles that members can give themselves."""
-        welcome = await self._read(self._metadata.welcome_settings, guild_id)
+        welcome = await self._read_guild(self._metadata.welcome_settings, guild_id)
         prompts = welcome.prompts if welcome and welcome.onboarding_enabled else ()
         return {id for prompt in prompts for option in prompt.options for id in option.role_ids}
 
@@ -52,20 +68,44 @@ class SanctionCache:
         caches, metadata = self._caches, self._metadata
         for entity in written:
             match entity:
-                case Account():  # The account's bots change with it.
+                case Account() | StandingChange(disabled=int()):  # Its bots change with it.
                     query, now = metadata.is_suspended, entity.disabled == SUSPENDED
-                    caches[query] = {key: was for key, was in caches[query].items() if was == now}
+                    if (not now) in caches[query].values():
+                        caches[query] = {k: was for k, was in caches[query].items() if was == now}
                     if entity.disabled == DELETED:  # Its departures go with it.
                         caches[metadata.list_departures].clear()
                 case Departure():
                     caches[metadata.list_departures].pop((entity.guild_id, (entity.user_id,)), None)
-                case EmailAddress():
+                case EmailAddress() | StandingChange():
                     caches[metadata.get_email_address].pop((entity.user_id,), None)
                 case WelcomeSettings():
                     caches[metadata.welcome_settings].pop((entity.guild_id,), None)
                 case _:
                     continue
             self._version += 1
+
+    def apply_commit(self, commit: Commit) -> None:
+        """Apply the invalidations that another leader has broadcast."""
+        if not commit.aggregate_id:
+            self.invalidate(commit.save)
+
+    def clear(self) -> None:
+        """Clear the cache, because a broadcast may have been missed."""
+        self._caches.clear()
+        self._version += 1
+
+    def _drop_foreign_guilds(self) -> None:
+        for query in (self._metadata.list_departures, self._metadata.welcome_settings):
+            cached = self._caches[query].items()
+            self._caches[query] = {args: row for args, row in cached if self._leads(args[0])}
+        self._version += 1
+
+    def _read_guild(
+        self, query: Callable[..., Awaitable[T]], guild_id: int, *args: object
+    ) -> Awaitable[T]:
+        if self._leads(guild_id):
+            return self._read(query, guild_id, *args)
+        return query(guild_id, *args)
 
     async def _read(self, query: Callable[..., Awaitable[T]], *args: object) -> T:
         if args in (cache := self._caches[query]):

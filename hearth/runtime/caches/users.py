@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from hearth.core.commits import Commit
+from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import User
 
@@ -25,21 +26,34 @@ class UserCache:
         """Load any of these users that are not cached yet."""
         missing = {user_id for user_id in ids if user_id not in self.loaded}
         if missing:
-            for user in await self._metadata.users(missing):
-                self.loaded.setdefault(user.id, user)
+            self.add(await self._metadata.users(missing))
+
+    def add(self, users: Iterable[User]) -> None:
+        """Cache copies of users. A cached object wins, because commits keep it current."""
+        for user in users:
+            self.loaded.setdefault(user.id, user)
 
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
         for entity in commit.save:
-            if isinstance(entity, User):
+            if isinstance(entity, User) and (
+                entity.id not in self.loaded
+                or commit.changes_user(entity)
+                # In a cluster, a guild's announcement of a change can overtake the change.
+                or any(type(event) is GuildMemberUpdate for event in commit.events)
+            ):
                 self.loaded[entity.id] = entity
 
     async def reload(self) -> None:
         """Reload all cached users, because a commit may have been missed."""
         ids = [*self.loaded]
         for start in range(0, len(ids), BATCH_SIZE):
-            before = {user_id: self.loaded[user_id] for user_id in ids[start : start + BATCH_SIZE]}
-            for user in await self._metadata.users(before):
-                # A commit during the read is newer.
-                if self.loaded[user.id] is before[user.id] and user != before[user.id]:
-                    self.loaded[user.id] = user
+            await self.refresh(ids[start : start + BATCH_SIZE])
+
+    async def refresh(self, ids: Iterable[int]) -> None:
+        """Read users from SQL, which can be ahead of another leader's broadcast."""
+        before = {user_id: self.loaded.get(user_id) for user_id in ids}
+        for user in await self._metadata.users(before):
+            # A commit during the read is newer.
+            if self.loaded.get(user.id) is before[user.id] and user != before[user.id]:
+                self.loaded[user.id] = user

@@ -1,0 +1,26 @@
+"""Notices that only a cluster's broadcast topic carries. They are never stored."""
+
+from msgspec import Struct
+
+from hearth.core.wire_names import wire_name
+
+
+@wire_name("StandingChange")
+class StandingChange(Struct, frozen=True, gc=False, array_like=True):
+    """A user's account or email address was written, so cached sanctions may be stale."""
+
+    user_id: int
+    disabled: int | None = None
+    """The account's state, or None if the email address changed."""
+
+
+@wire_name("TokenRotation")
+class TokenRotation(Struct, frozen=True, gc=False, array_like=True):
+    """A revoked token has a successor, so its sessions stay open.
+
+    The event that says so travels on the user's topic, and can arrive after the revocation.
+    """
+
+    user: int
+    before: bytes
+    after: bytes
