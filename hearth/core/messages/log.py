@@ -1,6 +1,6 @@
 """The message log's interface and entry types."""
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import IntEnum
 from typing import Protocol
 
@@ -37,6 +37,9 @@ ADDITIONS = frozenset({EntryKind.CREATE, EntryKind.RESTORE, EntryKind.IMPORT})
 REMOVALS = frozenset({EntryKind.DELETE, EntryKind.UNMARK, EntryKind.CLEAR, EntryKind.UNPIN})
 """Changes that are accepted even if the disk is full, because they free space."""
 
+NONCE_TTL_MS = 600_000
+"""How long a nonce finds its message."""
+
 
 class LogEntry(Struct, gc=False):
     """One change to the message log.
@@ -63,7 +66,7 @@ class LogEntry(Struct, gc=False):
     limit: int | None = None
     label: bytes = b""
     row: int = 0
-    """The journal row number, which the log sets on each transaction's last entry."""
+    """The row number, which the log sets on a transaction's last entry for each journal."""
     low_priority: bool = False
     """Whether the entry may wait briefly to share an fsync with a normal one."""
     backdated: bool = False
@@ -108,6 +111,10 @@ class EntryLimitError(Exception):
     """A MARK with a new name, or a PIN, would exceed the entry's `limit`."""
 
 
+class NotLoadedError(RuntimeError):
+    """A call needs a message that wasn't preloaded, or a partition that isn't open."""
+
+
 CommitCallback = Callable[[Sequence[tuple[LogEntry, Exception | None]]], None]
 """Called on the event loop after each batch, with (entry, error or None) pairs in order."""
 
@@ -120,7 +127,14 @@ class JournalRow(Struct, frozen=True, gc=False):
 
 
 class MessageLog(Protocol):
-    """The message log: records sorted by channel ID and message ID."""
+    """The message log: records sorted by channel ID and message ID.
+
+    Asynchronous reads work for any channel, and raise `StorageUnavailableError` during an outage.
+    Synchronous reads need their data in memory: see `open_aggregate` and `preload`.
+    """
+
+    is_partitioned: bool
+    """Whether each partition has its own journal. Otherwise, there is only journal 0."""
 
     def subscribe(self, committed: CommitCallback) -> None:
         """Call `committed` with the result of every batch from now on."""
@@ -142,8 +156,34 @@ class MessageLog(Protocol):
         """Skip the group commit delay before the next batch."""
         ...
 
+    async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
+        """Load the newest ID and the pins of all of an aggregate's channels and threads.
+
+        They stay current until `close_aggregate`. For another leader's aggregate, this works like
+        `load_heads`. `channel_ids` are the channels of its snapshot, including empty ones.
+        """
+        ...
+
+    def close_aggregate(self, aggregate_id: int) -> None:
+        """Free what `open_aggregate` loaded."""
+        ...
+
+    async def preload(self, aggregate_id: int, places: Iterable[tuple[int, int]]) -> None:
+        """Let `get` read these messages of a led aggregate for a minute, with all later changes.
+
+        Use it to read and then write without yielding in between. Otherwise, use `fetch`.
+        """
+        ...
+
+    async def preload_nonce(self, aggregate_id: int, key: bytes) -> None:
+        """Like `preload`, for `find_nonce`. It doesn't load the nonce's message."""
+        ...
+
     def get(self, channel_id: int, id: int) -> bytes | None:
-        """Return the newest record, queued or committed; None if it is missing or corrupt."""
+        """Return the newest record, queued or committed; None if it is missing or corrupt.
+
+        May raise `NotLoadedError` without a `preload`.
+        """
         ...
 
     def get_many(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
@@ -151,11 +191,14 @@ class MessageLog(Protocol):
         ...
 
     async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
-        """Like `get_many`, but also works on a worker that must ask the leader."""
+        """Like `get_many`, but needs no `preload`, and works in any process."""
         ...
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
-        """Prepare `last_id` and `last_pin_ms` for channels that no snapshot has."""
+        """Prepare `last_id` and `last_pin_ms` for channels that no snapshot has.
+
+        Read them right away. A channel whose head isn't loaded looks empty.
+        """
         ...
 
     def last_id(self, channel_id: int) -> int | None:
@@ -208,8 +251,20 @@ class MessageLog(Protocol):
         """Like `pins`, but without yielding to the event loop."""
         ...
 
-    def last_row(self) -> int:
-        """Return the number of the journal's last row, or 0 if there never was one."""
+    def journal_of(self, aggregate_id: int) -> int:
+        """Return the journal that lists an aggregate's changes, for use as `partition`."""
+        ...
+
+    def journals(self) -> Collection[int]:
+        """Return the open journals, which only this process writes."""
+        ...
+
+    async def last_rows(self) -> dict[int, int]:
+        """Return the last row of each journal that has one, including other leaders' journals."""
+        ...
+
+    def last_row(self, *, partition: int = 0) -> int:
+        """Return the number of an open journal's last row, or 0 if there never was one."""
         ...
 
     def is_pinned(self, channel_id: int, id: int) -> bool:
@@ -224,21 +279,24 @@ class MessageLog(Protocol):
         """Return the ID that was created with the nonce `key` in the last ten minutes."""
         ...
 
-    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+    async def journal(
+        self, after: int, limit: int, entries: int | None = None, *, partition: int = 0
+    ) -> list[JournalRow]:
         """Return up to `limit` journal rows with numbers above `after`, ascending.
 
         The log may stop once these rows have more than `entries` entries together.
         """
         ...
 
-    async def trim(self, before: int) -> int:
+    async def trim(self, before: int, *, partition: int = 0) -> int:
         """Delete journal rows with numbers below `before`, but never the last; return the count."""
         ...
 
     async def purge(self, channel_id: int) -> int:
         """Delete all records of a channel in several transactions, and return the count.
 
-        An interrupted call can be repeated. The journal does not list these deletions.
+        An interrupted call can be repeated. The journal does not list these deletions. Another
+        leader's channel is left alone.
         """
         ...
 
@@ -247,11 +305,19 @@ class MessageLog(Protocol):
         ...
 
     async def channels(self) -> list[int]:
-        """Return the IDs of channels with committed records, ascending."""
+        """Return the IDs of the open journals' channels with committed records, ascending."""
+        ...
+
+    async def channels_of_author(self, user_id: int) -> list[int]:
+        """Return at least the channels with a user's messages or marks, ascending."""
+        ...
+
+    async def count_all(self) -> int:
+        """Like `count`, but include other leaders' records."""
         ...
 
     def count(self) -> int:
-        """Return the number of committed records."""
+        """Return the number of committed records in the open journals' channels."""
         ...
 
     def max_id(self) -> int:

@@ -1,6 +1,6 @@
 """A cluster worker's message log: it caches channel heads, and reads the rest by RPC."""
 
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from typing import TypeVar
 
 import msgspec
@@ -31,6 +31,12 @@ class RemoteLog(ChannelHeadCache):
     def __init__(self, request: Callable[[FrameKind, bytes], Awaitable[bytes]]) -> None:
         super().__init__()
         self._request = request
+
+    async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
+        """Do nothing: the heads arrive with the snapshot."""
+
+    def close_aggregate(self, aggregate_id: int) -> None:
+        """Do nothing: the heads arrive with the snapshot."""
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
         """Learn the heads of channels that no snapshot has. They arrive before the response."""

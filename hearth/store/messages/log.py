@@ -115,7 +115,9 @@ class LmdbLog(LogReader):
     def _read_committed(self, keys: list[bytes]) -> list[bytes]:
         return self._cache.records(keys) or super()._read_committed(keys)
 
-    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+    async def journal(
+        self, after: int, limit: int, entries: int | None = None, *, partition: int = 0
+    ) -> list[JournalRow]:
         if entries is not None:
             cached = self._cache.rows(after, limit, entries)
             if cached is not None:
@@ -134,7 +136,7 @@ class LmdbLog(LogReader):
         """Run `work` in the writer thread between two transactions, and return its result."""
         return await self._writer.run(work)
 
-    async def trim(self, before: int) -> int:
+    async def trim(self, before: int, *, partition: int = 0) -> int:
         deleted = await self._writer.trim(before)
         self._cache.clear()
         if self._upstream is not None:

@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from itertools import starmap
@@ -36,6 +36,8 @@ _pack = message_key.pack
 
 class LogReader:
     """The read methods of `MessageLog`, which documents them."""
+
+    is_partitioned = False
 
     def __init__(self, tables: LogTables) -> None:
         self._loop = asyncio.get_running_loop()
@@ -79,6 +81,18 @@ class LogReader:
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
         """Do nothing: this log has all channels."""
+
+    async def open_aggregate(self, aggregate_id: int, channel_ids: Iterable[int] = ()) -> None:
+        """Do nothing: this log has all channels."""
+
+    def close_aggregate(self, aggregate_id: int) -> None:
+        """Do nothing: this log has all channels."""
+
+    async def preload(self, aggregate_id: int, places: Iterable[tuple[int, int]]) -> None:
+        """Do nothing: this log has all messages."""
+
+    async def preload_nonce(self, aggregate_id: int, key: bytes) -> None:
+        """Do nothing: this log has all nonces."""
 
     def last_id(self, channel_id: int) -> int | None:
         tables = self._tables
@@ -149,7 +163,16 @@ class LogReader:
         with tables.env.begin() as txn:
             return tables.marks.pins(txn, channel_id)
 
-    def last_row(self) -> int:
+    def journal_of(self, aggregate_id: int) -> int:
+        return 0
+
+    def journals(self) -> Collection[int]:
+        return (0,)
+
+    async def last_rows(self) -> dict[int, int]:
+        return {0: row} if (row := self.last_row()) else {}
+
+    def last_row(self, *, partition: int = 0) -> int:
         tables = self._tables
         with tables.env.begin() as txn:
             return journal.last_row(txn, tables.journal)
@@ -161,7 +184,9 @@ class LogReader:
     def find_nonce(self, key: bytes, wall_ms: int) -> int | None:
         return self._tables.find_nonce(key, wall_ms)
 
-    async def journal(self, after: int, limit: int, entries: int | None = None) -> list[JournalRow]:
+    async def journal(
+        self, after: int, limit: int, entries: int | None = None, *, partition: int = 0
+    ) -> list[JournalRow]:
         if (
             entries is not None
             and entries <= MAX_INLINE_ENTRIES
@@ -179,6 +204,12 @@ class LogReader:
     async def channels(self) -> list[int]:
         tables = self._tables
         return [*await self._read(tables, True, tables.heads.all)]
+
+    async def channels_of_author(self, user_id: int) -> list[int]:
+        return await self.channels()
+
+    async def count_all(self) -> int:
+        return self.count()
 
     def count(self) -> int:
         tables = self._tables
@@ -276,7 +307,7 @@ class ReadOnlyLog(LogReader):
     def flush_soon(self) -> None:
         """Do nothing: this process writes no batches."""
 
-    async def trim(self, before: int) -> int:
+    async def trim(self, before: int, *, partition: int = 0) -> int:
         raise RuntimeError("only the leader writes messages")
 
     async def purge(self, channel_id: int) -> int:

@@ -18,6 +18,7 @@ from msgspec import Struct
 
 from hearth.core.messages.log import (
     ADDITIONS,
+    NONCE_TTL_MS,
     EntryExistsError,
     EntryKind,
     EntryNotFoundError,
@@ -38,8 +39,6 @@ BatchOutcome = list[tuple[LogEntry, Exception | None]]
 
 QueuedEntry = tuple[bytes, LogEntry]
 """A queued entry with its key."""
-
-NONCE_TTL_MS = 600_000
 
 MAX_BATCH_SIZE = 1_024
 """Maximum entries per transaction, so that the next one does not wait long."""

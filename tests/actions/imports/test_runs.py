@@ -44,7 +44,7 @@ from tests.actions.support.fake_source import (
     channel,
     old_id,
 )
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 
 
 class ImportEnv:

@@ -38,7 +38,7 @@ from tests.actions.support.undo import (
     wait_for_deletions,
 )
 from tests.actions.threads.test_forums import make_forum
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 
 PIXEL = base64.b64encode(
     b"GIF89a\x01\x00\x01\x00\x80\x00\x00\x00\x00\x00\xff\xff\xff"

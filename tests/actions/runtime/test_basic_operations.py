@@ -18,7 +18,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 
 
 @pytest.fixture(params=[1, 2], ids=["leader", "follower"])

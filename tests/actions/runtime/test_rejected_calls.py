@@ -16,7 +16,7 @@ from tests.actions.messages.files.test_attachments import announce_upload, put_u
 from tests.actions.support import accounts, oauth
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.actions.support.threads import edit_thread, send_message, start_thread
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 
 POLL = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}
 

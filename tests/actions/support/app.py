@@ -41,8 +41,9 @@ from hearth.store.metadata.schema import TABLES
 from hearth.store.search.fts import FtsIndex
 from hearth.store.sql.database import SqlConnection
 from hearth.util.tasks import BackgroundTasks
+from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
-from tests.support.memory_stores import MemoryBlobStore, MemoryLog
+from tests.support.memory_stores import MemoryBlobStore
 
 assert MODULES
 

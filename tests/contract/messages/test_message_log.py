@@ -27,7 +27,7 @@ from hearth.store.cassandra.schema import LOCAL_TABLES
 from hearth.store.messages import journal_cache, reader, writer
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.tables import LogTables
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 from tests.support.services import cassandra
 
 TEN_MINUTES_S = 600

@@ -24,7 +24,7 @@ from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import writer
 from hearth.store.messages.log import LmdbLog
 from tests.contract.messages.test_message_log import Rig, message, pair, place, tamper
-from tests.support.memory_stores import MemoryLog
+from tests.support.memory_log import MemoryLog
 from tests.support.sizes import size
 
 UP, DOWN, LONGER = b"rup", b"rdown", b"rupper"

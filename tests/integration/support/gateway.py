@@ -31,8 +31,9 @@ from hearth.store.images.pool import ImagePool
 from hearth.store.metadata import SqlMetadataStore
 from hearth.util.tasks import BackgroundTasks
 from tests.actions.support.app import FakeClock, RemotePlacement, SerializingBus
+from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
-from tests.support.memory_stores import MemoryBlobStore, MemoryLog
+from tests.support.memory_stores import MemoryBlobStore
 
 assert MODULES
 

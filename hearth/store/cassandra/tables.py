@@ -1,0 +1,196 @@
+"""The tables in Cassandra, their stored values, and the statements that change them.
+
+    messages     (channel_id, bucket), id, item     a checksummed record, and its tallies
+    message_ids  (channel_id), start                a block of the channel's message IDs
+    marks        (channel_id, id), name, user_id    reactions and votes
+    heads        (part), aggregate_id, channel_id   the newest ID and the pins, unless it is empty
+    channels     (channel_id)                       its aggregate, or null once it is empty
+    authors      (user_id), channel_id              where a user has ever posted or set a mark
+    nonces       (nonce)                            a recent message's ID
+    journal      (part, segment), n                 the IDs that each batch changed
+    partitions   (part)                             its writer, checkpoint and last batch
+    fenced       (writer)                           processes that must not write again
+    epochs       (log), epoch                       lower bounds for write timestamps
+    server       (name)                             the data directory's ID, and the format
+
+A bucket spans 12.4 days. Records are only read by ID, and pages come from `message_ids`, so no
+request scans empty buckets or the tombstones of deleted messages. An ID belongs to the block with
+the greatest `start` that is not above it, and no block is empty. `item` is always empty: the first
+format kept pins and marks there.
+
+Write timestamps are counters, so clocks don't matter. All formats are permanent: extend them,
+never change them.
+"""
+
+import struct
+from collections.abc import Iterable, Sequence
+from enum import IntEnum
+from typing import Any
+
+import msgspec
+from msgspec import Struct
+
+from hearth.core.messages.log import NONCE_TTL_MS
+from hearth.core.messages.log_rules import Tally
+
+FORMAT = "2"
+"""The value of `format` in the `server` table. The first format has no such row."""
+
+TABLES = {
+    "messages": "(channel_id bigint, bucket int, id bigint, item blob, value blob, tallies blob,"
+    " PRIMARY KEY ((channel_id, bucket), id, item)) WITH CLUSTERING ORDER BY (id DESC, item ASC)",
+    "message_ids": "(channel_id bigint, start bigint, ids blob, PRIMARY KEY (channel_id, start))"
+    " WITH CLUSTERING ORDER BY (start DESC)",
+    "marks": "(channel_id bigint, id bigint, name blob, user_id bigint, at_ms bigint,"
+    " PRIMARY KEY ((channel_id, id), name, user_id))",
+    "heads": "(part int, aggregate_id bigint, channel_id bigint, last_id bigint, pins blob,"
+    " PRIMARY KEY (part, aggregate_id, channel_id))",
+    "channels": "(channel_id bigint PRIMARY KEY, aggregate_id bigint, used boolean)",
+    "authors": "(user_id bigint, channel_id bigint, used boolean,"
+    " PRIMARY KEY (user_id, channel_id))",
+    "nonces": "(nonce blob PRIMARY KEY, id bigint, expires_ms bigint)"
+    " WITH gc_grace_seconds = 10800",
+    "journal": "(part int, segment bigint, n bigint, entries blob,"
+    " PRIMARY KEY ((part, segment), n))",
+    "partitions": "(part int PRIMARY KEY, writer bigint, checkpoint blob, last_batch blob)",
+    "fenced": "(writer bigint PRIMARY KEY)",
+    "epochs": "(log int, epoch bigint, first bigint, PRIMARY KEY (log, epoch))",
+    "server": "(name text PRIMARY KEY, value text)",
+}
+
+EPOCH_BITS = 40
+"""An epoch's timestamps start at `epoch << EPOCH_BITS`."""
+
+BUCKET_BITS = 52
+"""A message's bucket is `id >> BUCKET_BITS`."""
+
+SEGMENT_BITS = 12
+"""A journal row's segment is `n >> SEGMENT_BITS`."""
+
+MAX_BLOCK_IDS = 64
+"""Maximum IDs per row of `message_ids`. Each new message rewrites the last row."""
+
+MAX_IN_VALUES = 100
+"""Maximum values of an IN restriction, which is ScyllaDB's default limit."""
+
+
+class Write(IntEnum):
+    """The kinds of mutations. Batches store the numbers, so they never change."""
+
+    RECORD = 0
+    TALLIES = 1
+    DELETE_MESSAGES = 2
+    BLOCK = 3
+    DELETE_BLOCK = 4
+    MARK = 5
+    DELETE_MARK = 6
+    DELETE_MARKS = 7
+    HEAD = 8
+    PINS = 9
+    DELETE_HEAD = 10
+    CHANNEL = 11
+    AUTHOR = 12
+    NONCE = 13
+    JOURNAL = 14
+    TRIM_JOURNAL = 15
+    CHECKPOINT = 16
+    LAST_BATCH = 17
+
+
+class WriteStatement(Struct, frozen=True):
+    """A statement whose values are the timestamp, the columns, and then the primary key."""
+
+    table: str
+    cql: str
+    partition_key: slice
+    """Where the partition key is among the values after the timestamp."""
+
+
+def _statement(table: str, columns: str, key: str, rest: str = "", ttl: str = "") -> WriteStatement:
+    """Return an update of `columns`, or a deletion if there are none."""
+    where = " AND ".join(filter(None, [*(f"{name} = ?" for name in key.split()), rest]))
+    names = columns.split()
+    action = f"DELETE FROM {{}}.{table} USING TIMESTAMP ?"  # noqa: S608
+    if names:
+        assignments = ", ".join(f"{name} = ?" for name in names)
+        action = f"UPDATE {{}}.{table} USING TIMESTAMP ?{ttl} SET {assignments}"  # noqa: S608
+    position = slice(len(names), len(names) + len(key.split()))
+    return WriteStatement(table, f"{action} WHERE {where}", position)
+
+
+_BUCKET, _MESSAGE = "channel_id bucket", "id = ? AND item = 0x"
+_HEAD, _MARK = "aggregate_id = ? AND channel_id = ?", "name = ? AND user_id = ?"
+_NONCE_TTL = f" AND TTL {NONCE_TTL_MS // 1000}"
+
+WRITES = {
+    Write.RECORD: _statement("messages", "value", _BUCKET, _MESSAGE),
+    Write.TALLIES: _statement("messages", "tallies", _BUCKET, _MESSAGE),
+    Write.DELETE_MESSAGES: _statement("messages", "", _BUCKET, "id IN ? AND item = 0x"),
+    Write.BLOCK: _statement("message_ids", "ids", "channel_id", "start = ?"),
+    Write.DELETE_BLOCK: _statement("message_ids", "", "channel_id", "start = ?"),
+    Write.MARK: _statement("marks", "at_ms", "channel_id id", _MARK),
+    Write.DELETE_MARK: _statement("marks", "", "channel_id id", _MARK),
+    Write.DELETE_MARKS: _statement("marks", "", "channel_id id", "name = ?"),
+    Write.HEAD: _statement("heads", "last_id", "part", _HEAD),
+    Write.PINS: _statement("heads", "pins", "part", _HEAD),
+    Write.DELETE_HEAD: _statement("heads", "", "part", _HEAD),
+    Write.CHANNEL: _statement("channels", "aggregate_id used", "channel_id"),
+    Write.AUTHOR: _statement("authors", "used", "user_id", "channel_id = ?"),
+    Write.NONCE: _statement("nonces", "id expires_ms", "nonce", ttl=_NONCE_TTL),
+    Write.JOURNAL: _statement("journal", "entries", "part segment", "n = ?"),
+    Write.TRIM_JOURNAL: _statement("journal", "", "part segment", "n < ?"),
+    Write.CHECKPOINT: _statement("partitions", "writer checkpoint last_batch", "part"),
+    Write.LAST_BATCH: _statement("partitions", "writer last_batch", "part"),
+}
+
+Mutation = tuple[Write, int, tuple[Any, ...]]
+"""A statement of `WRITES`, its timestamp, and its other values. Repeating it is harmless."""
+
+NO_WRITER = 0
+"""The `writer` of a partition that was released."""
+
+
+class Checkpoint(Struct, frozen=True, array_like=True):
+    """The totals of a partition."""
+
+    last_row: int = 0
+    trimmed: int = 0
+    """The last journal row that was deleted."""
+    count: int = 0
+    max_id: int = 0
+    timestamp: int = 0
+    """No mutation of the partition's data has a greater timestamp."""
+
+
+class StoredBatch(Struct, frozen=True, array_like=True):
+    """A partition's write-ahead record. While it exists, it overrides the `checkpoint` column."""
+
+    checkpoint: Checkpoint
+    mutations: list[Mutation]
+
+
+encode_value = msgspec.msgpack.Encoder().encode
+"""Encode a value that one of the following functions decodes."""
+
+decode_checkpoint = msgspec.msgpack.Decoder(Checkpoint).decode
+decode_batch = msgspec.msgpack.Decoder(StoredBatch).decode
+decode_tallies = msgspec.msgpack.Decoder(tuple[Tally, ...]).decode
+decode_pins = msgspec.msgpack.Decoder(list[tuple[int, int]]).decode
+decode_entries = msgspec.msgpack.Decoder(tuple[tuple[int, int, int], ...]).decode
+
+
+def encode_ids(ids: Sequence[int]) -> bytes:
+    """Encode the ascending IDs of a block."""
+    return struct.pack(f">{len(ids)}Q", *ids)
+
+
+def decode_ids(stored: bytes) -> tuple[int, ...]:
+    """Return the ascending IDs of a block."""
+    return struct.unpack(f">{len(stored) // 8}Q", stored)
+
+
+def token_ranges(count: int) -> Iterable[tuple[int, int]]:
+    """Split the token ring into ranges of (exclusive start, inclusive end)."""
+    step = (1 << 64) // count
+    edges = [number * step - (1 << 63) for number in range(count)]
+    return zip(edges, [*edges[1:], (1 << 63) - 1], strict=True)
