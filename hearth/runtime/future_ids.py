@@ -64,7 +64,10 @@ def log_if_ahead(runtime: Runtime) -> None:
 
 async def _affected_channels(log: MessageLog, limit: int) -> dict[int, int]:
     """Return the newest message of each channel that has one above `limit`."""
-    newest = {channel_id: log.last_id(channel_id) or 0 for channel_id in await log.channels()}
+    newest: dict[int, int] = {}
+    for channel_id in await log.channels():
+        await log.load_heads([channel_id])
+        newest[channel_id] = log.last_id(channel_id) or 0
     return {channel_id: id for channel_id, id in newest.items() if id > limit}
 
 

@@ -189,7 +189,7 @@ def _update_call(
     if not occupied:
         delete.append(call)
         events.append(CallDelete(call))
-        _record_call_end(runtime, aggregate, call)
+        runtime.tasks.start(_record_call_end(runtime, aggregate, call), name="call-end")
         return
     new_users = [after.user_id for before, after in changes if before is None and after is not None]
     ringing = tuple(user_id for user_id in call.ringing if user_id not in new_users)
@@ -201,8 +201,9 @@ def _update_call(
             events.append(CallUpdate(after))
 
 
-def _record_call_end(runtime: Runtime, aggregate: Aggregate, call: Call) -> None:
+async def _record_call_end(runtime: Runtime, aggregate: Aggregate, call: Call) -> None:
     """Update a call's message with its end time and participants."""
+    await runtime.log.preload(aggregate.id, [(call.channel_id, call.message_id)])
     record = runtime.log.get(call.channel_id, call.message_id)
     if record is None:
         return

@@ -48,6 +48,7 @@ async def list_guild_audit_log_entries(scope: GuildScope, query: AuditLogQuery) 
     threads = await runtime.metadata.threads(scope.guild.id, ids) if ids else []
     if scope.member is not None:
         threads = visible_threads(scope.snapshot.with_threads(threads), scope.member, threads)
+    await runtime.log.load_heads([thread.channel.id for thread in threads])
     return AuditLogObject(
         threads=tuple(render_thread(scope.aggregate, thread) for thread in threads),
         guild_scheduled_events=tuple(

@@ -18,19 +18,23 @@ from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import Message, MessageFlag
 from hearth.core.messages.record import encode_record
-from hearth.runtime.runtime import Runtime
 
 _REMOVAL_FLAGS = int(MessageFlag.SUPPRESS_EMBEDS | MessageFlag.SOURCE_MESSAGE_DELETED)
 _LAYOUT_FLAGS = int(MessageFlag.IS_VOICE_MESSAGE | MessageFlag.IS_COMPONENTS_V2)
 
 
-def find_incomplete(runtime: Runtime, channel_id: int, foreign: ForeignMessage) -> Message | None:
+async def find_incomplete(
+    importer: GuildImporter, channel_id: int, foreign: ForeignMessage
+) -> Message | None:
     """Return the stored message if the source has more files for it.
 
     A message that was edited since is left alone: its author may have removed the file.
     """
-    source_count = count_files(foreign)
-    stored = try_decode_message(runtime.log.get(channel_id, foreign.id)) if source_count else None
+    log, source_count = importer.runtime.log, count_files(foreign)
+    if not source_count:
+        return None
+    await log.preload(importer.foreign.id, [(channel_id, foreign.id)])
+    stored = try_decode_message(log.get(channel_id, foreign.id))
     if stored is None or stored.edited_at_ms != as_timestamp_ms(foreign.edited_timestamp):
         return None
     if stored.flags & ~foreign.flags & _REMOVAL_FLAGS:
@@ -45,7 +49,7 @@ async def backfill_files(
     incomplete = {
         message.id: replace(message, reactions=(), voters={}, pinned=False)
         for message in page
-        if find_incomplete(importer.runtime, channel.id, message)
+        if await find_incomplete(importer, channel.id, message)
     }
     if not incomplete:
         return []
@@ -63,7 +67,7 @@ async def _update(
     importer: GuildImporter, foreign: ForeignMessage, new: Message
 ) -> list[Attachment]:
     runtime, aggregate = importer.runtime, await importer.get_aggregate()
-    stored = find_incomplete(runtime, new.channel_id, foreign)
+    stored = await find_incomplete(importer, new.channel_id, foreign)
     if stored is None or not _filenames(stored) < _filenames(new):
         return []
     old_ids = {file.id for file in stored.attachments}
@@ -71,7 +75,7 @@ async def _update(
     rows = attachment_rows(new.id, new.channel_id, stored.author_id, tuple(added))
     await runtime.write(rows)
     # Reread and write without an await in between, so no edit or deletion is overwritten.
-    if stored := find_incomplete(runtime, new.channel_id, foreign):
+    if stored := await find_incomplete(importer, new.channel_id, foreign):
         updated = replace(
             stored,
             content=new.content,

@@ -120,7 +120,9 @@ class ChannelImporter:
             await self._backfill(channel, page)
             importer.add_recurring_losses(importer.take_conversion_losses())
             covered -= {
-                message.id for message in page if find_incomplete(runtime, channel.id, message)
+                message.id
+                for message in page
+                if await find_incomplete(importer, channel.id, message)
             }
             await runtime.write([], self._gap_entries(covered))
             await self._checkpoint()
@@ -201,7 +203,7 @@ class ChannelImporter:
             self._synthetic.update(entry.id for entry in new if entry.synthetic)
             # File sources are reread from the start on every run.
             if self._job.run.kind == "discord":
-                self._gaps += [e.id for e in new if find_incomplete(self._runtime, channel.id, e)]
+                self._gaps += [e.id for e in new if await find_incomplete(importer, channel.id, e)]
             self._cursor, self._read = cursor, self._read + len(batch)
             self._losses += losses
 

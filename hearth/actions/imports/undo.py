@@ -48,7 +48,7 @@ async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUn
     messages = 0
     for channel_id in [*snapshot.channels, *await runtime.metadata.thread_ids(guild_id)]:
         after = min(starts, default=0)
-        while messages < MAX_COUNTED_MESSAGES and (runtime.log.last_id(channel_id) or 0) > after:
+        while messages < MAX_COUNTED_MESSAGES:
             page = decode_messages(await runtime.log.page(channel_id, 500, after=after))
             if not (ids := {message.id for message in page}):
                 break

@@ -7,7 +7,7 @@ from typing import TypeVar
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.render import decode_messages, get_messages
+from hearth.actions.messages.render import decode_messages, preload_messages
 from hearth.actions.messages.undo import UndoActionResolver, begin_deletion, retain_for_undo
 from hearth.core.errors import MESSAGE_TOO_OLD, SYSTEM_MESSAGE, ApiError
 from hearth.core.guilds.audit_log import AuditAction
@@ -41,7 +41,9 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     oldest_ms = runtime.wall_ms() - MAX_BULK_DELETE_AGE_MS
     if any(created_ms(message_id) < oldest_ms for message_id in body.messages):
         raise ApiError(MESSAGE_TOO_OLD)
-    targets = get_messages(scope, body.messages)
+    keys = [(scope.channel.id, message_id) for message_id in body.messages]
+    await preload_messages(scope, keys)
+    targets = decode_messages(runtime.log.get_many(keys))
     if any(message.type in UNDELETABLE_TYPES for message in targets):
         raise ApiError(SYSTEM_MESSAGE)
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
@@ -109,6 +111,7 @@ async def sweep_channel(
 ) -> int:
     """Delete matching messages with IDs from `oldest` on, and return the count."""
     log, count = scope.runtime.log, 0
+    await log.load_heads([channel_id])
     last = log.last_id(channel_id)
     before = 0 if last is None else last + 1
     while before > oldest:

@@ -35,11 +35,14 @@ from hearth.actions.messages.polls.create import compose_poll, schedule_poll_end
 from hearth.actions.messages.raid_detection import count_newcomer_message
 from hearth.actions.messages.render import (
     WEBHOOK_AUTHOR,
+    await_authorized,
     can_read_content,
-    get_referenced_message,
+    fetch_referenced,
     load_message_users,
+    preload_messages,
     render_message,
     try_decode_message,
+    try_load_message,
 )
 from hearth.actions.messages.slow_mode import check_slow_mode, enforce_slow_mode
 from hearth.actions.messages.thread_activity import prepare_thread_for_message, require_unlocked
@@ -128,14 +131,13 @@ async def _write_once(
     # Serialize requests with the same nonce, so that a retry finds the first one's message.
     while (pending := scope.aggregate.call_state.inflight.get(key)) is not None:
         await asyncio.wait([pending])
-    original = _find_by_nonce(scope, key)
-    if original is not None:
-        return await _render_for_author(scope, original, nonce, is_new=False)
-
     # Look this up only now: the aggregate may have replaced its call state during the wait.
     inflight = scope.aggregate.call_state.inflight
     inflight[key] = asyncio.get_running_loop().create_future()
     try:
+        original = await _find_by_nonce(scope, key)
+        if original is not None:
+            return await _render_for_author(scope, original, nonce, is_new=False)
         message, referenced = await _compose(scope, body, files)
         return await send_message(scope, message, referenced, nonce, key)
     finally:
@@ -147,12 +149,13 @@ def _nonce_key(scope: ChannelScope, nonce: str | int) -> bytes:
     return hashlib.blake2b(identity.encode(), digest_size=16).digest()
 
 
-def _find_by_nonce(scope: ChannelScope, key: bytes) -> Message | None:
+async def _find_by_nonce(scope: ChannelScope, key: bytes) -> Message | None:
     log = scope.runtime.log
+    await await_authorized(scope, log.preload_nonce(scope.aggregate.id, key))
     message_id = log.find_nonce(key, scope.runtime.wall_ms())
     if message_id is None:
         return None
-    return try_decode_message(log.get(scope.channel.id, message_id))
+    return await try_load_message(scope, message_id)
 
 
 # Validate
@@ -247,6 +250,8 @@ async def _compose(
 
     voice = validate_voice_message(scope, body)
     content = await with_usable_emojis(scope, strip_content(body.content))
+    if body.message_reference is not None:
+        await preload_messages(scope, [(scope.channel.id, body.message_reference.message_id)])
     reference, referenced = _resolve_reply(scope, body)
     text = content or get_requested_text(body)
     mentions = await resolve_mentions(scope, text, body, referenced, via)
@@ -410,7 +415,7 @@ async def store_message(
 async def _render_for_author(
     scope: ChannelScope, message: Message, nonce: str | int | None, *, is_new: bool
 ) -> MessageObject:
-    referenced = get_referenced_message(scope, message)
+    (referenced,) = await fetch_referenced(scope.runtime, [message])
     await load_message_users(scope.runtime, [message, referenced])
     marks: Mapping[int, MessageMarks] = {}
     if referenced is not None or not is_new:  # A new message has no reactions or pin yet.

@@ -7,6 +7,7 @@ from hearth.actions.messages.files.attachments import (
     delete_files,
 )
 from hearth.actions.messages.render import (
+    preload_messages,
     require_message,
 )
 from hearth.actions.messages.undo import begin_deletion, erase_undo_copies, retain_for_undo
@@ -42,6 +43,7 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
 
     Other users' messages are retained for undo. Deleting your own also erases any retained copy.
     """
+    await preload_messages(scope, [(scope.channel.id, message_id)])
     deleted = scope.runtime.log.get(scope.channel.id, message_id) is None
     if deleted and await erase_undo_copies(scope, message_id) and scope.member is None:
         return  # Report success to the operator. Authors get "Unknown Message" below.

@@ -36,6 +36,8 @@ async def can_send_dm(
 
     `channel_id` is their DM, if there is one.
     """
+    if channel_id is not None:
+        await runtime.log.load_heads([channel_id])
     dm = channel_id is not None and runtime.log.last_id(channel_id) is not None
     friend = (
         await runtime.relationships.get_type(recipient.id, sender.id) == RelationshipType.FRIEND

@@ -223,9 +223,10 @@ async def list_private_channels(scope: UserScope) -> list[DmChannelObject]:
 
 
 async def load_open_dms(runtime: Runtime, caller_id: int) -> list[DmChannel]:
-    """Return the DMs in a user's list by ID, and load their recipients into memory."""
+    """Return the DMs in a user's list by ID, and load their recipients and heads."""
     dms = await runtime.metadata.open_dms(caller_id)
     await runtime.load_users({r.user_id for dm in dms for r in dm.recipients})
+    await runtime.log.load_heads([dm.channel.id for dm in dms])
     return dms
 
 

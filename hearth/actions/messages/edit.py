@@ -25,9 +25,12 @@ from hearth.actions.messages.files.voice_messages import reject_voice_message_ed
 from hearth.actions.messages.polls.create import poll_from_edit
 from hearth.actions.messages.render import (
     get_referenced_message,
+    load_message,
     load_message_users,
+    preload_messages,
     render_messages,
     require_message,
+    with_referenced_key,
 )
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.bots.components.messages import get_requested_text, with_components
@@ -69,6 +72,7 @@ from hearth.runtime.scopes import ChannelScope, MessageScope
 )
 async def update_message(scope: MessageScope, message_id: int, body: MessageEdit) -> MessageObject:
     """Edit your own message. With MANAGE_MESSAGES, suppress the embeds of any message."""
+    await load_message(scope, message_id)
     before, after = await compose_edit(scope, body, partial(require_message, scope, message_id))
     return await send_edit(scope, before, after)
 
@@ -76,7 +80,7 @@ async def update_message(scope: MessageScope, message_id: int, body: MessageEdit
 async def compose_edit(
     scope: ChannelScope, body: MessageFields, read_message: Callable[[], Message]
 ) -> tuple[Message, Message]:
-    """Return a message before and after an edit.
+    """Return a preloaded message before and after an edit.
 
     Pass the result to `send_edit` without awaiting anything else, or a concurrent edit can be lost.
     """
@@ -100,6 +104,7 @@ async def compose_edit(
     if body.attachments is not UNSET or scope.uploads:
         values["attachments"] = await commit_attachments(scope, prepared)
 
+    await preload_messages(scope, with_referenced_key(before))  # Uploads can outlast a preload.
     before = read_message()
     return before, _apply_edit(scope, before, body, values, changes_content=changes_content)
 

@@ -8,7 +8,11 @@ from msgspec.structs import replace
 from hearth.actions.messages.automod import screen_message
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files, require_files_allowed
-from hearth.actions.messages.render import can_read_content, load_message_users, try_decode_message
+from hearth.actions.messages.render import (
+    can_read_content,
+    load_message_users,
+    try_load_message,
+)
 from hearth.core.errors import FORWARD_OF_UNREADABLE, FORWARD_WITH_MORE, ApiError, invalid_form
 from hearth.core.ids import created_ms
 from hearth.core.messages.events import is_author_or_mentioned
@@ -42,7 +46,7 @@ class ForwardSource(Struct):
 @operation(name="read_to_forward", needs=P.READ_MESSAGE_HISTORY)
 async def read_to_forward(scope: MessageScope, message_id: int) -> ForwardSource:
     """Return a message of this channel if the caller can read and forward it."""
-    message = try_decode_message(scope.runtime.log.get(scope.channel.id, message_id))
+    message = await try_load_message(scope, message_id)
     if message is None:
         raise invalid_form(UNKNOWN_REFERENCE)
     if not can_read_content(scope) and not is_author_or_mentioned(message, scope.caller.user_id):

@@ -4,7 +4,9 @@ from hearth.actions.messages.dm_access import open_dm_for_all, require_dm_access
 from hearth.actions.messages.render import (
     fetch_messages,
     get_referenced_message,
+    load_message,
     load_message_users,
+    preload_messages,
     render_messages,
     require_message,
 )
@@ -62,7 +64,7 @@ async def list_pins(scope: MessageScope, query: PinsQuery) -> PinnedMessagesObje
 @operation("PUT", "/channels/{channel_id}/messages/pins/{message_id}", needs=P.PIN_MESSAGES)
 async def create_pin(scope: MessageScope, message_id: int) -> None:
     """Pin a message. A system message announces it."""
-    message = _require_pinnable(scope, message_id)
+    message = await _require_pinnable(scope, message_id)
     if message.type not in USER_MESSAGE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)
     guild = scope.snapshot.guild
@@ -91,7 +93,7 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
 @operation("DELETE", "/channels/{channel_id}/messages/pins/{message_id}", needs=P.PIN_MESSAGES)
 async def delete_pin(scope: MessageScope, message_id: int) -> None:
     """Unpin a message."""
-    message = _require_pinnable(scope, message_id)
+    message = await _require_pinnable(scope, message_id)
     if await _apply_pin_change(scope, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id)):
         await _audit_pin(scope, AuditAction.MESSAGE_UNPIN, message)
 
@@ -130,13 +132,14 @@ async def _load_pins(
     return [(pin_times[message.id], item) for message, item in pairs], len(pins) > limit
 
 
-def _require_pinnable(scope: ChannelScope, message_id: int) -> Message:
+async def _require_pinnable(scope: ChannelScope, message_id: int) -> Message:
     """Return a message that can be pinned."""
     if scope.channel.type not in TEXT_CHANNELS:
         raise ApiError(WRONG_CHANNEL_TYPE)
+    await preload_messages(scope, [(scope.channel.id, message_id)])
     scope.require_unarchived()
     require_unlocked(scope)
-    return require_message(scope, message_id)
+    return await load_message(scope, message_id)
 
 
 async def _apply_pin_change(scope: ChannelScope, entry: LogEntry) -> bool:

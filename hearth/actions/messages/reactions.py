@@ -1,6 +1,6 @@
 """Reactions to messages (Discord reference, "Message resource", from "Create Reaction")."""
 
-from hearth.actions.messages.render import fetch_message, require_message
+from hearth.actions.messages.render import fetch_message, load_message
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
     MAX_REACTIONS,
@@ -53,7 +53,7 @@ async def add_my_message_reaction(scope: MessageScope, message_id: int, emoji_na
     require_unlocked(scope)
     runtime, member = scope.runtime, scope.member
     emoji = _parse_emoji(scope, emoji_name)
-    message = require_message(scope, message_id)
+    message = await load_message(scope, message_id)
     author = message.author_id
     if await runtime.relationships.get_type(author, member.user_id) == RelationshipType.BLOCKED:
         raise ApiError(REACTION_BLOCKED)
@@ -130,7 +130,7 @@ async def list_message_reactions_by_emoji(
 @operation("DELETE", PATH, needs=P.MANAGE_MESSAGES, rate=REACTION_RATE)
 async def delete_all_message_reactions(scope: MessageScope, message_id: int) -> None:
     """Remove all reactions to a message."""
-    require_message(scope, message_id)
+    await load_message(scope, message_id)
     entry = LogEntry(EntryKind.CLEAR, scope.channel.id, message_id, name=REACTION_PREFIX)
     await _remove_marks(scope, entry, ReactionRemoveAll(scope.channel.id, message_id))
 
@@ -212,7 +212,7 @@ async def _emoji_on_message(
     scope: ChannelScope, message_id: int, emoji: ReactionEmoji
 ) -> ReactionEmoji:
     """Return the emoji as the message shows it; raise 10008 if there is no such message."""
-    require_message(scope, message_id)
+    await load_message(scope, message_id)
     if emoji.id is None:
         return emoji
     return await _find_existing_emoji(scope, message_id, emoji) or emoji

@@ -2,14 +2,18 @@
 
 Every operation that returns messages uses this module. It adds what records do not store: users,
 reactions, pins, attachment URLs and the referenced message.
+
+To show a message, `fetch_message` it. To change one, `load_message` it first. It then stays in
+memory for a minute, so `require_message` can read it again with no `await` before the write.
 """
 
 import logging
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Iterable, Mapping, Sequence
+from copy import copy
 
 from msgspec import UNSET, UnsetType
 
-from hearth.core.errors import UNKNOWN_MESSAGE, ApiError
+from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, missing_permissions
 from hearth.core.messages.events import is_author_or_mentioned
 from hearth.core.messages.log import MessageMarks
 from hearth.core.messages.models import (
@@ -61,36 +65,81 @@ def decode_messages(records: Sequence[bytes]) -> list[Message]:
         ]
 
 
+async def await_authorized(scope: ChannelScope, load: Awaitable[None]) -> None:
+    """Wait for a read of the log, and raise if the caller lost a permission meanwhile."""
+    aggregate, permissions = scope.aggregate, scope.permissions
+    version = aggregate.version
+    await load
+    if aggregate.version != version:
+        current = copy(scope)  # Authorizing `scope` itself would lift its restrictions.
+        current.authorize()
+        if lost := permissions & ~current.permissions:
+            raise missing_permissions(lost)
+        if current.channel.id == scope.channel.id:
+            scope.channel = current.channel  # A thread may have been locked or archived.
+
+
+async def preload_messages(scope: ChannelScope, keys: Sequence[tuple[int, int]]) -> None:
+    """Load messages for synchronous reads."""
+    await await_authorized(scope, scope.runtime.log.preload(scope.aggregate.id, keys))
+
+
+def with_referenced_key(message: Message) -> list[tuple[int, int]]:
+    """Return the log keys of a message and of the one that it replies to."""
+    keys = [(message.channel_id, message.id)]
+    if message.reference is not None and message.shows_referenced:
+        keys.append((message.reference.channel_id, message.reference.message_id))
+    return keys
+
+
+async def try_load_message(scope: ChannelScope, message_id: int) -> Message | None:
+    """Like `load_message`, but return None if the channel has no such message."""
+    log, key = scope.runtime.log, (scope.channel.id, message_id)
+    await preload_messages(scope, [key])
+    message = try_decode_message(log.get(*key))
+    if message is None or message.reference is None:
+        return message
+    await preload_messages(scope, with_referenced_key(message))
+    return try_decode_message(log.get(*key))
+
+
+async def load_message(scope: ChannelScope, message_id: int) -> Message:
+    """Preload a message of the channel and the one that it replies to, or raise 10008."""
+    message = await try_load_message(scope, message_id)
+    if message is None:
+        raise ApiError(UNKNOWN_MESSAGE)
+    return message
+
+
 def require_message(scope: ChannelScope, message_id: int) -> Message:
-    """Return a message of the channel; raise 10008 if the channel has no such message."""
+    """Return the current state of a preloaded message; raise 10008 if it does not exist."""
     message = try_decode_message(scope.runtime.log.get(scope.channel.id, message_id))
     if message is None:
         raise ApiError(UNKNOWN_MESSAGE)
     return message
 
 
+async def try_fetch_message(runtime: Runtime, channel_id: int, message_id: int) -> Message | None:
+    """Return a message of any channel, or None."""
+    return next(iter(decode_messages(await runtime.log.fetch([(channel_id, message_id)]))), None)
+
+
 async def fetch_message(scope: ChannelScope, message_id: int) -> Message:
-    """Like `require_message`, but works on any worker."""
+    """Return a message of the channel, or raise 10008. This works on any worker."""
     for message in await fetch_messages(scope, [message_id]):
         return message
     raise ApiError(UNKNOWN_MESSAGE)
 
 
 async def fetch_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Message]:
-    """Like `get_messages`, but works on any worker."""
+    """Return the messages that still exist, in the order of `message_ids`."""
     return decode_messages(
         await scope.runtime.log.fetch([(scope.channel.id, i) for i in message_ids])
     )
 
 
-def get_messages(scope: ChannelScope, message_ids: Iterable[int]) -> list[Message]:
-    """Return the messages that still exist, in the order of `message_ids`."""
-    records = (scope.runtime.log.get(scope.channel.id, message_id) for message_id in message_ids)
-    return [message for record in records if (message := try_decode_message(record)) is not None]
-
-
 def get_referenced_message(scope: GuildScope, message: Message) -> Message | None:
-    """Return the message that a reply refers to, or None if there is none anymore."""
+    """Return the preloaded message that a reply refers to, or None if it is gone."""
     if message.reference is None or not message.shows_referenced:
         return None
     return try_decode_message(
@@ -98,8 +147,8 @@ def get_referenced_message(scope: GuildScope, message: Message) -> Message | Non
     )
 
 
-async def _fetch_referenced(runtime: Runtime, messages: Sequence[Message]) -> list[Message | None]:
-    """Return `get_referenced_message` of each message.
+async def fetch_referenced(runtime: Runtime, messages: Sequence[Message]) -> list[Message | None]:
+    """Return the message that each one replies to, or None.
 
     Most replies refer to a message of the same page.
     """
@@ -192,7 +241,7 @@ async def render_messages(
             for message in messages
         ]
     full_content = can_read_content(scope)
-    referenced = await _fetch_referenced(runtime, messages)
+    referenced = await fetch_referenced(runtime, messages)
     await load_message_users(runtime, [*messages, *referenced])
     rendered = [
         render_message(scope, message, other, marks_by_id, full_content=full_content)

@@ -97,6 +97,7 @@ async def retain_for_undo(
         copied: dict[int, Message] = {}
         # Repeat until the copies are current: an author can edit or delete a message meanwhile.
         while True:
+            await runtime.log.preload(scope.aggregate.id, [(m.channel_id, m.id) for m in to_delete])
             to_delete = [
                 current for item in to_delete if (current := _reload_message(runtime, item))
             ]
@@ -228,6 +229,7 @@ async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None
 
 async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> None:
     runtime = scope.runtime
+    await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in page])
     files: list[Entity] = []
     posted: list[asyncio.Future[None]] = []
     try:

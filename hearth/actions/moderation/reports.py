@@ -2,7 +2,11 @@
 
 from msgspec.structs import asdict, replace
 
-from hearth.actions.messages.render import decode_messages, load_message_users, require_message
+from hearth.actions.messages.render import (
+    decode_messages,
+    load_message,
+    load_message_users,
+)
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, ApiError, invalid_form
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
@@ -64,7 +68,7 @@ async def report_message(
     The report goes to the guild's moderators, or to the server's operators for a direct message.
     """
     report = _build_report(scope, body)
-    message, log, channel = require_message(scope, message_id), scope.runtime.log, scope.channel
+    message, log, channel = await load_message(scope, message_id), scope.runtime.log, scope.channel
     older = decode_messages(await log.page(channel.id, CONTEXT_BEFORE, before=message_id))
     newer = decode_messages(await log.page(channel.id, CONTEXT_AFTER, after=message_id))
     around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]

@@ -9,7 +9,7 @@ import logging
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.render import get_messages, render_messages
+from hearth.actions.messages.render import fetch_messages, render_messages
 from hearth.actions.notifications.preferences import load_preferences
 from hearth.actions.notifications.summaries import summarize_message
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, invalid_form
@@ -128,7 +128,7 @@ async def summarize_saved_messages(
     scope: MessageScope, body: SavedMessageIds
 ) -> list[SavedMessageSummary]:
     """Return those of the caller's saved messages that still exist."""
-    messages = get_messages(scope, body.message_ids)
+    messages = await fetch_messages(scope, body.message_ids)
     result = await render_messages(scope, messages, cold=True)
     texts = await texts_for(scope.runtime, scope.caller.user_id)
     settings = (await scope.runtime.metadata.get_recipient_settings([scope.caller.user_id])).get(

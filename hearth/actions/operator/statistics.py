@@ -334,6 +334,7 @@ async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage
     count = size = 0
     thread_ids = await runtime.metadata.thread_ids(row.id)
     for channel_id in [] if snapshot is None else [*snapshot.channels, *thread_ids]:
+        await runtime.log.load_heads([channel_id])
         last = runtime.log.last_id(channel_id)
         before = None if last is None else last + 1
         while before is not None:

@@ -8,7 +8,7 @@ from msgspec.structs import asdict, replace
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.create import compose_first_message, send_message
 from hearth.actions.messages.files.attachments import attachment_rows
-from hearth.actions.messages.render import render_messages, try_decode_message
+from hearth.actions.messages.render import decode_messages, render_messages
 from hearth.actions.messages.thread_activity import users_added_by
 from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.threads.start import (
@@ -74,12 +74,8 @@ async def first_messages(scope: ChannelScope, post_ids: list[int]) -> list[Messa
     """Return the first messages of posts of this forum."""
     rendered: list[MessageObject] = []
     snapshot = await scope.runtime.archived_threads.extend_snapshot(scope.snapshot, post_ids)
-    for post_id in post_ids:
-        post, first = (
-            snapshot.channel(post_id),
-            try_decode_message(scope.runtime.log.get(post_id, post_id)),
-        )
-        if post is not None and first is not None:
+    for first in decode_messages(await scope.runtime.log.fetch([(id, id) for id in post_ids])):
+        if (post := snapshot.channel(first.id)) is not None:
             rendered += await render_messages(_post_scope(scope, post), [first])
     return rendered
 

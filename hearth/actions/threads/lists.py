@@ -148,6 +148,7 @@ async def _load_page(
 ) -> ThreadsObject:
     await update_thread_counters(scope.runtime)
     threads = await scope.runtime.metadata.find_threads(criteria, limit + 1, offset)
+    await scope.runtime.log.load_heads([thread.channel.id for thread in threads])
     return _render_threads(
         scope, _filter_visible(scope, threads[:limit]), has_more=len(threads) > limit
     )

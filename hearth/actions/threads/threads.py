@@ -3,8 +3,8 @@
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.render import (
     get_referenced_message,
+    load_message,
     load_message_users,
-    require_message,
 )
 from hearth.actions.messages.thread_activity import eligible_thread_members
 from hearth.actions.threads.forum_posts import compose_post, publish_post
@@ -98,11 +98,11 @@ async def create_thread_from_message(
     """Start a public thread from a message. The thread gets its ID, and its author joins."""
     runtime, parent = scope.runtime, scope.channel
     kind = _resolve_thread_type(scope, ChannelType.PUBLIC_THREAD)
-    source = require_message(scope, message_id)
+    source = await load_message(scope, message_id)
     if source.type not in USER_MESSAGE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)
     # The messages of an earlier thread with this ID may still be waiting for their deletion.
-    if await runtime.metadata.aggregate_id_of(message_id) or runtime.log.last_id(message_id):
+    if await runtime.metadata.aggregate_id_of(message_id) or await runtime.log.page(message_id, 1):
         raise ApiError(THREAD_EXISTS)
     await load_message_users(runtime, [source])
     thread = new_thread(scope, message_id, kind, body)

@@ -13,6 +13,7 @@ from hearth.actions.messages.render import (
     get_referenced_message,
     load_message_users,
     try_decode_message,
+    with_referenced_key,
 )
 from hearth.actions.messages.thread_activity import as_archived, free_active_thread_slot
 from hearth.actions.threads.forum_tags import post_values
@@ -184,8 +185,10 @@ async def set_thread_flag(
 ) -> None:
     """Set or clear the HAS_THREAD flag of a message, if the message exists."""
     runtime = scope.runtime
+    await runtime.log.preload(scope.aggregate.id, [(channel_id, message_id)])
     if (first := try_decode_message(runtime.log.get(channel_id, message_id))) is None:
         return
+    await runtime.log.preload(scope.aggregate.id, with_referenced_key(first))
     await load_message_users(runtime, [first, get_referenced_message(scope, first)])
     # Read the message again, because an edit may have come in.
     if (before := try_decode_message(runtime.log.get(channel_id, message_id))) is None:

@@ -5,7 +5,7 @@ The list has only messages that the user can read now.
 
 from msgspec import Struct
 
-from hearth.actions.messages.render import get_messages, render_messages
+from hearth.actions.messages.render import fetch_messages, render_messages
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError
 from hearth.core.ids import MAX_ID, first_id
 from hearth.core.messages.mentions import Mention
@@ -148,7 +148,7 @@ async def show_mentions(scope: MessageScope, body: MentionLookup) -> list[Mentio
     """Return the messages that exist and still mention the caller."""
     results = [
         stored
-        for stored in get_messages(scope, body.message_ids)
+        for stored in await fetch_messages(scope, body.message_ids)
         if _mentions_caller(scope, body, stored)
     ]
     rendered = await render_messages(scope, results)

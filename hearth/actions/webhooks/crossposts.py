@@ -11,7 +11,7 @@ from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.copy_sync import follow_journal
 from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.render import decode_messages, try_decode_message
+from hearth.actions.messages.render import decode_messages, try_decode_message, try_load_message
 from hearth.actions.webhooks.followed_channels import get_followed_channel
 from hearth.actions.webhooks.scopes import exceeds_bot_cap
 from hearth.core.commits import Entity
@@ -79,7 +79,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     changed = {id for row in rows for kind, _, id in row.entries if kind not in _IGNORED_KINDS}
     copies = await runtime.metadata.list_crossposts(sorted(changed))
     for source, group in groupby(copies, lambda item: (item.source_channel_id, item.message_id)):
-        record = runtime.log.get(*source)
+        record = next(iter(await runtime.log.fetch([source])), None)
         original = try_decode_message(record)
         if record is None or (original and original.flags & MessageFlag.CROSSPOSTED):
             deliveries = [CrosspostDelivery(item, original) for item in group]
@@ -173,7 +173,7 @@ async def _post_copy(scope: ChannelScope, webhook: Webhook, original: Message) -
 async def _edit_copy(scope: ChannelScope, copy_id: int, original: Message | None) -> None:
     """Update a copy with the original's content, or with a notice that it was deleted."""
     runtime = scope.runtime
-    before = try_decode_message(runtime.log.get(scope.channel.id, copy_id))
+    before = await try_load_message(scope, copy_id)
     if before is None:
         return
     source = original or Message(id=0, channel_id=0, author_id=0, type=0, content=DELETED_TEXT)
@@ -181,7 +181,7 @@ async def _edit_copy(scope: ChannelScope, copy_id: int, original: Message | None
         runtime, source, scope.channel.id, before.author_id, before.attachments
     )
     # Read the copy again: a moderator may have hidden its embeds. They stay hidden.
-    before = try_decode_message(runtime.log.get(scope.channel.id, copy_id)) or before
+    before = await try_load_message(scope, copy_id) or before
     after = with_content_of(before, source, files)
     deleted_flag = MessageFlag.SOURCE_MESSAGE_DELETED
     flags = after.flags & ~deleted_flag | before.flags & MessageFlag.SUPPRESS_EMBEDS

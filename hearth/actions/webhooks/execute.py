@@ -10,7 +10,7 @@ from msgspec import UNSET
 from hearth.actions.messages.create import compose_message, send_message, store_message
 from hearth.actions.messages.delete import remove_message
 from hearth.actions.messages.edit import compose_edit, send_edit
-from hearth.actions.messages.render import render_messages, require_message
+from hearth.actions.messages.render import load_message, render_messages, require_message
 from hearth.actions.threads.forum_posts import NewPost, compose_post, publish_post
 from hearth.actions.webhooks.avatars import resolve_avatar_url
 from hearth.actions.webhooks.scopes import PathTokenScope, WebhookTokenScope
@@ -133,23 +133,28 @@ class WebhookExecuteScope(WebhookTokenScope, ExecuteScope):
         return await post_webhook_message(self, body, wait=bool(query.wait))
 
     async def get(self, message_id: int | None, query: ThreadQuery) -> MessageObject:
-        await self.enter_thread(query)
+        await self._load_message(message_id, query)
         return (await render_messages(self, [self._get_own_message(message_id)]))[0]
 
     async def edit(
         self, message_id: int | None, body: WebhookEdit, query: EditQuery
     ) -> MessageObject:
         self._drop_components(body, requested=query.with_components)
-        await self.enter_thread(query)
+        await self._load_message(message_id, query)
         change = await compose_edit(self, body.as_edit(), lambda: self._get_own_message(message_id))
         self.runtime.webhooks.record_use(self.webhook.id, self.runtime.wall_ms())
         return await send_edit(self, *change)
 
     async def delete(self, message_id: int | None, query: ThreadQuery) -> None:
-        await self.enter_thread(query)
+        await self._load_message(message_id, query)
         message = self._get_own_message(message_id)
         self.runtime.webhooks.record_use(self.webhook.id, self.runtime.wall_ms())
         await remove_message(self, message)
+
+    async def _load_message(self, message_id: int | None, query: ThreadQuery) -> None:
+        await self.enter_thread(query)
+        if message_id is not None:
+            await load_message(self, message_id)
 
     def _get_own_message(self, message_id: int | None) -> Message:
         """Return a message of this webhook. Its token reveals nothing about other messages."""

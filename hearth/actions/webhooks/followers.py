@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.edit import send_edit
 from hearth.actions.messages.render import (
     get_referenced_message,
+    load_message,
     load_message_users,
     require_message,
 )
@@ -179,7 +180,7 @@ async def crosspost_message(scope: MessageScope, message_id: int) -> MessageObje
     runtime = scope.runtime
     if scope.channel.type != ChannelType.GUILD_ANNOUNCEMENT:
         raise ApiError(WRONG_CHANNEL_TYPE)
-    message = require_message(scope, message_id)
+    message = await load_message(scope, message_id)
     _require_publishable(scope, message)
     runtime.require_log_space()
     scope.rate_limit("publish", PUBLISH_RATE)

@@ -23,7 +23,7 @@ from hearth.actions.bots.interactions.timeouts import add_pending
 from hearth.actions.messages.components import select_choices
 from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.files.attachments import prepare_attachments, store_files
-from hearth.actions.messages.render import require_message
+from hearth.actions.messages.render import load_message
 from hearth.actions.messages.slow_mode import check_slow_mode
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.actions.users.presence import get_presence
@@ -244,7 +244,7 @@ async def _validate_command(
             # Otherwise, a bot that quotes messages would reveal the history.
             scope.require(P.READ_MESSAGE_HISTORY)
             resolved.message = await serialize_message_for_bot(
-                scope, require_message(scope, target_id), application.id
+                scope, await load_message(scope, target_id), application.id
             )
     if isinstance(body, CommandRequest):
         if command.type == SLASH_COMMAND:

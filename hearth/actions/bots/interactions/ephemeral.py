@@ -10,8 +10,11 @@ from hearth.actions.messages.files.attachments import attachment_rows, delete_fi
 from hearth.actions.messages.render import (
     get_referenced_message,
     load_message_users,
+    preload_messages,
     render_messages,
     try_decode_message,
+    try_load_message,
+    with_referenced_key,
 )
 from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelete, EphemeralUpdate
 from hearth.core.bots.interactions.models import (
@@ -35,12 +38,14 @@ _BATCH_SIZE = 500
 async def find_message(scope: ChannelScope, message_id: int, reader_id: int) -> Message | None:
     """Return a regular message in the channel, or an ephemeral one addressed to `reader_id`."""
     runtime = scope.runtime
-    record = runtime.log.get(scope.channel.id, message_id)
-    if record is None and created_ms(message_id) > runtime.wall_ms() - EPHEMERAL_TTL_MS:
+    message = await try_load_message(scope, message_id)
+    if message is None and created_ms(message_id) > runtime.wall_ms() - EPHEMERAL_TTL_MS:
         row = await runtime.interactions.ephemeral.find(message_id)
         if row is not None and (row.channel_id, row.user_id) == (scope.channel.id, reader_id):
-            record = row.record
-    return try_decode_message(record)
+            message = try_decode_message(row.record)
+        if message is not None:
+            await preload_messages(scope, with_referenced_key(message))
+    return message
 
 
 def get_cached_ephemeral(runtime: Runtime, message_id: int) -> Message:

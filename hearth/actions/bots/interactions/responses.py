@@ -21,7 +21,12 @@ from hearth.actions.messages.create import compose_message, send_message
 from hearth.actions.messages.delete import remove_message
 from hearth.actions.messages.edit import compose_edit, send_edit
 from hearth.actions.messages.polls.create import reject_ephemeral_poll
-from hearth.actions.messages.render import render_messages, require_message, try_decode_message
+from hearth.actions.messages.render import (
+    preload_messages,
+    render_messages,
+    require_message,
+    try_decode_message,
+)
 from hearth.actions.messages.slow_mode import start_slow_mode
 from hearth.actions.webhooks.execute import ExecuteScope
 from hearth.actions.webhooks.scopes import WEBHOOK_PERMISSIONS, PathTokenScope
@@ -189,6 +194,8 @@ async def send_response(
     info, log = interaction.info, scope.runtime.log
     await scope.runtime.load_users([message.author_id, *info.user_ids])
     original_id, source_id = interaction.message_id, info.source_id
+    linked_ids = filter(None, {source_id, original_id, info.original_id})
+    await preload_messages(scope, [(scope.channel.id, id) for id in linked_ids])
     # Ephemeral messages are not in the log, so a reference to one would look deleted.
     source = None if source_id is None else try_decode_message(log.get(scope.channel.id, source_id))
     if original_id is not None and original_id != source_id:

@@ -114,6 +114,7 @@ async def sweep_authors(scope: GuildScope) -> None:
 
 async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentPlan) -> None:
     log, ids, moved = scope.runtime.log, plan.claimers.keys(), False
+    await log.load_heads([channel_id])
     before = (log.last_id(channel_id) or 0) + 1
     while before > 1:
         records = await log.page(channel_id, READ_BATCH_SIZE, before=before)
@@ -137,6 +138,7 @@ async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentP
 async def _reassign(scope: GuildScope, messages: Sequence[Message], plan: ReassignmentPlan) -> bool:
     """Rewrite the messages that need it. Return whether any did."""
     runtime = scope.runtime
+    await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in messages])
     posted: list[asyncio.Future[None]] = []
     try:
         for message in messages:

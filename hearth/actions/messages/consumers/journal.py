@@ -178,7 +178,7 @@ async def iter_messages(
     for start in range(0, len(requested), ENTRIES_PER_YIELD):
         if len(requested) > ENTRIES_PER_YIELD:
             await runtime.load.yield_if_due(low_priority=low_priority)
-        yield decode_messages(runtime.log.get_many(requested[start : start + ENTRIES_PER_YIELD]))
+        yield decode_messages(await runtime.log.fetch(requested[start : start + ENTRIES_PER_YIELD]))
 
 
 async def throttle_since(started_at: float) -> None:

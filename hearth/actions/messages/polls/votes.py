@@ -9,11 +9,12 @@ from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.polls.create import schedule_poll_end
 from hearth.actions.messages.render import (
     get_referenced_message,
+    load_message,
     load_message_users,
     poll_votes,
     render_messages,
     require_message,
-    try_decode_message,
+    try_fetch_message,
 )
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
@@ -62,7 +63,7 @@ BATCH_SIZE = 100
 
 
 def _require_poll(scope: ChannelScope, message_id: int) -> tuple[Message, Poll]:
-    """Return a message and its poll; reject a message without one."""
+    """Return a preloaded message and its poll; reject a message without one."""
     message = require_message(scope, message_id)
     if message.poll is None:
         raise ApiError(NOT_A_POLL)
@@ -94,6 +95,7 @@ async def create_poll_vote(scope: MessageScope, message_id: int, body: PollVoteF
 async def _vote(scope: ChannelScope, message_id: int, chosen: list[int]) -> None:
     runtime, channel_id, caller_id = scope.runtime, scope.channel.id, scope.caller.user_id
     marks_by_id = await runtime.log.load_marks(channel_id, [message_id], caller_id)
+    await load_message(scope, message_id)
     # Nothing awaits from here until the marks are queued, so no vote follows the end of the poll.
     _, poll = _require_poll(scope, message_id)
     if not poll.is_open(runtime.wall_ms()):
@@ -144,6 +146,7 @@ async def get_answer_voters(
 ) -> VotersObject:
     """List the users who voted for an answer, ordered by ID."""
     runtime = scope.runtime
+    await load_message(scope, message_id)
     _require_poll(scope, message_id)
     users = await runtime.log.mark_users(
         scope.channel.id, message_id, vote_mark(answer_id), query.after or 0, query.limit
@@ -158,6 +161,7 @@ async def get_answer_voters(
 @operation("POST", f"{PATH}/expire", rate=Rate(5, per=5), commits=True)
 async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
     """End your own poll now. A message announces the result."""
+    await load_message(scope, message_id)
     message, poll = _require_poll(scope, message_id)
     if message.author_id != scope.caller.user_id:
         raise ApiError(NOT_THE_AUTHOR)
@@ -172,6 +176,7 @@ async def poll_expire(scope: MessageScope, message_id: int) -> MessageObject:
 @operation(name="end_poll", commits=True)
 async def end_poll(scope: ChannelScope, message_id: int) -> None:
     """End an expired poll, or resume ending it after a crash."""
+    await load_message(scope, message_id)
     await _finalize_poll(scope, message_id)
 
 
@@ -182,7 +187,7 @@ async def _finalize_poll(scope: ChannelScope, message_id: int) -> None:
     if poll.counts is None:
         message, poll = await _tally_votes(scope, message_id)
     assert poll.result_id is not None
-    announced = try_decode_message(runtime.log.get(scope.channel.id, poll.result_id)) is not None
+    announced = await try_fetch_message(runtime, scope.channel.id, poll.result_id) is not None
     if not announced and not await _is_sanctioned(scope, message.author_id):
         await load_message_users(runtime, [message])
         guild = scope.snapshot.guild

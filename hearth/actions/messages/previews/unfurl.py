@@ -19,6 +19,7 @@ from hearth.actions.messages.files.attachments import (
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.render import (
     get_referenced_message,
+    load_message,
     load_message_users,
     require_message,
 )
@@ -188,7 +189,7 @@ class LinkUnfurler:
         aggregate = await runtime.load_aggregate(await ChannelScope.locate(runtime, SYSTEM, params))
         scope = ChannelScope(runtime, aggregate, SYSTEM, params)
         scope.authorize()
-        before = require_message(scope, message.id)
+        before = await load_message(scope, message.id)
         await load_message_users(runtime, [before, get_referenced_message(scope, before)])
         # Reload in case of a concurrent edit. Do not await between here and the append.
         before = require_message(scope, message.id)
