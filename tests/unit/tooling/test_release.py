@@ -68,6 +68,18 @@ def test_compose_matches_the_image(service: dict[str, Any], image: dict[str, Any
     assert service["volumes"] == [f"data:{config.server.data}"]
 
 
+def test_the_compose_cluster_has_valid_settings_that_match_its_network() -> None:
+    text = re.sub(r"\$\{.*?\}", "a" * 64, (PACKAGING / "compose.cluster.yaml").read_text())
+    nodes = [service for service in yaml.safe_load(text)["services"].values() if "build" in service]
+    addresses = [f"{node['networks']['default']['ipv4_address']}:7000" for node in nodes]
+    assert len({*addresses}) == 3
+    for node, address in zip(nodes, addresses, strict=True):
+        cluster = load(environ=node["environment"]).cluster
+        assert (cluster.address, [*cluster.nodes]) == (address, addresses)
+        port = node["environment"]["HEARTH_HTTP_LISTEN"].rpartition(":")[2]
+        assert node["ports"] == [f"127.0.0.1:{port}:{port}/{kind}" for kind in ("tcp", "udp")]
+
+
 def test_compose_publishes_the_default_ports(service: dict[str, Any]) -> None:
     setup = load(environ={}).setup
     tcp = {f"{port}:{port}/tcp" for port in (setup.http_port, setup.https_port, setup.port)}
