@@ -14,7 +14,7 @@ from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.gateway import VoiceGateway
-from hearth.net.voice.placement import RoomPlacer
+from hearth.net.voice.placement import ORPHAN_SWEEP_INTERVAL_S, RoomPlacer
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.net.voice.turn import GUEST, PROBE_TTL_S, TurnCredentials, stun_urls
 from hearth.runtime.runtime import Runtime
@@ -70,6 +70,9 @@ def start_voice_placement(config: Config, runtime: Runtime, name: str) -> None:
     runtime.voice.check, runtime.voice.health = placement.probe_routes, placement.health
     _enable_connection_tests(config, runtime)
     runtime.tasks.start(run_periodically(TICK_INTERVAL_S, placement.tick), name="voice")
+    runtime.tasks.start(
+        run_periodically(ORPHAN_SWEEP_INTERVAL_S, placement.end_orphans), name="voice"
+    )
 
 
 def _enable_connection_tests(config: Config, runtime: Runtime) -> None:

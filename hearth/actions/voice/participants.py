@@ -101,8 +101,8 @@ async def move_to_afk(scope: SystemAggregateScope) -> None:
     state = _current_state(scope)
     if guild is None or state is None or guild.afk_channel_id in (None, state.channel_id):
         return
-    user = scope.runtime.aggregates.get(state.user_id)
-    if state.node and user is not None and not all(state.put.afk for state in user.presences):
+    sessions = scope.runtime.presence.sessions(state.user_id)
+    if state.node and not all(session.put.afk for session in sessions):
         return  # The room's node knows only its own sessions.
     channel = scope.snapshot.channels.get(guild.afk_channel_id or 0)
     member = scope.snapshot.members.get(state.user_id)

@@ -10,7 +10,7 @@ from hearth.core.operations import Principal, operation
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import SavedVoiceStates, VoiceState
 from hearth.core.voice.permissions import can_stay
-from hearth.core.voice.placement import VoiceNode, VoiceNodeRegistry
+from hearth.core.voice.placement import HeartbeatResponse, VoiceNode, VoiceNodeRegistry
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params, Scope
 from hearth.runtime.voice import apply_voice_changes, issue_voice_token
@@ -34,21 +34,16 @@ def _require_registry(scope: Scope) -> VoiceNodeRegistry:
     return scope.runtime.voice.nodes
 
 
-@operation(name="hear_voice_node")
-async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> bool:
-    """Record a voice node's heartbeat. Return whether another node could host its rooms."""
-    nodes = _require_registry(scope)
-    nodes.record_heartbeat(body)
-    return any(entry.id != body.id for entry in nodes.live_nodes())
+@operation(name="hear_voice_node", any_leader=True)
+async def hear_voice_node(scope: NodeScope, body: VoiceNode) -> HeartbeatResponse:
+    """Record a voice node's heartbeat."""
+    return _require_registry(scope).record_heartbeat(body)
 
 
 @operation(name="find_voice_node")
-async def find_voice_node(scope: NodeScope) -> VoiceNode | None:
-    """Return the node that hosts the voice connection `session_id` in the aggregate `home_id`."""
-    aggregate = scope.runtime.aggregates.get(int(scope.params["home_id"]))
-    for state in (
-        aggregate.snapshot.voice_states.values() if aggregate and aggregate.snapshot else ()
-    ):
+async def find_voice_node(scope: SystemAggregateScope) -> VoiceNode | None:
+    """Return the node that hosts the voice connection `session_id`."""
+    for state in scope.snapshot.voice_states.values():
         if state.session_id == scope.params["session_id"]:
             return _require_registry(scope).node(state.node)
     return None

@@ -4,16 +4,21 @@ Time advances only in `tick`, so a stalled leader does not declare other nodes d
 """
 
 from collections import Counter
+from collections.abc import Set
 
 from msgspec import Struct
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.ports import MediaHealth, MediaRoute
 
 HEARTBEAT_INTERVAL_S = 0.25
-"""Interval between heartbeats of a node."""
+"""Interval between a node's heartbeats to each leader that has rooms."""
+
+IDLE_HEARTBEAT_INTERVAL_S = 1.0
+"""The interval for leaders without rooms, which have nothing to fail over."""
 
 TICK_INTERVAL_S = 0.125
 """Interval between calls of `tick`."""
@@ -37,7 +42,7 @@ MIN_UPTIME_S = 5.0
 """Uptime required before a node takes rooms from a healthy node."""
 
 ADOPTION_WINDOW_S = 20.0
-"""How long a new leader accepts the previous leader's voice states."""
+"""How long a partition's new leader accepts the previous leader's voice states."""
 
 NODE_TTL_S = 60.0
 """How long a silent node's region stays listed."""
@@ -58,31 +63,64 @@ class VoiceNode(Struct, frozen=True, kw_only=True):
     health: tuple[MediaHealth, ...] = ()
 
 
+class HeartbeatResponse(Struct, frozen=True):
+    """A leader's response to a `VoiceNode`."""
+
+    aggregate_ids: list[int]
+    """This leader's aggregates that have rooms on the node."""
+    has_standby: bool
+    """Whether another node could host them."""
+    interval_s: float
+    """When the next heartbeat is due."""
+
+
 class _NodeRecord(Struct):
     node: VoiceNode
     last: float
+    """The time from which the node's silence counts."""
     since: float
     """The time of the first heartbeat after a silence."""
 
 
 class VoiceNodeRegistry:
-    """The leader's registry of voice nodes. `leader_name` is the leader's own node."""
+    """One leader's registry of voice nodes. `leader_name` is the leader's own node."""
 
     def __init__(self, leader_name: str) -> None:
         self._leader_name = leader_name
         self._now = 0.0
+        self._grace_until = STARTUP_GRACE_S
         self._records: dict[str, _NodeRecord] = {}
-        self._load = Counter[str]()
+        self._load: dict[str, Counter[int]] = {}
+        """The number of users on each node, by aggregate."""
+        self._adopting: dict[int, float] = {}
+        """The end of the adoption window of each newly acquired partition."""
         self._seen: set[tuple[int, int]] = set()
         """The (aggregate ID, user ID) pairs seen during the adoption window."""
+        self._by_user: dict[int, set[int]] = {}
         self._last_status: object = None
         self.aggregates: dict[int, dict[int, str]] = {}
         """The node of each user in voice, by aggregate."""
 
-    def record_heartbeat(self, node: VoiceNode) -> None:
+    def record_heartbeat(self, node: VoiceNode) -> HeartbeatResponse:
+        """Record that a node is alive, and return the response for it."""
         known = self._records.get(node.id)
         since = known.since if known and self._seen_within(known, FAILOVER_TIMEOUT_S) else self._now
-        self._records[node.id] = _NodeRecord(node, self._now, since)
+        interval_s = HEARTBEAT_INTERVAL_S if self.aggregates else IDLE_HEARTBEAT_INTERVAL_S
+        last = self._now + interval_s - HEARTBEAT_INTERVAL_S
+        self._records[node.id] = _NodeRecord(node, last, since)
+        has_standby = any(id != node.id and self._keeps_rooms(id) for id in self._records)
+        return HeartbeatResponse([*self._load.get(node.id, ())], has_standby, interval_s)
+
+    def acquire(self, partitions: Set[int]) -> None:
+        """Open the adoption window of partitions that another leader had."""
+        self._adopting |= dict.fromkeys(partitions, self._now + ADOPTION_WINDOW_S)
+        self._grace_until = self._now + STARTUP_GRACE_S
+
+    def release(self, partitions: Set[int]) -> None:
+        """Forget the rooms of partitions that have moved to another leader."""
+        for aggregate_id in [id for id in self.aggregates if partition_of(id) in partitions]:
+            self._remove_aggregate(aggregate_id)
+        self._seen = {pair for pair in self._seen if partition_of(pair[0]) not in partitions}
 
     def tick(self) -> bool:
         """Advance time by one tick. Return whether rooms may need to move."""
@@ -92,7 +130,8 @@ class VoiceNodeRegistry:
             for i, record in self._records.items()
             if self._seen_within(record, NODE_TTL_S)
         }
-        if not self.is_new:
+        if all(until <= self._now for until in self._adopting.values()):
+            self._adopting.clear()
             self._seen.clear()
         nodes = [
             (i, self._keeps_rooms(i), self._accepts_rooms(record), self._is_stable(record))
@@ -100,7 +139,7 @@ class VoiceNodeRegistry:
         ]
         before, self._last_status = (
             self._last_status,
-            (self._now < STARTUP_GRACE_S, self._is_partitioned(), nodes),
+            (self._now < self._grace_until, self._is_partitioned(), nodes),
         )
         return before != self._last_status
 
@@ -110,30 +149,40 @@ class VoiceNodeRegistry:
             if isinstance(entity, VoiceState):
                 self._remove_user(commit.aggregate_id, entity.user_id)
                 self.aggregates.setdefault(commit.aggregate_id, {})[entity.user_id] = entity.node
-                self._load[entity.node] += 1
+                self._load.setdefault(entity.node, Counter())[commit.aggregate_id] += 1
+                self._by_user.setdefault(entity.user_id, set()).add(commit.aggregate_id)
                 self._seen.add((commit.aggregate_id, entity.user_id))
         for entity in commit.delete:
             if isinstance(entity, VoiceState):
                 self._remove_user(commit.aggregate_id, entity.user_id)
             elif isinstance(entity, Guild):
-                for user_id in list(self.aggregates.get(commit.aggregate_id, ())):
-                    self._remove_user(commit.aggregate_id, user_id)
+                self._remove_aggregate(commit.aggregate_id)
+
+    def _remove_aggregate(self, aggregate_id: int) -> None:
+        for user_id in [*self.aggregates.get(aggregate_id, ())]:
+            self._remove_user(aggregate_id, user_id)
 
     def _remove_user(self, aggregate_id: int, user_id: int) -> None:
         users = self.aggregates.get(aggregate_id, {})
         if user_id in users:
-            self._load[users.pop(user_id)] -= 1
+            node_id = users.pop(user_id)
+            self._load[node_id] -= Counter([aggregate_id])
+            if not self._load[node_id]:
+                del self._load[node_id]
+            self._by_user[user_id].remove(aggregate_id)
+            if not self._by_user[user_id]:
+                del self._by_user[user_id]
             if not users:
                 del self.aggregates[aggregate_id]
 
-    @property
-    def is_new(self) -> bool:
-        """Whether this leader is still in its adoption window."""
-        return self._now < ADOPTION_WINDOW_S
+    def aggregates_of(self, user_id: int) -> Set[int]:
+        """Return the aggregates in which a user is in voice."""
+        return self._by_user.get(user_id, frozenset[int]())
 
     def can_adopt(self, state: VoiceState) -> bool:
         """Return whether a previous leader's voice state is still the newest known."""
-        return self.is_new and (state.home_id, state.user_id) not in self._seen
+        is_new = self._now < self._adopting.get(partition_of(state.home_id), 0.0)
+        return is_new and (state.home_id, state.user_id) not in self._seen
 
     def node(self, id: str) -> VoiceNode | None:
         """Return the last heartbeat of a node."""
@@ -180,8 +229,16 @@ class VoiceNodeRegistry:
                 e for e in candidates if now and self._is_stable(e) and rank(e.node) < rank(now)
             ]
         nodes = [record.node for record in candidates]
-        nodes.sort(key=lambda node: (rank(node), self._load[node.id] / node.cores, node.name))
+        nodes.sort(key=lambda node: (rank(node), self._users_per_core(node), self._order(node)))
         return nodes[0].id if nodes else current
+
+    def _users_per_core(self, node: VoiceNode) -> float:
+        load = self._load.get(node.id)
+        return 0.0 if load is None else load.total() / node.cores
+
+    def _order(self, node: VoiceNode) -> tuple[bool, str]:
+        """Start after the leader's own name, so that leaders don't all prefer the same node."""
+        return node.name < self._leader_name, node.name
 
     def _seen_within(self, record: _NodeRecord, seconds: float) -> bool:
         return self._now - record.last < seconds
@@ -192,7 +249,7 @@ class VoiceNodeRegistry:
     def _keeps_rooms(self, id: str) -> bool:
         record = self._records.get(id)
         if record is None:
-            return self._now < STARTUP_GRACE_S
+            return self._now < self._grace_until
         return self._seen_within(record, FAILOVER_TIMEOUT_S) and not record.node.leaving
 
     def _is_stable(self, record: _NodeRecord) -> bool:

@@ -6,9 +6,11 @@ when the room moves, which a failed node cannot do.
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import cast
 
 from hearth.core.commits import Commit
+from hearth.core.errors import ApiError
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import STARTUP_GRACE_S, VoiceNode
@@ -116,6 +118,7 @@ class ProxiedVoiceSocket(VoiceSocket):
             new = isinstance(request, VoiceIdentify)
             self.close(protocol.AUTHENTICATION_FAILED if new else protocol.SESSION_INVALID)
             return
+        await self._watch_room(request.server_id)
         self.node = node.id
         try:
             await self._proxy.connect_node(node, self._upstream)
@@ -124,6 +127,11 @@ class ProxiedVoiceSocket(VoiceSocket):
         await self._upstream.ended.wait()
         await asyncio.sleep(ROOM_MOVE_TIMEOUT_S)
         await self.request_reconnect()
+
+    async def _watch_room(self, aggregate_id: int) -> None:
+        """Follow the room's aggregate, whose commits tell when the room moves."""
+        with suppress(ApiError):  # The socket then relies on `ROOM_MOVE_TIMEOUT_S`.
+            await self._runtime.load_aggregate(aggregate_id)
 
     async def _find_node(self, request: VoiceIdentify | VoiceResume) -> VoiceNode | None:
         """Return the node that hosts a client's room. A new leader needs a moment to find out."""

@@ -7,10 +7,11 @@ server, which starts on first use. Commits change participants' permissions imme
 import asyncio
 import hmac
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
 
 from hearth.actions.voice.participants import VoiceToken
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Member
@@ -85,7 +86,7 @@ class VoiceGateway:
         self.runtime = runtime
         self.node = node
         self._wait_synced = wait_synced
-        self._trusted = True
+        self._stale: Set[int] = frozenset()
         self.turn = turn or TurnCredentials((), "")
         self.scale = scale
         self.media: MediaBackend | None = None
@@ -116,6 +117,17 @@ class VoiceGateway:
     def participants(self) -> Mapping[str, Participant]:
         """All participants by voice session."""
         return self._participants.by_session
+
+    @property
+    def aggregate_ids(self) -> Iterable[int]:
+        """The guilds and DMs that have participants here."""
+        return self._participants.aggregates()
+
+    def host(self, aggregate_ids: Iterable[int]) -> None:
+        """Follow aggregates with rooms on this node, to time out users who never connect."""
+        for aggregate_id in aggregate_ids:
+            if aggregate_id not in self.runtime.aggregates:
+                self.runtime.tasks.start(self._follow(aggregate_id), name="voice-replica")
 
     # Joining and leaving
 
@@ -310,11 +322,13 @@ class VoiceGateway:
             await self._follow(aggregate_id)
             self._reconcile_all(aggregate_id)
 
-        self.runtime.tasks.start(load(), name="voice-home")
+        self.runtime.tasks.start(load(), name="voice-replica")
 
     async def _follow(self, aggregate_id: int) -> None:
         with suppress(ApiError):
-            await self.runtime.load_aggregate(aggregate_id)
+            snapshot = (await self.runtime.load_aggregate(aggregate_id)).snapshot
+            for state in snapshot.voice_states.values() if snapshot else ():
+                self._expect_connection(state)
 
     def _reconcile_all(self, aggregate_id: int) -> None:
         aggregate = self.runtime.aggregates.get(aggregate_id)
@@ -325,16 +339,17 @@ class VoiceGateway:
                 self._reconcile(participant, aggregate.snapshot)
         self.p2p.reconcile(aggregate_id)
 
-    def readmit(self) -> None:
+    def readmit(self, partitions: Set[int]) -> None:
         """Reissue tokens for pending connections. A new leader doesn't know the old ones."""
         for (aggregate_id, user_id), (session_id, _, _) in self._waiting.items():
-            self._call("readmit_voice", aggregate_id, user_id, session_id)
+            if partition_of(aggregate_id) in partitions:
+                self._call("readmit_voice", aggregate_id, user_id, session_id)
 
-    def set_trusted(self, trusted: bool) -> None:
-        """Mark this process's permissions as current or stale. Stale ones stop all media."""
-        if trusted != self._trusted:
-            self._trusted = trusted
-            for participant in self.participants.values():
+    def set_stale(self, aggregate_ids: Set[int]) -> None:
+        """Stop the media of aggregates whose permissions may be outdated, and resume all others."""
+        changed, self._stale = self._stale ^ aggregate_ids, aggregate_ids
+        for aggregate_id in changed:
+            for participant in self._participants.in_aggregate(aggregate_id).values():
                 self._apply_permissions(participant)
 
     def _expect_connection(self, state: VoiceState) -> None:
@@ -380,7 +395,8 @@ class VoiceGateway:
 
     def _apply_permissions(self, participant: Participant) -> None:
         """Apply permissions. Push-to-talk users are heard only while flagged as speaking."""
-        permissions = participant.permissions if self._trusted else NO_PERMISSIONS
+        is_stale = participant.aggregate_id in self._stale
+        permissions = NO_PERMISSIONS if is_stale else participant.permissions
         if not participant.vad and not participant.claims_speaking:
             permissions = permissions._replace(audio_in=False)
         participant.peer.set_permissions(permissions)

@@ -1,16 +1,19 @@
-"""A voice node's heartbeat to the leader. Responses prove that permissions are current."""
+"""A voice node's heartbeats to the leaders. Responses prove that permissions are current."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
 
 from msgspec.structs import replace
 
-from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, VoiceNode
+from hearth.core.errors import ApiError
+from hearth.core.operations import SYSTEM
+from hearth.core.ports.workers import RpcClient
+from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, HeartbeatResponse, VoiceNode
 from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.gateway import VoiceGateway
 
 LEADER_TIMEOUT_S = 8.0
-"""Rooms are muted after this long without a leader. A failover takes about half as long."""
+"""Rooms are muted after this long without their leader. A failover takes about half as long."""
 
 ROUTE_REFRESH_INTERVAL_S = 2.0
 """How often connection test credentials are renewed."""
@@ -20,7 +23,7 @@ DRAIN_POLL_INTERVAL_S = 0.02
 
 
 class VoiceNodeHeartbeat:
-    """Reports `node` to the leader.
+    """Reports `node` to every leader.
 
     `wait_synced` waits until all received commits are applied.
     """
@@ -28,16 +31,29 @@ class VoiceNodeHeartbeat:
     def __init__(
         self, gateway: VoiceGateway, node: VoiceNode, wait_synced: Callable[[], Awaitable[object]]
     ) -> None:
-        self._gateway = gateway
+        self._gateway, self._runtime = gateway, gateway.runtime
         self._node = node
         self._wait_synced = wait_synced
-        self._valid_until = 0.0
+        self._valid_until: dict[int, float] = {}
+        """When the permissions of each aggregate with participants become stale."""
 
     async def run(self) -> None:
-        """Send heartbeats until this task is canceled."""
+        """Send heartbeats until canceled. Each leader has a task, so a hung one delays no other."""
+        senders: dict[RpcClient | None, asyncio.Task[None]] = {}
+        async with asyncio.TaskGroup() as group:
+            while True:
+                leaders = {*self._runtime.placement.leaders()}
+                for leader in senders.keys() - leaders:
+                    senders.pop(leader).cancel()
+                for leader in leaders - senders.keys():
+                    senders[leader] = group.create_task(self._keep_sending(leader))
+                self.check()
+                await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+    async def _keep_sending(self, leader: RpcClient | None) -> None:
         while True:
-            await self.send()
-            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+            response = await self.send(leader)
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S if response is None else response.interval_s)
 
     async def renew_routes(self) -> None:
         """Keep renewing the connection test credentials until canceled."""
@@ -46,29 +62,43 @@ class VoiceNodeHeartbeat:
             self._node = replace(self._node, routes=routes, health=tuple(self._gateway.health()))
             await asyncio.sleep(ROUTE_REFRESH_INTERVAL_S)
 
-    async def send(self) -> bool:
-        """Send one heartbeat. Return whether another node could take the rooms."""
-        runtime = self._gateway.runtime
-        sent_at = runtime.clock.now()
-        has_standby: bool | None = await call_as_system(runtime, "hear_voice_node", self._node)
-        if has_standby is not None:
-            # The response is ordered after all earlier commits.
+    async def send(self, leader: RpcClient | None = None) -> HeartbeatResponse | None:
+        """Send one heartbeat. Return None if the leader is unavailable."""
+        sent_at = self._runtime.clock.now()
+        response = await self._call(leader)
+        if response is not None and response.aggregate_ids:
             await self._wait_synced()
-            self._valid_until = sent_at + LEADER_TIMEOUT_S
-            self.check()
-        return bool(has_standby)
+            self._valid_until |= dict.fromkeys(response.aggregate_ids, sent_at + LEADER_TIMEOUT_S)
+            self._gateway.host(response.aggregate_ids)
+        return response
+
+    async def _call(self, leader: RpcClient | None) -> HeartbeatResponse | None:
+        if leader is None:
+            return await call_as_system(self._runtime, "hear_voice_node", self._node)
+        try:
+            return (await leader.call("hear_voice_node", SYSTEM, {}, self._node, None, None)).value
+        except ApiError:
+            return None
 
     def check(self) -> None:
-        """Mute all rooms while the leader's last response is too old."""
-        self._gateway.set_trusted(self._gateway.runtime.clock.now() < self._valid_until)
+        """Mute the rooms that no leader has confirmed lately."""
+        now = self._runtime.clock.now()
+        # The leader of a new room has just accepted its first participant's token.
+        self._valid_until = {
+            aggregate_id: self._valid_until.get(aggregate_id, now + LEADER_TIMEOUT_S)
+            for aggregate_id in self._gateway.aggregate_ids
+        }
+        self._gateway.set_stale({id for id, until in self._valid_until.items() if until <= now})
 
     def expire(self) -> None:
-        """Mute all rooms until the leader responds again."""
-        self._valid_until = 0.0
+        """Mute all rooms until their leaders respond again."""
+        self._valid_until = dict.fromkeys(self._gateway.aggregate_ids, 0.0)
         self.check()
 
     async def drain(self) -> None:
         """Wait until all rooms are on other nodes, if there are any."""
         self._node = replace(self._node, leaving=True)
-        while await self.send() and self._gateway.participants:  # noqa: ASYNC110
-            await asyncio.sleep(DRAIN_POLL_INTERVAL_S)
+        responses = await asyncio.gather(*map(self.send, self._runtime.placement.leaders()))
+        if any(response is not None and response.has_standby for response in responses):
+            while self._gateway.participants:  # noqa: ASYNC110
+                await asyncio.sleep(DRAIN_POLL_INTERVAL_S)

@@ -1,7 +1,7 @@
-"""Room placement in a cluster: the leader monitors nodes and assigns each room to one."""
+"""Room placement in a cluster: each leader monitors the nodes and assigns its rooms to them."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
@@ -16,6 +16,9 @@ from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
+ORPHAN_SWEEP_INTERVAL_S = 10.0
+"""A voice state ends once two sweeps in a row have found no gateway session for it."""
+
 
 class RoomPlacer:
     """Assigns the rooms of `runtime` to nodes. `name` is the leader's node name."""
@@ -26,7 +29,13 @@ class RoomPlacer:
         self._dirty: set[int] = set()
         """Aggregates whose rooms may need to move."""
         self._live_names: list[str] = []
+        self._orphans: set[str] = set()
+        """The gateway sessions that the last sweep didn't find."""
         runtime.receivers.append(self._receive)
+        runtime.presence.session_ended.append(self._on_session_ended)
+        runtime.partitions.acquired.append(self._nodes.acquire)
+        runtime.partitions.released.append(self._nodes.release)
+        self._nodes.acquire(runtime.partitions.epochs.keys())
 
     def _receive(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
@@ -41,15 +50,13 @@ class RoomPlacer:
 
     def tick(self) -> None:
         """Reassign rooms as needed. Call this periodically."""
-        nodes, was_new = self._nodes, self._nodes.is_new
+        nodes = self._nodes
         dirty, self._dirty = self._dirty, set()
         if nodes.tick():
             dirty.update(nodes.aggregates)
             self._log()
         for aggregate_id in dirty & nodes.aggregates.keys():
             call_in_background(self._runtime, "place_rooms", home_id=aggregate_id)
-        if was_new and not nodes.is_new:
-            self._end_orphans()
 
     def _log(self) -> None:
         before, self._live_names = (
@@ -59,22 +66,29 @@ class RoomPlacer:
         if before != self._live_names:
             logger.info("voice nodes changed working=%s", ",".join(self._live_names))
 
-    def _end_orphans(self) -> None:
-        """End adopted voice states whose gateway session is lost: no logout would end them."""
-        aggregates = self._runtime.aggregates
-        for aggregate_id in self._nodes.aggregates.keys() & aggregates.keys():
-            snapshot = aggregates[aggregate_id].snapshot
-            for state in snapshot.voice_states.values() if snapshot else ():
-                user = aggregates.get(state.user_id)
-                if not user or all(
-                    presence.session_id != state.session for presence in user.presences
-                ):
-                    params = {
-                        "home_id": aggregate_id,
-                        "user_id": state.user_id,
-                        "session": state.session,
-                    }
-                    call_in_background(self._runtime, "leave_voice", **params)
+    def _on_session_ended(self, user_id: int, session_id: str) -> None:
+        for aggregate_id in self._nodes.aggregates_of(user_id):
+            self._leave(aggregate_id, user_id, session_id)
+
+    def end_orphans(self) -> None:
+        """End voice states whose gateway session is lost: no logout would end them."""
+        presence, suspects = self._runtime.presence, self._orphans
+        self._orphans = set()
+        for state in self._states() if presence.is_complete else ():
+            if not presence.has_session(state.user_id, state.session):
+                self._orphans.add(state.session)
+                if state.session in suspects:
+                    self._leave(state.home_id, state.user_id, state.session)
+
+    def _states(self) -> Iterator[VoiceState]:
+        for aggregate in map(self._runtime.aggregates.get, self._nodes.aggregates):
+            if aggregate is not None and aggregate.snapshot is not None:
+                yield from aggregate.snapshot.voice_states.values()
+
+    def _leave(self, aggregate_id: int, user_id: int, session_id: str) -> None:
+        call_in_background(
+            self._runtime, "leave_voice", home_id=aggregate_id, user_id=user_id, session=session_id
+        )
 
     async def probe_routes(self) -> Sequence[MediaRoute]:
         """Return the media routes of the node next in line. Raises OSError if there is none."""

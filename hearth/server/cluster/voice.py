@@ -1,13 +1,13 @@
 """Sets up voice in a cluster.
 
-The leader assigns rooms, every worker proxies sockets, and one worker per node hosts rooms.
+Leaders assign rooms, every worker proxies sockets, and one worker per node hosts rooms.
 """
 
 import asyncio
 import logging
 import os
 import secrets
-from collections.abc import Coroutine, Sequence
+from collections.abc import Coroutine, Sequence, Set
 from contextlib import AsyncExitStack, suppress
 from typing import Any
 
@@ -15,7 +15,7 @@ from hearth.config import Config
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.voice.events import DEFAULT_REGION
 from hearth.core.voice.placement import HEARTBEAT_INTERVAL_S, VoiceNode
-from hearth.net.cluster.follower import ClusterLeaderClient
+from hearth.net.cluster.client import ClusterClient
 from hearth.net.voice.connection import VoiceConnection
 from hearth.net.voice.failover import resubmit_voice_states
 from hearth.net.voice.forwarding import VoiceProxy
@@ -36,7 +36,7 @@ DRAIN_TIMEOUT_S = 5.0
 """How long rooms and sockets get to move when a worker exits."""
 
 RECONNECT_GRACE_S = 1.0
-"""How long clients get to use their new tokens before this node, possibly the leader, exits."""
+"""How long clients get to use their new tokens before this node exits."""
 
 BIND_RETRY_DELAY_S = 10.0
 """Retry delay if the UDP port cannot be bound."""
@@ -45,30 +45,26 @@ BIND_RETRY_DELAY_S = 10.0
 class NodeVoice:
     """Voice in one worker of a node."""
 
-    def __init__(
-        self, config: Config, services: WorkerServices, leader: ClusterLeaderClient
-    ) -> None:
-        self._config, self._services, self._leader = config, services, leader
+    def __init__(self, config: Config, services: WorkerServices, client: ClusterClient) -> None:
+        self._config, self._services, self._client = config, services, client
         self._runtime = services.gateway.runtime
         self._id = secrets.token_hex(8)
         self._proxy = VoiceProxy(self._runtime, self._connect_node, config.limits.scale)
         self._gateway: VoiceGateway | None = None
         self._heartbeat: VoiceNodeHeartbeat | None = None
         self._stack = AsyncExitStack()
-        self._stale = False
-        """Whether the voice states of this worker are too old for a new leader."""
         services.rest.voice = self._proxy.connect
-        services.failover_hooks.append(self._resubmit_states)
-        leader.isolation_hooks.append(self._on_isolated)
-        leader.discovery.hooks.append(self._reconnect_participants)
+        client.router.leader_change_hooks.append(self._on_leader_change)
+        client.isolation_hooks.append(self._on_isolated)
+        client.discovery.hooks.append(self._reconnect_participants)
 
     async def _connect_node(self, node: VoiceNode, protocol: asyncio.Protocol) -> None:
         address = NodeAddress(*node.address)
-        if address == self._leader.join_request.address:
+        if address == self._client.identity.address:
             path = str(self._config.server.data / VOICE_SOCKET)
             await asyncio.get_running_loop().create_unix_connection(lambda: protocol, path)
         else:
-            await self._leader.discovery.connect(address, VOICE_SERVICE, lambda: protocol)
+            await self._client.discovery.connect(address, VOICE_SERVICE, lambda: protocol)
 
     # Rooms
 
@@ -76,7 +72,7 @@ class NodeVoice:
         """Host this node's rooms. `addresses` are the TCP addresses that it listens on."""
         services, config = self._services, self._config
         voice_gateway = create_voice_gateway(
-            config, services.gateway, services.http, addresses, self._id, self._leader.wait_synced
+            config, services.gateway, services.http, addresses, self._id, self._client.wait_synced
         )
         if voice_gateway is not None:
             self._gateway = voice_gateway
@@ -89,7 +85,7 @@ class NodeVoice:
                 voice_gateway, transport, VoiceClientInfo(client.ip, media_ip, client.user_agent)
             )
 
-        data, identity = self._config.server.data, self._leader.join_request
+        data, identity = self._config.server.data, self._client.identity
         await self._lock()
         self._stack.push_async_callback(voice_gateway.close)
         await _warm_up(voice_gateway)
@@ -102,11 +98,10 @@ class NodeVoice:
             cores=self._config.voice.processes or 1,
         )
         heartbeat = self._heartbeat = VoiceNodeHeartbeat(
-            voice_gateway, node, self._leader.wait_synced
+            voice_gateway, node, self._client.wait_synced
         )
         self._run(accept_streams(data / MEDIA_SOCKET, self._services.http))
         self._run(run_periodically(1.0, voice_gateway.sweep))
-        self._run(run_periodically(HEARTBEAT_INTERVAL_S, heartbeat.check))
         self._run(heartbeat.renew_routes())
         self._run(heartbeat.run())
 
@@ -125,14 +120,15 @@ class NodeVoice:
 
     # Cluster changes
 
-    async def _resubmit_states(self) -> None:
-        """Give a new leader the voice states of this worker's rooms and sessions."""
-        stale, self._stale = self._stale, False
-        if stale or not self._leader.gap().is_new:
-            return
-        await resubmit_voice_states(self._services.gateway, self._id)
+    def _on_leader_change(self, partitions: Set[int]) -> None:
+        if not self._client.isolated.is_set():  # Otherwise its voice states are too old.
+            self._runtime.tasks.start(self._resubmit_states(partitions), name="voice")
+
+    async def _resubmit_states(self, partitions: Set[int]) -> None:
+        """Give new leaders the voice states of this worker's rooms and sessions."""
+        await resubmit_voice_states(self._services.gateway, self._id, partitions)
         if self._gateway is not None:
-            self._gateway.readmit()
+            self._gateway.readmit(partitions)
 
     def _reconnect_participants(self) -> None:
         """Make users in calls resume elsewhere if this node is losing contact with its peers.
@@ -140,14 +136,13 @@ class NodeVoice:
         Their rooms move before this node counts as partitioned, and the new tokens cannot reach it.
         """
         gateway = self._services.gateway
-        if self._leader.discovery.view.in_doubt:
+        if self._client.discovery.view.in_doubt:
             for session_id in gateway.hub.voice.session_ids():
                 if connection := gateway.by_session.get(session_id):
                     connection.request_reconnect()
 
     def _on_isolated(self) -> None:
         """Stop serving voice, because this node is partitioned."""
-        self._stale = True
         if self._heartbeat is not None:
             self._heartbeat.expire()
         for socket in self._proxy.sockets:

@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.actions.voice.participants import collect_voice_states
-from hearth.core.voice.placement import ADOPTION_WINDOW_S, TICK_INTERVAL_S, VoiceNode
+from hearth.core.voice.placement import TICK_INTERVAL_S, VoiceNode
 from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S, VoiceNodeHeartbeat
 from hearth.net.voice.placement import RoomPlacer
@@ -48,11 +48,13 @@ async def test_rooms_are_silent_while_their_node_hears_no_leader(
         await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
     )
     assert isinstance(participant.peer, Peer)
+    await rooms.heartbeat.send()
     for seconds, allowed in ((LEADER_TIMEOUT_S - 1, True), (2, False)):
         voice_env.gateway_env.clock.seconds += seconds
         rooms.heartbeat.check()
         assert any(participant.peer.permissions) is allowed
     await rooms.heartbeat.send()
+    rooms.heartbeat.check()
     assert participant.peer.permissions.audio_in
     assert line.code is None
 
@@ -93,7 +95,9 @@ async def test_adopted_users_need_access_and_a_gateway_session(
     stranger = GUILD_ID + 99
     kept.states = [replace(kept.states[0], user_id=i, session="lost") for i in (ANN, BOB, stranger)]
     await call_as_system(rooms.runtime, "adopt_voice", kept, home_id=GUILD_ID)
+    rooms.placing.end_orphans()
     await rooms.run(TICK_INTERVAL_S)
     assert voice_env.places == {ANN: TALK, BOB: TALK}
-    await rooms.run(ADOPTION_WINDOW_S)
+    rooms.placing.end_orphans()
+    await rooms.run(TICK_INTERVAL_S)
     assert voice_env.places == {BOB: TALK}

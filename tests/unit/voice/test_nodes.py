@@ -34,6 +34,7 @@ def run(nodes: VoiceNodeRegistry, seconds: float, *beating: VoiceNode) -> bool:
 
 def steady(*beating: VoiceNode) -> VoiceNodeRegistry:
     nodes = VoiceNodeRegistry("own")
+    nodes.apply_commit(Commit(9, 0, 1, [state(9, "elsewhere")]))
     run(nodes, MIN_UPTIME_S + 1, *beating)
     return nodes
 
@@ -103,11 +104,43 @@ def test_a_new_leader_waits_for_the_node_of_a_room() -> None:
 
 def test_a_new_leader_brings_nobody_back_who_has_left() -> None:
     nodes, ann, bob = VoiceNodeRegistry("own"), state(1, "one"), state(2, "one")
+    nodes.acquire({2})
+    assert not nodes.can_adopt(bob)
+    nodes.acquire({1})
     nodes.apply_commit(Commit(1, 0, 1, [ann]))
     nodes.apply_commit(Commit(1, 0, 2, delete=[ann]))
     assert (nodes.can_adopt(ann), nodes.can_adopt(bob)) == (False, True)
     run(nodes, ADOPTION_WINDOW_S)
     assert (nodes.can_adopt(ann), nodes.can_adopt(bob)) == (False, False)
+
+
+def test_a_partition_that_returns_adopts_its_calls_again() -> None:
+    nodes, ann = steady(ONE), state(1, "one")
+    nodes.acquire({1})
+    nodes.apply_commit(Commit(1, 0, 1, [ann]))
+    assert nodes.record_heartbeat(ONE).aggregate_ids == [1]
+    nodes.release({1})
+    assert nodes.record_heartbeat(ONE).aggregate_ids == []
+    assert not nodes.aggregates_of(ann.user_id)
+    nodes.acquire({1})
+    assert nodes.can_adopt(ann)
+
+
+def test_a_leader_without_rooms_needs_fewer_heartbeats() -> None:
+    nodes = VoiceNodeRegistry("own")
+    interval_s = nodes.record_heartbeat(ONE).interval_s
+    assert interval_s > HEARTBEAT_INTERVAL_S
+    run(nodes, interval_s)
+    assert nodes.choose_node(None) == "one"
+    nodes.apply_commit(Commit(1, 0, 1, [state(1, "one")]))
+    assert nodes.record_heartbeat(ONE).interval_s == HEARTBEAT_INTERVAL_S
+
+
+def test_leaders_put_their_first_rooms_on_different_nodes() -> None:
+    registries = [VoiceNodeRegistry(leader.name) for leader in (OWN, ONE, TWO)]
+    for nodes in registries:
+        run(nodes, 1, OWN, ONE, TWO)
+    assert {nodes.choose_node(None) for nodes in registries} == {"own", "one", "two"}
 
 
 def test_a_node_hangs_only_after_more_than_a_second_without_notice() -> None:
