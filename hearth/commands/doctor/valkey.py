@@ -48,4 +48,6 @@ async def _check_host(servers: ValkeyOptions, host: ValkeyHost) -> Finding:
     text = f"Hearth reaches {engine.title()} {info[f'{engine}_version']} on {host}."
     if info.get("master_link_status") == "down":
         return Finding("replica", "warning", text, "Connect this replica to its primary.")
+    if connection.is_cluster and connection.is_primary:
+        return Finding("shard", "ok", text)
     return Finding("primary" if connection.is_primary else "replica", "ok", text)

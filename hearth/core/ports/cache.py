@@ -15,7 +15,7 @@ class CacheEntry(NamedTuple):
 class SharedCache(Protocol):
     """A key-value cache that may lose data at any time. Not safe for concurrent use.
 
-    Every method except `close` can raise `StorageUnavailableError`. The first call after a loss
+    Every method except `close` can raise `StorageUnavailableError`. The first `put` after a loss
     does.
     """
 

@@ -1,7 +1,8 @@
 """Connections to Valkey or Redis, and discovery of the primary."""
 
 import asyncio
-from collections.abc import Sequence
+from collections import deque
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from redis import exceptions
@@ -22,15 +23,21 @@ _SETTING = "counters in section [storage]"
 _ERROR_PREFIXES = {
     **dict.fromkeys(("BUSY", "LOADING", "NOREPLICAS", "TRYAGAIN"), FailureKind.TEMPORARY),
     **dict.fromkeys(("MASTERDOWN", "READONLY", "REDIRECT"), FailureKind.TEMPORARY),  # A failover.
+    **dict.fromkeys(("ASK", "CLUSTERDOWN", "MOVED"), FailureKind.TEMPORARY),
     "WRONGTYPE": FailureKind.ITEM,
 }
-"""Error replies by prefix. All others need the operator: OOM, MISCONF, DENIED, MOVED, ERR, …"""
+"""Error replies by prefix. All others need the operator: OOM, MISCONF, DENIED, ERR, …"""
+
+_RETRY_ERRORS = exceptions.AskError, exceptions.TryAgainError, exceptions.NoScriptError
+"""Replies that ask for a command again. `MovedError` is an `AskError`."""
+
+_PUSHES = b"smessage", b"ssubscribe", b"sunsubscribe"
 
 Command = tuple[str | bytes | int, ...]
 
 
 class ValkeyConnection:
-    """A connection that must be discarded after any error.
+    """A pipelined connection that is safe for concurrent use. Any error closes it for good.
 
     Methods raise `StorageUnreachableError`, or `StorageOpenError` for a misconfiguration.
     """
@@ -39,6 +46,13 @@ class ValkeyConnection:
         self.host = host
         self.info: dict[str, str] = {}
         """The parsed INFO response."""
+        self.on_push: Callable[[list[Any]], None] | None = None
+        """Receives pub/sub messages and confirmations. Setting it makes this a subscriber."""
+        self.on_close: Callable[[], None] = lambda: None
+        self._pending: deque[tuple[asyncio.Future[None], list[Any], int]] = deque()
+        """For each request in flight: its future, the replies so far, and their final number."""
+        self._reader: asyncio.Task[None] | None = None
+        self._error: Exception | None = None
         options: dict[str, Any] = {
             "host": host.name,
             "port": host.port,
@@ -46,6 +60,7 @@ class ValkeyConnection:
             "username": servers.user,
             "password": servers.password,
             "protocol": 2,
+            "socket_timeout": None,
         }
         self._raw: Any = (
             SSLConnection(ssl_ca_certs=servers.ca, ssl_check_hostname=True, **options)
@@ -58,8 +73,24 @@ class ValkeyConnection:
         """Whether the server was the primary when the connection opened."""
         return self.info.get("role") == "master"
 
+    @property
+    def is_cluster(self) -> bool:
+        """Whether the server runs in cluster mode."""
+        return self.info.get("cluster_enabled") == "1"
+
+    @property
+    def is_open(self) -> bool:
+        """Whether commands can be sent."""
+        return self._error is None and self._raw.is_connected
+
     async def open(self) -> None:
         """Connect, and check the kind and version of the server."""
+        try:
+            async with asyncio.timeout(REQUEST_TIMEOUT_S):
+                await self._raw.connect()
+        except (exceptions.RedisError, OSError) as error:
+            raise self._explain(error) from None
+        self._reader = asyncio.create_task(self._read_replies(), name="valkey")
         [info_text] = await self.execute([("INFO",)])
         rows = (row.partition(":") for row in info_text.decode(errors="replace").splitlines())
         self.info = {name: value for name, _, value in rows}
@@ -67,29 +98,76 @@ class ValkeyConnection:
             raise StorageOpenError(f"{self.host} {fault} in {_SETTING}.")
 
     async def execute(self, commands: Sequence[Command]) -> list[Any]:
-        """Pipeline commands, and return their responses."""
-        raw = self._raw
+        """Pipeline commands, and return their replies. Redirects are returned, not raised.
+
+        A subscriber must end each pipeline with PING, which is the only command with a reply.
+        """
+        raw, loop = self._raw, asyncio.get_running_loop()
+        replies: list[Any] = []
+        count = len(commands) if self.on_push is None else 1
+        # The library would reconnect silently, possibly to a server that has lost its data.
+        if self.is_open:
+            packed = raw.pack_commands(commands)
+            done: asyncio.Future[None] = loop.create_future()
+            self._pending.append((done, replies, count))
+            try:
+                async with asyncio.timeout(REQUEST_TIMEOUT_S):
+                    await raw.send_packed_command(packed, check_health=False)
+                    await done
+            except (exceptions.RedisError, OSError) as error:
+                await self.close(error)
+        if len(replies) < count:
+            raise self._explain(self._error or ConnectionError("connection closed"))
+        return replies
+
+    async def close(self, error: Exception | None = None) -> None:
+        """Close the connection without waiting for the server, and fail the requests in flight."""
+        if self._error is not None:
+            return
+        self._error = error or ConnectionError("connection closed")
+        for done, _, _ in self._pending:
+            if not done.done():
+                done.set_result(None)
+        if self._reader is not None and self._reader is not asyncio.current_task():
+            self._reader.cancel()
+        self.on_close()
+        await self._raw.disconnect(nowait=True)
+
+    async def _read_replies(self) -> None:
         try:
-            async with asyncio.timeout(REQUEST_TIMEOUT_S):
-                await raw.send_packed_command(raw.pack_commands(commands))
-                return [await raw.read_response() for _ in commands]
-        except exceptions.NoPermissionError:
-            text = (
+            while True:
+                try:
+                    reply: Any = await self._raw.read_response()
+                except _RETRY_ERRORS as redirect:
+                    if self.on_push is not None:
+                        raise
+                    reply = redirect
+                if self.on_push is not None and reply[0] in _PUSHES:
+                    self.on_push(reply)
+                    continue
+                done, replies, count = self._pending[0]
+                replies.append(reply)
+                if len(replies) == count:
+                    self._pending.popleft()
+                    if not done.done():
+                        done.set_result(None)
+        except (exceptions.RedisError, OSError) as error:
+            await self.close(error)
+        finally:
+            await self.close()
+
+    def _explain(self, error: Exception) -> StorageOpenError:
+        if isinstance(error, exceptions.NoPermissionError):
+            return StorageOpenError(
                 f"{self.host} denies a command or a key. Extend the ACL of the user in {_SETTING}."
             )
-            raise StorageOpenError(text) from None
-        except exceptions.AuthenticationError:
+        if isinstance(error, exceptions.AuthenticationError):
             text = f"{self.host} refuses the user or the password. Change them in {_SETTING}."
-            raise StorageOpenError(text) from None
-        except (exceptions.RedisError, OSError) as error:
-            # The rest of this error repeats the command, which can have the password.
-            reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
-            text = f"{self.host} cannot be used: {reason}."
-            raise StorageUnreachableError(text, "counters", classify(error)) from None
-
-    async def close(self) -> None:
-        """Close the connection without waiting for the server."""
-        await self._raw.disconnect(nowait=True)
+            return StorageOpenError(text)
+        # The rest of this error repeats the command, which can have the password.
+        reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
+        text = f"{self.host} cannot be used: {reason}."
+        return StorageUnreachableError(text, "counters", classify(error))
 
 
 def classify(error: Exception) -> FailureKind:
@@ -109,11 +187,11 @@ def check_server_info(info: dict[str, str]) -> str:
     if not major.isdecimal() or int(major) < MIN_VERSION:
         return f"has version {version}. Name a Valkey or Redis of version {MIN_VERSION} or later"
     mode = info.get("server_mode") or info.get("redis_mode", "standalone")
-    return "" if mode == "standalone" else f"runs as a {mode}. Name a primary and its replicas"
+    return "runs as a sentinel. Name a primary and its replicas" if mode == "sentinel" else ""
 
 
 async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:
-    """Connect to the first host that accepts writes.
+    """Connect to the first host that accepts writes, or that is part of a cluster.
 
     Raises `StorageUnreachableError`, `StorageOpenError`.
     """
@@ -129,7 +207,7 @@ async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:
             except StorageOpenError as error:
                 errors.append(error)
                 continue
-            if connection.is_primary:
+            if connection.is_primary or connection.is_cluster:
                 primary = connection
                 return connection
             errors.append(StorageUnreachableError(f"{connection.host} is a replica.", "counters"))

@@ -3,21 +3,18 @@
 import math
 import os
 from collections.abc import AsyncIterator, Sequence
-from typing import Any
 
 from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import ChaCha20Poly1305
 
 from hearth.core.encryption import keyed_hash
 from hearth.core.ports.cache import CacheEntry
-from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
-from hearth.store.cache.connection import Command, ValkeyConnection, connect_to_primary
+from hearth.store.cache.client import ValkeyClient
+from hearth.store.cache.connection import Command
 from hearth.store.cache.url import ValkeyOptions
 from hearth.store.health import StoreHealth
 
 _NONCE_BYTES = 12
-
-_SCAN_COUNT = 200
 
 
 class ValkeyCache:
@@ -29,56 +26,30 @@ class ValkeyCache:
     def __init__(
         self, servers: ValkeyOptions, key: bytes, health: StoreHealth | None = None
     ) -> None:
-        self._health = health or StoreHealth()
-        self._servers = servers
+        self._client = ValkeyClient(servers, health)
         self._key = key
         self._prefix = f"hearth:{keyed_hash(key, 'shelf prefix', b'').hex()[:16]}"
-        self._connection: ValkeyConnection | None = None
 
     async def put(self, group: str, values: Sequence[CacheEntry]) -> None:
+        self._client.require_unbroken()
         # A no-op write detects a primary that has been demoted.
-        await self._execute(
-            [self._write_command(group, value) for value in values] or [("DEL", self._prefix)]
+        await self._client.execute(
+            [self._write_command(group, value) for value in values]
+            or [("DEL", self._prefix.encode())]
         )
 
     async def scan(self, group: str) -> AsyncIterator[list[bytes]]:
-        cursor, pattern = b"0", f"{self._prefix}:{group}:*"
-        while True:
-            [(cursor, cache_keys)] = await self._execute(
-                [("SCAN", cursor, "MATCH", pattern, "COUNT", _SCAN_COUNT)]
-            )
-            if cache_keys:
-                [encrypted] = await self._execute([("MGET", *cache_keys)])
-                yield [
-                    entry
-                    for entry in map(self._decrypt, cache_keys, encrypted)
-                    if entry is not None
-                ]
-            if cursor == b"0":
-                return
+        async for cache_keys, encrypted in self._client.scan(f"{self._prefix}:{group}:*"):
+            values = map(self._decrypt, cache_keys, encrypted)
+            yield [value for value in values if value is not None]
 
     async def pop(self, group: str, name: bytes) -> bytes | None:
         cache_key = self._cache_key(group, name)
-        [encrypted] = await self._execute([("GETDEL", cache_key)])
+        [encrypted] = await self._client.execute([("GETDEL", cache_key)])
         return self._decrypt(cache_key, encrypted)
 
     async def close(self) -> None:
-        connection, self._connection = self._connection, None
-        if connection is not None:
-            await connection.close()
-
-    async def _execute(self, commands: Sequence[Command]) -> list[Any]:
-        try:
-            self._connection = self._connection or await connect_to_primary(self._servers)
-            responses = await self._connection.execute(commands)
-        except BaseException as error:
-            await self.close()
-            if isinstance(error, StorageOpenError):
-                self._health.failed(error)
-                raise StorageUnavailableError(str(error), "counters away", 1.0) from error
-            raise
-        self._health.succeeded()
-        return responses
+        await self._client.close()
 
     def _cache_key(self, group: str, name: bytes) -> bytes:
         digest = keyed_hash(self._key, "shelf name", name).hex()[:32]
