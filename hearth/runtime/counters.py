@@ -1,14 +1,16 @@
 """Long-window counters, and the job that persists them in a shared cache.
 
-Calls only touch memory. The job saves changes in the background.
+Calls only touch memory, and the job saves changes in the background. A cluster uses
+`shared_counters.py` instead.
 """
 
 import asyncio
 import json
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 from itertools import islice
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
 from hearth.core.ports.cache import CacheEntry, SharedCache
@@ -16,6 +18,11 @@ from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.rate_limits import Quota
 from hearth.core.users.auth.throttle import LoginThrottle
+
+if TYPE_CHECKING:
+    from hearth.runtime.shared_counters import AtomicCounters, RequestTotals
+
+T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -32,7 +39,11 @@ BATCH_SIZE = 100
 
 
 class PersistentCounters:
-    """All of a server's persistent counters."""
+    """All of a server's persistent counters.
+
+    Any leader can count `failures`, `letters` and `previews`, so they change only through the
+    methods here. The others belong to an aggregate's leader, which uses their tables directly.
+    """
 
     def __init__(self) -> None:
         self.failures = LoginThrottle()
@@ -47,6 +58,38 @@ class PersistentCounters:
         """Messages by channel and author."""
         self.calls = Quota()
         """Calls under rate limits with long windows."""
+        self.shared: AtomicCounters | None = None
+        self.request_totals: RequestTotals | None = None
+
+    async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
+        """Run `change` atomically across all leaders. It may touch only `key`, and may be rerun."""
+        return change() if self.shared is None else await self.shared.update(table, key, change)
+
+    async def use(self, quota: Quota, key: CounterKey, limit: int, now: float) -> float:
+        """Count one use of an hourly quota and return 0, or return the seconds to wait."""
+        return await self.update(quota, key, lambda: quota.use(key, 1, limit, now))
+
+    async def attempt(self, key: CounterKey, free: int, now: float) -> float:
+        """Count an attempt as a failure and return 0, or return the seconds to wait."""
+
+        def record() -> float:
+            if not (wait_s := self.failures.retry_after(key, now)):
+                self.failures.record_attempt(key, free, now)
+            return wait_s
+
+        return await self.update(self.failures, key, record)
+
+    async def retry_after(self, key: CounterKey, now: float) -> float:
+        """Return the seconds until the next attempt is allowed."""
+        return await self.update(self.failures, key, lambda: self.failures.retry_after(key, now))
+
+    async def refund_attempt(self, key: CounterKey) -> None:
+        """Remove the last attempt from the failures."""
+        await self.update(self.failures, key, lambda: self.failures.refund(key))
+
+    async def reset_failures(self, key: CounterKey) -> None:
+        """Forget all failures of a key."""
+        await self.update(self.failures, key, lambda: self.failures.reset(key))
 
     def by_wire_name(self) -> dict[str, CounterTable]:
         """Return the counters by the names under which they are stored."""

@@ -84,12 +84,14 @@ class GlobalRateLimiter:
             if len(self._buckets) > 50_000:
                 self._buckets.clear()
             bucket = self._buckets[key] = RateLimitBucket()
-        now = self._runtime.clock.now()
-        if not bucket.count(
-            max(1, int(GLOBAL_REQUESTS_PER_S * self._runtime.settings.scale)), 1.0, now
-        ):
+        now, totals = self._runtime.clock.now(), self._runtime.counters.request_totals
+        limit = max(1, int(GLOBAL_REQUESTS_PER_S * self._runtime.settings.scale))
+        wait_s = 0.0 if totals is None else totals.retry_after(key, now)
+        if wait_s or not bucket.count(limit, 1.0, now):
             raise rate_limited(
-                max(round(bucket.resets_at - now, 3), 0.001),
+                max(round(wait_s or bucket.resets_at - now, 3), 0.001),
                 is_global=True,
                 headers={"X-RateLimit-Global": "true"},
             )
+        if totals is not None:
+            totals.record(key, bucket.used, limit, bucket.resets_at - 1.0)

@@ -77,7 +77,7 @@ async def create_console_proof(scope: ConsoleProofScope, body: ConsoleProofForm)
     else:
         login_attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
         await consume_mfa_code(runtime, caller_id, MfaCodeSubmission(body.code))
-        login_attempt.succeed()
+        await login_attempt.succeed()
     return issue_console_proof(scope)
 
 

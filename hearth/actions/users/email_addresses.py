@@ -119,7 +119,7 @@ async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool
     """Send a verification link. Return False if the address is rate limited."""
     runtime = scope.runtime
     to = decrypt_address(runtime, row)
-    if to is None or not acquire_email_quota(runtime, row.user_id, "confirm", to):
+    if to is None or not await acquire_email_quota(runtime, row.user_id, "confirm", to):
         return False
     until = int(runtime.clock.wall()) + CONFIRMATION_TTL_HOURS * 3600
     payload = f"{row.user_id} {until} {row.hash.hex()[:16]}".encode()

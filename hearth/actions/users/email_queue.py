@@ -44,13 +44,13 @@ def hash_email_address(runtime: Runtime, address: str) -> bytes:
     )
 
 
-def acquire_email_quota(runtime: Runtime, user_id: int, kind: str, address: str) -> bool:
+async def acquire_email_quota(runtime: Runtime, user_id: int, kind: str, address: str) -> bool:
     """Charge the user's and the address's rate limits. Return whether the email may be sent."""
     sent, now, scale = runtime.counters.letters, runtime.clock.now(), runtime.settings.scale
     key = kind, hash_email_address(runtime, address).hex()
     return not (
-        sent.use(key, 1, max(1, int(MAX_HOURLY_PER_ADDRESS * scale)), now)
-        or sent.use(user_id, 1, max(1, int(MAX_HOURLY_PER_USER * scale)), now)
+        await runtime.counters.use(sent, key, max(1, int(MAX_HOURLY_PER_ADDRESS * scale)), now)
+        or await runtime.counters.use(sent, user_id, max(1, int(MAX_HOURLY_PER_USER * scale)), now)
     )
 
 

@@ -187,7 +187,7 @@ def counters(config: Path | None, data: str | None, as_json: bool) -> None:
     settings = load_config(config, data)
     if settings.storage.counters is None:
         require_data(settings)
-    _report(asyncio.run(check_counters(settings.storage.counters)), as_json)
+    _report(asyncio.run(check_counters(settings)), as_json)
 
 
 @doctor.command()

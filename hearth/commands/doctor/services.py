@@ -65,7 +65,7 @@ def check_valkey(config: Config) -> list[Finding]:
         return []
     from hearth.commands.doctor.valkey import check_counters
 
-    return asyncio.run(check_counters(config.storage.counters))
+    return asyncio.run(check_counters(config))
 
 
 def check_bucket(config: Config) -> list[Finding]:

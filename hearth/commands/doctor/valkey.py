@@ -1,14 +1,15 @@
 """Doctor checks for Valkey or Redis: `hearth doctor counters`."""
 
 from hearth.commands.doctor.findings import Finding
+from hearth.config import Config
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
-from hearth.server.storage.cache import probe_cache, require_driver
+from hearth.server.storage.cache import probe_broker, probe_cache, require_driver
 from hearth.store.cache.url import ValkeyHost, ValkeyOptions, parse_valkey_url
 
 
-async def check_counters(address: str | None) -> list[Finding]:
+async def check_counters(config: Config) -> list[Finding]:
     """Check each host of the `counters` setting, and write to the primary."""
-    if address is None:
+    if (address := config.storage.counters) is None:
         return [Finding("place", "ok", "Counters are in memory only, so a restart resets them.")]
     findings: list[Finding] = []
     try:
@@ -18,6 +19,8 @@ async def check_counters(address: str | None) -> list[Finding]:
         if any(finding.state == "trouble" for finding in findings):
             return findings
         await probe_cache(address)
+        if config.cluster.address is not None:
+            await probe_broker(address)
     except StorageOpenError as error:
         return [*findings, Finding("counters", "trouble", str(error))]
     if sum(finding.subject == "primary" for finding in findings) > 1:

@@ -3,11 +3,12 @@
 import asyncio
 import secrets
 import sys
-from collections.abc import AsyncGenerator
+from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
 from importlib.util import find_spec
 
 from hearth.config import Config
+from hearth.core.ports.broker import Broker, Increment, Publication, Topic
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import (
     StorageOpenError,
@@ -44,6 +45,20 @@ async def open_cache(
         await cache.close()
 
 
+def valkey_broker(config: Config, key: bytes, health: StoreHealth | None = None) -> Broker | None:
+    """Return the broker at the `storage.counters` URL, if any. It connects at first use."""
+    address = config.storage.counters
+    return None if address is None else _create_broker(address, key, health)
+
+
+def _create_broker(address: str, key: bytes, health: StoreHealth | None = None) -> Broker:
+    require_driver()
+    from hearth.store.broker.valkey import ValkeyBroker
+    from hearth.store.cache.url import parse_valkey_url
+
+    return ValkeyBroker(parse_valkey_url(address), key, health)
+
+
 def require_driver() -> None:
     """Raise `StorageOpenError` if the driver is not installed."""
     if find_spec("redis") is None:
@@ -64,6 +79,23 @@ async def probe_cache(address: str) -> None:
             raise error.__cause__ or error from None
 
 
+async def probe_broker(address: str) -> None:
+    """Try the commands that a cluster needs. Raises like `probe_cache`."""
+    broker, topic = _create_broker(address, secrets.token_bytes(32)), Topic("test", 0)
+    try:
+        [start] = await broker.subscription(lambda *entry: None, lambda topics: None).subscribe(
+            [topic]
+        )
+        await broker.publish(1, 1, [Publication(topic, 1, b"entry")])
+        await broker.read(topic, start)
+        await broker.compare_and_set("test", None, CacheEntry(b"name"))
+        await broker.increment("test", [Increment(b"counter", 1, 1.0)])
+    except StorageUnavailableError as error:
+        raise error.__cause__ or error from None
+    finally:
+        await broker.close()
+
+
 async def check_cache(config: Config) -> None:
     """Raise `StorageOpenError` for a bad cache URL. Previously reached hosts may be down."""
     address, marker = config.storage.counters, config.server.data / KNOWN_HOSTS_FILE
@@ -75,11 +107,19 @@ async def check_cache(config: Config) -> None:
     is_known = marker.exists() and marker.read_text().strip() == hosts
     try:
         await probe_cache(address)
+        if config.cluster.address is not None:
+            await probe_broker(address)
     except StorageUnreachableError as error:
         if not is_known:
             raise StorageOpenError(str(error)) from error
     if not is_known:
         await asyncio.to_thread(marker.write_text, hosts)
+
+
+def register_counter_metric(metrics: Metrics, last_error: Callable[[], str]) -> None:
+    """Register the gauge that shows an outage of Valkey."""
+    text = "1 if the counters could not be saved in Valkey at the last attempt."
+    metrics.register("hearth_counters_away", "gauge", text, lambda: int(bool(last_error())))
 
 
 def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> StoreHealth:
@@ -90,10 +130,7 @@ def start_counter_sync(config: Config, runtime: Runtime, metrics: Metrics) -> St
         async with open_cache(config.storage.counters, runtime.settings.key, health) as cache:
             assert cache is not None
             keeper = CounterSaver(runtime.counters, cache, runtime.clock)
-            text = "1 if the counters could not be saved in Valkey at the last attempt."
-            metrics.register(
-                "hearth_counters_away", "gauge", text, lambda: int(bool(keeper.last_error))
-            )
+            register_counter_metric(metrics, lambda: keeper.last_error)
             await keeper.run()
 
     if config.storage.counters is not None:

@@ -5,6 +5,8 @@ from collections import OrderedDict, deque
 from collections.abc import Callable, Mapping, Sequence
 from itertools import islice
 
+from msgspec import Struct
+
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.ports.broker import (
     POSITION_TTL_S,
@@ -25,6 +27,15 @@ _OVERHEAD_BYTES = 200
 """The approximate memory of an empty entry or value."""
 
 _MAX_PRODUCERS = 10_000
+
+
+class BrokerDump(Struct):
+    """The content of a broker. Expiries are in Unix time."""
+
+    positions: list[tuple[Topic, Position, float]]
+    entries: list[tuple[Topic, int, bytes, float]]
+    values: list[tuple[str, bytes, bytes, float]]
+    sequences: dict[int, int]
 
 
 class _Stream:
@@ -72,9 +83,7 @@ class MemoryBroker:
             if sequence > last:
                 generation, offset = stream.position
                 stream.position = Position(generation, offset + 1)
-                stream.entries[offset + 1] = data
-                self._retained.append((now + RETENTION_S, stream, offset + 1))
-                self._entry_bytes += len(data) + _OVERHEAD_BYTES
+                self._retain(stream, offset + 1, data, now + RETENTION_S)
                 for subscriber in tuple(self.subscribers.get(topic, ())):
                     subscriber.on_entry(topic, stream.position, data)
             positions.append(stream.position)
@@ -126,6 +135,30 @@ class MemoryBroker:
     async def close(self) -> None:
         pass
 
+    def dump(self) -> BrokerDump:
+        """Return the content, for a successor to `load`."""
+        offset_s = self._clock.wall() - self._expire()
+        topics = {stream: topic for topic, stream in self._streams.items()}
+        return BrokerDump(
+            [(topic, each.position, each.expires + offset_s) for each, topic in topics.items()],
+            [(topics[each], n, each.entries[n], at + offset_s) for at, each, n in self._retained],
+            [(*key, value, at + offset_s) for key, (value, at) in self._values.items()],
+            self._sequences,
+        )
+
+    def load(self, dump: BrokerDump) -> None:
+        """Replace the content."""
+        self.clear()
+        now, wall = self._clock.now(), self._clock.wall()
+        for topic, position, expires in dump.positions:
+            stream = self._touch(topic, now)
+            stream.position, stream.expires = position, now + expires - wall
+        for topic, offset, data, expires in dump.entries:
+            self._retain(self._streams[topic], offset, data, now + expires - wall)
+        for group, name, value, expires in dump.values:
+            self._put(group, CacheEntry(name, value, expires - wall))
+        self._sequences |= dump.sequences
+
     def clear(self) -> None:
         """Lose everything, as a restarted server does."""
         for table in self._streams, self._retained, self._epochs, self._sequences, self._values:
@@ -133,6 +166,11 @@ class MemoryBroker:
         self._entry_bytes = self._value_bytes = 0
         for subscriber in {each for group in self.subscribers.values() for each in group}:
             subscriber.reset()
+
+    def _retain(self, stream: _Stream, offset: int, data: bytes, expires: float) -> None:
+        stream.entries[offset] = data
+        self._retained.append((expires, stream, offset))
+        self._entry_bytes += len(data) + _OVERHEAD_BYTES
 
     def _touch(self, topic: Topic, now: float) -> _Stream:
         stream = self._streams[topic] = self._streams.pop(topic, None) or _Stream()

@@ -1,8 +1,8 @@
 """The Lua scripts that make the broker's operations atomic in Valkey.
 
 A topic has two keys. The *stream* holds the entries, with their offsets as IDs. The longer-lived
-*head* holds the generation, the last offset, and the run ID of the server that wrote it. A head from
-a server that is no longer a primary came through replication or a restart, and may lack entries.
+*head* holds the generation, the last offset, and the run ID of the server that wrote it. A head
+from a server that is no longer a primary has survived a failover or restart, and may lack entries.
 """
 
 from hearth.core.ports.broker import POSITION_TTL_S, RETENTION_BYTES, RETENTION_S

@@ -35,7 +35,7 @@ _SCAN_COUNT = 200
 
 
 class Script:
-    """A Lua script. Its last argument lists the run IDs of the primaries, its own server's first."""
+    """A Lua script. Its last argument lists the primaries' run IDs, its own server's first."""
 
     def __init__(self, source: str) -> None:
         self.source = source

@@ -61,10 +61,10 @@ async def delete_expired_bot_tokens(runtime: Runtime) -> None:
             await runtime.write([replace(origin, bot_token=None) for origin in expired])
 
 
-def try_consume_quota(runtime: Runtime, key: tuple[str, int | str, int], limit: int) -> bool:
+async def try_consume_quota(runtime: Runtime, key: tuple[str, int | str, int], limit: int) -> bool:
     """Count a bot message against an hourly `limit`. Return whether it is allowed."""
     limit = max(1, int(limit * runtime.settings.scale))
-    return not runtime.counters.calls.use(key, 1, limit, runtime.clock.now(), 3600)
+    return not await runtime.counters.use(runtime.counters.calls, key, limit, runtime.clock.now())
 
 
 async def create_code(runtime: Runtime, author: ImportedAuthor, user_id: int) -> str:
@@ -157,7 +157,7 @@ async def _store_secret(runtime: Runtime, author: ImportedAuthor, kind: str, has
                     < RESEND_BACKOFF_MS[min(sent_count, len(RESEND_BACKOFF_MS)) - 1]
                 ):
                     raise too_soon_error()
-            if not try_consume_quota(
+            if not await try_consume_quota(
                 runtime, ("claim messages", author.guild_id, 0), MAX_HOURLY_PER_GUILD
             ):
                 raise too_soon_error()

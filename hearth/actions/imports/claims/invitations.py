@@ -175,7 +175,7 @@ async def greet_imported_author(
     token = get_bot_token(runtime, origin)
     if body.username and token is not None:
         sender = ("claim links", scope.params.get("address", ""), scope.caller.user_id)
-        if not claim_secrets.try_consume_quota(
+        if not await claim_secrets.try_consume_quota(
             runtime, sender, claim_secrets.MAX_HOURLY_PER_SENDER
         ):
             raise claim_secrets.too_soon_error()

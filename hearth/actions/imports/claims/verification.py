@@ -128,7 +128,7 @@ async def _send_code(scope: GuildScope, origin: ImportOrigin, author: ImportedAu
     token = get_bot_token(runtime, origin)
     if token is None or author.foreign_id is None:
         raise _unavailable_error()
-    if not claim_secrets.try_consume_quota(
+    if not await claim_secrets.try_consume_quota(
         runtime, ("claim codes", 0, caller_id), MAX_HOURLY_PER_SENDER
     ):
         raise claim_secrets.too_soon_error()

@@ -26,8 +26,8 @@ class CachingGifProxy:
         runtime, now = self._runtime, self._runtime.clock.now()
         expires, download = self._downloads.get(url, (0.0, None))
         if download is None or now >= expires:
-            if user_id and runtime.counters.previews.use(
-                f"gifs {user_id}", 1, HOURLY_FETCHES_PER_USER, now
+            if user_id and await runtime.counters.use(
+                runtime.counters.previews, f"gifs {user_id}", HOURLY_FETCHES_PER_USER, now
             ):
                 return None
             expires = now + CACHE_TTL_S

@@ -222,8 +222,11 @@ class LinkUnfurler:
         now = self._runtime.clock.now()
         expires_at, task = self._cache.get(url, (0.0, None))
         if task is None or now >= expires_at:
-            if not self._has_quota(url, author_id, now):
+            if not await self._has_quota(url, author_id, now):
                 return None
+            # Another message may have started the request in the meantime.
+            expires_at, task = self._cache.get(url, (0.0, None))
+        if task is None or now >= expires_at:
             task = self._runtime.tasks.start(self._fetch(url), name="preview")
             self._cache.pop(url, None)
             self._cache[url] = now + CACHE_TTL_S, task
@@ -231,16 +234,16 @@ class LinkUnfurler:
                 del self._cache[next(iter(self._cache))]
         return await asyncio.shield(task)
 
-    def _has_quota(self, url: str, author_id: int, now: float) -> bool:
+    async def _has_quota(self, url: str, author_id: int, now: float) -> bool:
         scale = max(1.0, self._runtime.settings.scale)
         try:
             host = urlsplit(url).hostname
         except ValueError:
             return False  # The text only looks like a link.
-        pages = self._runtime.counters.previews
+        use, pages = self._runtime.counters.use, self._runtime.counters.previews
         return not (
-            pages.use(author_id, 1, int(HOURLY_FETCHES_PER_USER * scale), now)
-            or pages.use(host, 1, int(HOURLY_FETCHES_PER_HOST * scale), now)
+            await use(pages, author_id, int(HOURLY_FETCHES_PER_USER * scale), now)
+            or await use(pages, host, int(HOURLY_FETCHES_PER_HOST * scale), now)
         )
 
     async def _fetch(self, url: str) -> LinkPreview | None:

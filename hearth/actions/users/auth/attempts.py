@@ -17,32 +17,35 @@ class LoginAttempt:
     """
 
     def __init__(self, scope: Scope, name: str, is_known_ip: bool) -> None:
-        runtime = scope.runtime
+        self._runtime = scope.runtime
         address = request_info(scope, "address")
-        self._failures = runtime.counters.failures
         self._keys: list[tuple[CounterKey, int]] = [
             (("name", name, address if is_known_ip else None), FREE_ATTEMPTS_PER_NAME)
         ]
         if address:
             self._keys.append((("address", address), FREE_ATTEMPTS_PER_IP))
+
+    async def begin(self) -> None:
+        """Count the attempt, or raise 429."""
+        runtime, counters = self._runtime, self._runtime.counters
         now = runtime.clock.now()
-        wait = max(self._failures.retry_after(key, now) for key, _ in self._keys)
+        # Check all keys first, so that a blocked address cannot add failures to a name.
+        wait = max([await counters.retry_after(key, now) for key, _ in self._keys])
+        for key, free_attempts in reversed(self._keys):
+            free = max(1, int(free_attempts * runtime.settings.scale))
+            wait = wait or await counters.attempt(key, free, now)
         if wait > 0:
             raise rate_limited(round(wait, 3))
-        for key, free_attempts in self._keys:
-            self._failures.record_attempt(
-                key, max(1, int(free_attempts * runtime.settings.scale)), now
-            )
 
-    def succeed(self) -> None:
+    async def succeed(self) -> None:
         """Reset the name's failures, but refund only this attempt for the IP address.
 
         Otherwise an attacker could reset the address's count by logging in to their own account.
         """
         (name, _), *address = self._keys
-        self._failures.reset(name)
+        await self._runtime.counters.reset_failures(name)
         for key, _ in address:
-            self._failures.refund(key)
+            await self._runtime.counters.refund_attempt(key)
 
 
 async def begin_attempt(scope: Scope, name: str, user_id: int | None) -> LoginAttempt:
@@ -53,4 +56,6 @@ async def begin_attempt(scope: Scope, name: str, user_id: int | None) -> LoginAt
         address = hash_ip_address(runtime, request_info(scope, "address"))
         tokens = await runtime.metadata.user_tokens(user_id) if address is not None else []
         is_known_ip = any(token.address == address for token in tokens)
-    return LoginAttempt(scope, name, is_known_ip)
+    attempt = LoginAttempt(scope, name, is_known_ip)
+    await attempt.begin()
+    return attempt

@@ -102,7 +102,7 @@ async def _complete_first_factor(
     runtime = scope.runtime
     await require_enabled(runtime, user.id, undelete=undelete)
     factor = await runtime.metadata.second_factor(user.id)
-    attempt.succeed()
+    await attempt.succeed()
     if factor is not None:
         return LoginObject(
             user_id=str(user.id),
@@ -170,7 +170,7 @@ async def _complete_second_factor(
     attempt = await begin_attempt(scope, f"mfa {user.id}", user.id)
     submission = MfaCodeSubmission(body.code, recovery=recovery, totp=not recovery)
     await dispatch(runtime, OPERATIONS["take_code"], SYSTEM, {"user_id": user.id}, submission)
-    attempt.succeed()
+    await attempt.succeed()
 
     if undelete:
         await reenable_account(runtime, user.id)
@@ -265,7 +265,7 @@ async def reauthenticate(scope: Scope, password: str | None, *, field: str = "pa
         or not await verify_password(password, credential.password_hash)
     ):
         raise invalid_form(((field,), "PASSWORD_DOES_NOT_MATCH", "Password does not match."))
-    attempt.succeed()
+    await attempt.succeed()
 
 
 @operation("POST", "/auth/logout")

@@ -102,7 +102,7 @@ async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
     )
     if step is None:
         raise ApiError(INVALID_MFA_CODE)
-    attempt.succeed()
+    await attempt.succeed()
     encrypted = seal(runtime.settings.key, f"totp {caller_id}", secret, secrets.token_bytes(16))
     factor = SecondFactor(user_id=caller_id, secret=encrypted, step=step)
     codes, rows = _generate_backup_codes(runtime, caller_id)
@@ -121,7 +121,7 @@ async def disable_totp(scope: HumanScope, body: TotpDisable) -> TokenObject:
         raise ApiError(MFA_NOT_ENABLED)
     attempt = await begin_attempt(scope, f"mfa {caller_id}", caller_id)
     await consume_mfa_code(runtime, caller_id, MfaCodeSubmission(body.code))
-    attempt.succeed()
+    await attempt.succeed()
     old_codes = await runtime.metadata.recovery_codes(caller_id)
     event = UserUpdate(caller_id, await render_own_user(runtime, caller_id, mfa=False))
     return TokenObject(token=await rotate_token(scope, delete=[factor, *old_codes], events=[event]))

@@ -91,7 +91,7 @@ async def prove_with_passkey(scope: HumanScope, body: PasskeyAssertionForm) -> P
         body,
         expected_user_id=scope.caller.user_id,
     )
-    attempt.succeed()
+    await attempt.succeed()
     return tickets.issue_proof(scope)
 
 

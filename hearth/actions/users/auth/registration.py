@@ -204,7 +204,7 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     """Create an account with an invite or claim link, or without one if registration is open."""
     runtime = scope.runtime
     code = body.invite or None
-    throttle_by_ip(scope)
+    await throttle_by_ip(scope)
     link = await _require_claim_link(runtime, body.claim) if body.claim else None
     await require_registration_allowed(
         runtime, "open" if link else runtime.settings.registration, code
@@ -303,18 +303,14 @@ async def complete_registration(
     return NewAccountObject(token=await issue_token(runtime, user, scope))
 
 
-def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
+async def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
     """Reject an address that creates too many accounts, or tries too many links or names."""
     runtime, address = scope.runtime, request_info(scope, "address")
     if not address:
         return
-    key, now = (action, address), runtime.clock.now()
-    wait = runtime.counters.failures.retry_after(key, now)
-    if wait > 0:
+    free = max(1, int(FREE_ACCOUNTS_PER_IP * runtime.settings.scale))
+    if wait := await runtime.counters.attempt((action, address), free, runtime.clock.now()):
         raise rate_limited(round(wait, 3))
-    runtime.counters.failures.record_attempt(
-        key, max(1, int(FREE_ACCOUNTS_PER_IP * runtime.settings.scale)), now
-    )
 
 
 async def require_username_available(runtime: Runtime, name: str, except_id: int = 0) -> None:
@@ -373,7 +369,7 @@ async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
     """
     if not scope.runtime.email.is_enabled:
         raise email_disabled_error("login")
-    throttle_by_ip(scope, "forgot")
+    await throttle_by_ip(scope, "forgot")
     scope.runtime.tasks.start(
         _send_reset_emails(scope.runtime, body.login.strip(), accept_language(scope)),
         name="forgot-mail",
@@ -401,7 +397,7 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
         if (
             to is None
             or locked
-            or not acquire_email_quota(runtime, user.id, f"reset {user.id}", to)
+            or not await acquire_email_quota(runtime, user.id, f"reset {user.id}", to)
         ):
             continue
         link = await create_one_time_link(
@@ -421,7 +417,7 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     response asks for it.
     """
     runtime = scope.runtime
-    throttle_by_ip(scope)
+    await throttle_by_ip(scope)
     link = await require_one_time_link(runtime, body.token, "reset", EMAIL_RESET_KIND)
     user_id = link.user_id or 0
     (user,) = await runtime.metadata.users([user_id]) or (None,)
@@ -447,8 +443,8 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
     attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
     await dispatch(runtime, OPERATIONS["set_password"], SYSTEM, {"user_id": user.id}, request)
     if attempt is not None:
-        attempt.succeed()
-    runtime.counters.failures.reset(("name", user.username, None))
+        await attempt.succeed()
+    await runtime.counters.reset_failures(("name", user.username, None))
     await notify_password_changed(scope, user)
     await reenable_account(runtime, user_id)
     return ResetObject(token=await issue_token(runtime, user, scope))

@@ -76,7 +76,7 @@ async def _check_device(
     to = await confirmed_address(runtime, user.id)
     if to is None or is_known:
         return
-    if not acquire_email_quota(runtime, user.id, "login", to):
+    if not await acquire_email_quota(runtime, user.id, "login", to):
         return
     texts = await texts_for(runtime, user.id, language)
     device = client or system or texts.unknown_device
@@ -95,7 +95,7 @@ async def notify_password_changed(scope: Scope, user: User) -> None:
     """Tell a user by email that their password was changed."""
     runtime = scope.runtime
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
-    if to is None or not acquire_email_quota(runtime, user.id, "password", to):
+    if to is None or not await acquire_email_quota(runtime, user.id, "password", to):
         return
     texts = await texts_for(runtime, user.id, accept_language(scope))
     url = f"{runtime.settings.origin}/forgot"
@@ -108,7 +108,7 @@ async def notify_login_method_added(scope: Scope, user: User) -> None:
     """Tell a user by email that their account has a new passkey or a new link to a provider."""
     runtime = scope.runtime
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None
-    if to is None or not acquire_email_quota(runtime, user.id, "way in", to):
+    if to is None or not await acquire_email_quota(runtime, user.id, "way in", to):
         return
     texts = await texts_for(runtime, user.id, accept_language(scope))
     url = f"{runtime.settings.origin}/settings/security"

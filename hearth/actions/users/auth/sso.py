@@ -97,7 +97,7 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     if identity is not None:
         login = await complete_passwordless_login(scope, identity, attempt, undelete=body.undelete)
         return SsoLoginObject(login=login)
-    attempt.succeed()
+    await attempt.succeed()
     signup = SsoSignupTicket(
         provider=body.provider, issuer=provider.issuer, subject=profile.subject
     )
@@ -114,7 +114,7 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
 async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccountObject:
     """Create a passwordless account from a signup ticket, if registration allows it."""
     runtime, invite = scope.runtime, body.invite or None
-    throttle_by_ip(scope)
+    await throttle_by_ip(scope)
     signup = tickets.redeem(runtime, SIGNUP_PURPOSE, body.ticket, SsoSignupTicket)
     provider = _require_provider(runtime, signup.provider)
     # Only one of two concurrent calls can store the identity, and this marker with it.
@@ -166,7 +166,7 @@ async def prove_with_sso(scope: HumanScope, body: SsoCallbackForm) -> ProofObjec
     if identity is None or identity.user_id != scope.caller.user_id:
         message = "This is not the linked account. Log in to the linked one at the provider."
         raise invalid_form((("provider",), "OTHER_IDENTITY", message))
-    attempt.succeed()
+    await attempt.succeed()
     return tickets.issue_proof(scope)
 
 
@@ -177,7 +177,7 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
     provider, profile, attempt = await _finish_flow(
         scope, tickets.session_purpose(scope, "sso link"), body
     )
-    attempt.succeed()
+    await attempt.succeed()
     identity = SsoIdentity(
         id=runtime.make_id(), user_id=caller_id, issuer=provider.issuer, subject=profile.subject
     )
