@@ -1,0 +1,2 @@
+-- No table changes. Cassandra gets a journal per partition, which earlier versions cannot read, so
+-- they must reject this database, and the upgrade must take a snapshot.
