@@ -1,4 +1,4 @@
-"""Fixtures for operation tests, which run once on the leader and once through a follower."""
+"""Fixtures for operation tests, which run once in a single process and once in a cluster."""
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator
@@ -49,7 +49,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Skip the follower variant on PostgreSQL, because a follower runs no SQL of its own."""
+    """Skip the cluster variant on PostgreSQL, because it runs the same SQL."""
     items[:] = [item for item in items if not _is_redundant(item)]
 
 
@@ -69,9 +69,9 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> N
         monkeypatch.setattr(SharedStores, "directory", asyncio.run(shared_store()))
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
-    """Return a guild whose calls enter at the leader or at a follower."""
+    """Return a guild whose calls enter at the only leader, or at a follower of three."""
     env = await AppHarness.build(request.param)
     yield env
     differences = await env.differences()

@@ -143,7 +143,7 @@ async def test_texts_mention_notify_and_are_found(app: AppHarness) -> None:
     result = await post(app, components=args, flags=V2)
     assert [mention["id"] for mention in result["mentions"]] == [str(ANN)]
     assert await result_ids(app, content="lunch", has="link") == [int(result["id"])]
-    message = try_decode_message(app.leader.log.get(TEXT, int(result["id"])))
+    message = try_decode_message(app.log.get(TEXT, int(result["id"])))
     assert message is not None
     notice = render_plain_text(message, lambda kind, _: kind, ENGLISH.notifications)
     assert notice == f"Lunch for @user at https://menu.example/ {ENGLISH.notifications.spoiler}"

@@ -220,7 +220,7 @@ async def test_deleting_a_guild_deletes_all_its_data(app: AppHarness, name: str)
     for task in asyncio.all_tasks():
         if task.get_name().startswith("purge-"):
             await task
-    assert await app.leader.log.channels() == []
+    assert await app.log.channels() == []
     store = app.leader.metadata
     assert await store.guild_invites(GUILD) == []
     assert await store.check() == []

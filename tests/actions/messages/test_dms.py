@@ -33,7 +33,7 @@ DAN, EVE = 1004, 1005
 """Users who are in no guild."""
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     await env.leader.save([User(id=DAN, username="dan"), User(id=EVE, username="eve")])
@@ -370,7 +370,7 @@ async def test_a_group_gets_a_new_owner_and_ends_with_its_last_member(app: AppHa
     await app.call("delete_channel", BOB, channel_id=channel)
     await expect_error(app, UNKNOWN_CHANNEL, "get_channel", BOB, channel_id=channel)
     await purge_orphans(app.leader)
-    assert await app.leader.log.channels() == []
+    assert await app.log.channels() == []
     assert await app.leader.metadata.aggregate_id_of(channel) is None
     assert await check_stores(app.leader) == []
 

@@ -70,7 +70,7 @@ async def test_a_file_in_an_embed_is_not_listed_as_an_attachment(
     edited = await app.call("update_message", BOB, body, uploads=[new], **at(result))
     assert "/new.png?ex=" in (url_of(edited, place) or "")
     await follow(app)
-    record = app.leader.log.get(TEXT, int(result["id"]))
+    record = app.log.get(TEXT, int(result["id"]))
     assert record is not None
     assert b"new.png" in record
     assert b"chart.png" not in record

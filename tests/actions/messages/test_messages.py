@@ -17,7 +17,7 @@ DAN = 1004
 """A user who shares no guild with anyone and was not loaded since the start."""
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     env.leader.settings.scale = env.entry.settings.scale = 1000.0

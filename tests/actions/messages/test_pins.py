@@ -24,7 +24,7 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarne
 PINNED = ["MESSAGE_UPDATE", "CHANNEL_PINS_UPDATE"]
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     env.leader.settings.scale = env.entry.settings.scale = 1000.0

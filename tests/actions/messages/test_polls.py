@@ -209,7 +209,7 @@ async def test_polls_end_at_their_time(app: AppHarness) -> None:
     # The author was away, and has not read the result.
     await unread.step(app.leader)
     (state,) = await app.leader.metadata.read_states(BOB)
-    assert state.last_message_id < (app.leader.log.last_id(TEXT) or 0)
+    assert state.last_message_id < (app.log.last_id(TEXT) or 0)
 
 
 async def test_a_restored_poll_has_its_votes_and_gets_its_result(app: AppHarness) -> None:
@@ -281,7 +281,7 @@ async def test_events_and_search_know_a_poll(app: AppHarness) -> None:
     assert "poll" not in await app.call("get_message", BOT, **at)
     app.principals[BOT] = Principal(kind="bot", user_id=BOT, content=True)
     assert await counts(app, BOT, at) == [(1, 1, False)]
-    message = try_decode_message(app.leader.log.get(TEXT, at["message_id"]))
+    message = try_decode_message(app.log.get(TEXT, at["message_id"]))
     assert message is not None
     found = build_document(message, GUILD, "user", pinned=False, replied_to=None)
     assert "hpoll" in repr(found)

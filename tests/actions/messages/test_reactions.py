@@ -30,7 +30,7 @@ OWN, SECRET, AWAY, GONE = 5001, 5002, 5003, 5004
 NEXT = 3000
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     env.leader.settings.scale = env.entry.settings.scale = 1000.0
@@ -268,7 +268,7 @@ async def test_a_full_disk_allows_only_removing_reactions(app: AppHarness, messa
 async def test_deleting_a_message_deletes_its_reactions(app: AppHarness, message: int):
     await react(app, BOB, message, "👍")
     await app.call("delete_message", ANN, **at(message))
-    assert await app.leader.log.mark_users(TEXT, message, "r👍".encode(), 0, 9) == []
+    assert await app.log.mark_users(TEXT, message, "r👍".encode(), 0, 9) == []
 
 
 # Custom emojis

@@ -14,7 +14,7 @@ from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHar
 HOUR_S = 3600
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     yield env

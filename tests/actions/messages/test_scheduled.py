@@ -21,7 +21,7 @@ from tests.contract.files.test_blobs import pieces
 HOUR_S = 3600
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     yield env

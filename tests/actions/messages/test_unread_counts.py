@@ -139,7 +139,7 @@ async def test_purging_a_channel_deletes_its_mentions(app: AppHarness):
     await app.call("delete_channel", ANN, channel_id=TEXT)
     await expire(app)
     await purge_orphans(app.leader)
-    assert await app.leader.log.channels() == []
+    assert await app.log.channels() == []
     assert await check_stores(app.leader) == []
     assert await badge(app, BOB) == 0
 

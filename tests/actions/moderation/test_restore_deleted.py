@@ -212,7 +212,7 @@ async def test_the_job_erases_everything_when_the_time_is_over(app: AppHarness) 
     await wait_for_deletions(app)
     store = app.leader.metadata
     assert (await store.list_retained_copies(id), await blobs(app)) == ([], 0)
-    assert (await store.aggregate_id_of(HIDDEN), await app.leader.log.channels()) == (
+    assert (await store.aggregate_id_of(HIDDEN), await app.log.channels()) == (
         None,
         [TEXT],
     )
@@ -251,7 +251,7 @@ async def test_only_the_owner_erases_before_the_time(app: AppHarness) -> None:
     await app.expect_error(errors.MISSING_PERMISSIONS, "erase_moderator_action", CAT, **at)
     await app.call("erase_moderator_action", ANN, **at)
     await wait_for_deletions(app)
-    assert (await list_undoable(app), app.leader.log.count()) == ([], 0)
+    assert (await list_undoable(app), app.log.count()) == ([], 0)
 
 
 async def test_authors_and_the_operator_erase_at_once(app: AppHarness) -> None:

@@ -1,14 +1,13 @@
-"""An in-memory server for operation tests: a leader, and optionally a follower."""
+"""An in-memory server for operation tests: a single process, or a cluster."""
 
 import asyncio
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any
 
 import msgspec
 import pytest
-from msgspec import Struct
 
 from hearth.actions.all import MODULES
 from hearth.core.commits import Commit, decode_commit, encode_commit
@@ -20,17 +19,16 @@ from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.files.attachments import Upload
-from hearth.core.operations import OPERATIONS, OperationResult, Principal
+from hearth.core.messages.log import MessageLog
+from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.ports.workers import LocalPlacement, RpcClient
-from hearth.core.rate_limits import RateLimitStatus
 from hearth.core.serialization import decode, decode_query
 from hearth.core.threads.snapshots import thread_rows
 from hearth.core.users.models import User
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import handle_log_read
-from hearth.runtime import rpc
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -41,6 +39,7 @@ from hearth.store.metadata.schema import TABLES
 from hearth.store.search.fts import FtsIndex
 from hearth.store.sql.database import SqlConnection
 from hearth.util.tasks import BackgroundTasks
+from tests.actions.support.cluster import LEADERS, InProcessRpc, MemoryCluster
 from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
 from tests.support.memory_stores import MemoryBlobStore
@@ -103,42 +102,6 @@ class SerializingBus(MemoryBus):
             asyncio.get_running_loop().call_soon(receive, decode_commit(encode_commit(commit)))
 
 
-class InProcessRpc:
-    """An RPC client for another runtime in this process. It serializes everything."""
-
-    is_synced = True
-
-    def __init__(self, leader: Runtime) -> None:
-        self._owner = leader
-
-    async def call(
-        self,
-        name: str,
-        caller: Principal,
-        params: dict[str, int | str],
-        body: Struct | None,
-        query: Struct | None,
-        reason: str | None,
-        uploads: Sequence[Upload] = (),
-    ) -> OperationResult:
-        """Run the call at the leader."""
-        frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
-        return rpc.decode_result(name, await rpc.handle_call(self._owner, frame))
-
-    async def count(
-        self, name: str, caller: Principal, params: dict[str, int | str]
-    ) -> RateLimitStatus | None:
-        """Count the call at the leader."""
-        answer = await rpc.handle_call(self._owner, rpc.encode_count(name, caller, params))
-        await asyncio.sleep(0)  # As on a wire, the answer follows all earlier commits.
-        return rpc.decode_result(name, answer).limit
-
-    async def snapshot(self, aggregate_id: int) -> Snapshot | None:
-        """Return the leader's snapshot."""
-        aggregate = await self._owner.load_aggregate(aggregate_id)
-        return rpc.decode_snapshot(rpc.encode_snapshot(aggregate.snapshot, aggregate.version))
-
-
 class FollowerLog(RemoteLog):
     """A cluster worker's message log, which reads channel heads from the leader's log."""
 
@@ -161,18 +124,27 @@ class RemotePlacement:
         """Return the RPC client for the leader."""
         return self._link
 
+    def leaders(self) -> list[RpcClient | None]:
+        """Return the only leader's client."""
+        return [self._link]
+
 
 class AppHarness:
     """A guild that ann owns, with a member (bob) and a moderator (cat).
 
-    Calls enter at `entry`, which is either `leader` or a follower.
+    Calls enter at `entry`, which is either `leader` or a follower. In a cluster, `leader` leads
+    only the guild, the coordinator leads bob, and a third process leads ann and cat.
     """
 
     def __init__(
-        self, leader: Runtime, entry: Runtime, commits: list[Commit], clock: FakeClock
+        self, server: Runtime | MemoryCluster, commits: list[Commit], clock: FakeClock
     ) -> None:
-        self.leader = leader
-        self.entry = entry
+        is_single = isinstance(server, Runtime)
+        self.cluster = None if is_single else server
+        self.leaders = [server] if is_single else server.leaders
+        self.entry = server if is_single else server.follower
+        self.log: MessageLog = server.log if is_single else server.stored_messages()
+        """All stored messages, for assertions."""
         self.commits = commits
         self.clock = clock
         self.drafts: tempfile.TemporaryDirectory[str] | None = None
@@ -183,33 +155,34 @@ class AppHarness:
 
     @classmethod
     async def build(cls, runtimes: int) -> "AppHarness":
-        """Open the stores and fill the guild."""
-        clock, tasks, bus, commits = (
-            FakeClock(),
-            BackgroundTasks(),
-            SerializingBus(),
-            list[Commit](),
-        )
+        """Open the stores and fill the guild. With more than one runtime, build a cluster."""
+        clock, tasks, commits = FakeClock(), BackgroundTasks(), list[Commit]()
         directory = SharedStores.directory or await memory_store()
-        log = MemoryLog(wall=clock.wall)
         blobs, drafts = MemoryBlobStore(wall=clock.wall), tempfile.TemporaryDirectory()
         extra: dict[str, Any] = {
             "metadata": directory,
-            "log": log,
             "blobs": blobs,
             "images": ImagePool(blobs, MemoryBlobStore(wall=clock.wall), Path(drafts.name)),
-            "bus": bus,
             "clock": clock,
             "tasks": tasks,
-            "search": await FtsIndex.open(None),
+            "ids": SnowflakeGenerator(0),  # The clock stands still, so only sharing orders IDs.
+            "settings": RuntimeSettings(key=bytes(32)),
         }
-        extra["settings"] = RuntimeSettings(key=bytes(32))
-        leader = Runtime(**extra, placement=LocalPlacement(), ids=SnowflakeGenerator(0))
-        entry = leader
-        if runtimes == 2:
-            extra["log"] = FollowerLog(log)
-            entry = Runtime(**extra, placement=RemotePlacement(leader), ids=SnowflakeGenerator(1))
-        entry.receivers.append(lambda aggregate, before, commit: commits.append(commit))
+        if runtimes == 1:
+            server = Runtime(
+                **extra,
+                log=MemoryLog(wall=clock.wall),
+                bus=MemoryBus(),
+                placement=LocalPlacement(),
+                search=await FtsIndex.open(None),
+            )
+            server.receivers.append(lambda aggregate, before, commit: commits.append(commit))
+        else:
+            server = MemoryCluster(GUILD, commits)
+            for _ in range(LEADERS):
+                server.add_leader(**extra, search=await FtsIndex.open(None))
+            server.add_follower(**extra, log=FollowerLog(server.stored_messages()))
+        app = cls(server, commits, clock)
         users = [
             User(id=i, username=name) for i, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat"))
         ]
@@ -217,7 +190,7 @@ class AppHarness:
             overwrite(GUILD, deny=P.VIEW_CHANNEL),
             overwrite(MODS, allow=P.VIEW_CHANNEL),
         )
-        await leader.save(
+        await app.leader.save(
             [
                 *users,
                 Guild(id=GUILD, name="Den", owner_id=ANN),
@@ -246,11 +219,42 @@ class AppHarness:
             ],
             aggregate_id=GUILD,
         )
-        await entry.load_aggregate(GUILD)
+        await app.entry.load_aggregate(GUILD)
         commits.clear()
-        app = cls(leader, entry, commits, clock)
         app.drafts = drafts
         return app
+
+    @property
+    def leader(self) -> Runtime:
+        """The guild's leader."""
+        return self.leader_of(GUILD)
+
+    @property
+    def coordinator(self) -> Runtime:
+        """The leader that runs operator commands and server-wide jobs."""
+        return self.leader_of(0)
+
+    def leader_of(self, aggregate_id: int) -> Runtime:
+        """Return the leader of a guild, DM or user."""
+        return next(leader for leader in self.leaders if leader.leads(aggregate_id))
+
+    async def run_job(self, job: Callable[..., Awaitable[Any]], *args: Any) -> int:
+        """Run a job in every leader, and return the sum of the counts that it returns."""
+        results = [await job(leader, *args) for leader in self.leaders]
+        await asyncio.sleep(0)
+        return sum(result for result in results if isinstance(result, int))
+
+    async def move(self, aggregate_id: int, to: Runtime) -> None:
+        """Hand an aggregate's partition over to another leader of the cluster."""
+        assert self.cluster is not None
+        await self.cluster.move(aggregate_id, to)
+
+    def _has_calls(self) -> bool:
+        return any(leader.load.running for leader in self.leaders)
+
+    def _is_idle(self) -> bool:
+        tasks = {task.get_name() for task in self.entry.tasks._running if not task.done()}
+        return tasks <= {"read-marks", "interactions"}
 
     async def call(
         self,
@@ -273,6 +277,9 @@ class AppHarness:
             decoded_query = decode_query(operation.query, query or {})
         kind = "bot" if who in self.bots else "user"
         principal = self.principals.get(who) or Principal(kind=kind, user_id=who)
+        is_alone = len(asyncio.all_tasks() - self.entry.tasks._running) == 1
+        if self.cluster and is_alone and self._is_idle() and not self._has_calls():
+            self.cluster.expire_caches()
         reply = await dispatch(
             self.entry, operation, principal, params, form, decoded_query, reason, uploads
         )
@@ -304,8 +311,7 @@ class AppHarness:
         store = self.leader.metadata
         assert isinstance(store, SqlMetadataStore)
         # Tasks of earlier calls may write anything. PostgreSQL's tests also run on SQLite.
-        tasks = {task.get_name() for task in self.leader.tasks._running if not task.done()}
-        if tasks <= {"read-marks", "interactions"} and store is not SharedStores.directory:
+        if self._is_idle() and store is not SharedStores.directory:
             state |= await store._database.read(_all_rows)
         return state
 
@@ -348,7 +354,7 @@ class AppHarness:
         """
         await self.leader.tasks.wait("commit")
         found: list[tuple[object, object]] = []
-        for key, aggregate in [*self.leader.aggregates.items()]:
+        for key, aggregate in [item for each in self.leaders for item in each.aggregates.items()]:
             if aggregate.snapshot is not None:
                 stored = await self.leader.metadata.load_snapshot(key)
                 ours = stored_parts(aggregate.snapshot)
@@ -357,18 +363,22 @@ class AppHarness:
         return found
 
     async def close(self) -> None:
-        """Close the stores."""
+        """Close the stores. Fail if a leader has touched another's aggregates."""
         await self.leader.tasks.close()
-        await self.leader.log.close()
         await self.leader.images.close()
         await self.leader.images.cache.close()
         await self.leader.blobs.close()
         if self.drafts is not None:
             self.drafts.cleanup()
-        if self.leader.search.index is not None:
-            await self.leader.search.index.close()
+        for leader in self.leaders:
+            await leader.log.close()
+            if leader.search.index is not None:
+                await leader.search.index.close()
         if self.leader.metadata is not SharedStores.directory:
             await self.leader.metadata.close()
+        for leader in self.leaders:
+            assert not leader.partitions.rejected_writes, "a leader changed a foreign aggregate"
+            assert all(map(leader.leads, leader.aggregates)), "a leader kept a foreign aggregate"
 
 
 def overwrite(target: int, *, allow: int = 0, deny: int = 0) -> Overwrite:

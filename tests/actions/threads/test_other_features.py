@@ -177,7 +177,7 @@ async def test_a_ban_deletes_messages_in_archived_threads_too(app: AppHarness) -
     await archive_and_evict(app, thread)
     body = {"delete_message_seconds": 3600}
     await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=BOB)
-    await wait_until(lambda: app.leader.log.last_id(thread) is None)
+    await wait_until(lambda: app.log.last_id(thread) is None)
 
 
 async def test_many_opened_archived_threads_do_not_pile_up(

@@ -13,7 +13,7 @@ DAN = 1004
 """A user without a guild."""
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     app = await AppHarness.build(request.param)
     await app.leader.save([User(id=DAN, username="dan")])

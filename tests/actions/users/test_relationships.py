@@ -34,7 +34,7 @@ DAN, BOT = 1004, 1005
 """A user without a guild, and a bot."""
 
 
-@pytest.fixture(params=[1, 2], ids=["leader", "follower"])
+@pytest.fixture(params=[1, 2], ids=["leader", "cluster"])
 async def app(request: pytest.FixtureRequest) -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(request.param)
     await env.leader.save([User(id=DAN, username="dan"), User(id=BOT, username="bot", bot=True)])

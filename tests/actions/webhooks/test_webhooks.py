@@ -339,7 +339,7 @@ async def test_its_messages_work_like_all_others(app: AppHarness, hook: Hook) ->
 
 async def test_notifications_show_its_name_and_its_embed(app: AppHarness, hook: Hook) -> None:
     created = await hook.post(None, username="Oven", embeds=[{"title": "Too **hot**"}])
-    message = decode_record(app.leader.log.get(TEXT, int(created["id"])) or b"")
+    message = decode_record(app.log.get(TEXT, int(created["id"])) or b"")
     received = summarize_message(app.leader.aggregates[GUILD], message, lambda _: True, ENGLISH)
     assert (received.author, received.text) == ("Oven", "Too hot")
 

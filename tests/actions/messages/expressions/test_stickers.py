@@ -177,7 +177,7 @@ async def test_messages_can_contain_stickers(app: AppHarness) -> None:
     )
     plain = await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
     assert "sticker_items" not in plain
-    kept = try_decode_message(app.leader.log.get(TEXT, where["message_id"]))
+    kept = try_decode_message(app.log.get(TEXT, where["message_id"]))
     assert kept is not None
     tags = build_document(kept, GUILD, "user", pinned=False, replied_to=None).tags.split()
     assert "hsticker" in tags
