@@ -4,7 +4,7 @@ The caller uses `encode_call`, the leader `handle_call`, and the caller `decode_
 placement provides the transport.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache
 from typing import Any, TypeVar, cast
 
@@ -156,10 +156,16 @@ def decode_result(name: str, frame: bytes) -> OperationResult:
     return OperationResult(value, response.limit, response.created)
 
 
-def encode_snapshot(snapshot: Snapshot | None, version: int) -> bytes:
-    """Serialize a snapshot and its version for a new follower."""
+def encode_snapshot(
+    snapshot: Snapshot | None, version: int, members: Collection[int] | None = None
+) -> bytes:
+    """Serialize a snapshot and its version. With `members`, omit a guild's other members."""
     if snapshot is None:
         return _encode(None)
+    if members is not None and snapshot.guild is not None:
+        ids = {*members, *(bot.user_id for bot in snapshot.integrations.values())}
+        selected = {id: snapshot.members[id] for id in ids if id in snapshot.members}
+        snapshot = msgspec.structs.replace(snapshot, members=selected, presences={})
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
     # Workers of older versions read the user of each presence.

@@ -54,6 +54,7 @@ from hearth.core.messages.search.index import SearchIndex
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
+from hearth.core.ports.preconditions import Precondition
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.core.users.models import ReadState, User
 from hearth.core.visibility import VisibilityIndex
@@ -99,6 +100,9 @@ IDLE_TTL_S = 1800.0
 
 MAX_CONCURRENT_LOADS = 64
 """How many aggregates one caller may load concurrently."""
+
+MAX_CHANNEL_LOOKUPS = 500_000
+"""Above this many cached channel lookups, only those of loaded aggregates are kept."""
 
 _EXPECTED_ERRORS = (EntryNotFoundError, EntryExistsError, EntryLimitError)
 """Log errors that operations translate into their own API errors."""
@@ -165,7 +169,7 @@ class Runtime:
         self.applications = ApplicationCache(metadata)
         self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
         self.command_lists = CommandListCache()
-        self.read_states = ReadStateBuffer(metadata, tasks)
+        self.read_states = ReadStateBuffer(metadata, tasks, has_peers=self.has_peers)
         self.relationships = RelationshipCache(metadata)
         self.sanctions = SanctionCache(metadata, self.partitions, cached=self.is_leader)
         self.webhooks = WebhookCache(metadata, tasks)
@@ -213,6 +217,9 @@ class Runtime:
         self._version_floor = 0
         """The first version of a loaded aggregate, so that eviction never rewinds a version."""
         self._commits_ended = False
+        self.partitions.acquired.append(
+            lambda gained: self.interactions.invalidate(gained, self.cached_aggregate_id_of)
+        )
         bus.subscribe(self.receive)
         if self.is_leader:
             # Only the leader writes to the log.
@@ -251,6 +258,17 @@ class Runtime:
             else:
                 aggregate.used_at = self.clock.now()
                 return aggregate
+
+    async def load_membership(self, guild_id: int, user_ids: Collection[int]) -> Snapshot | None:
+        """Return enough of a guild to resolve these users' guild-wide permissions.
+
+        Another leader's guild comes from SQL and has no channels, so this works while that leader
+        is down.
+        """
+        if self.has_peers and not self.leads(guild_id):
+            snapshot = await self.metadata.load_membership(guild_id, user_ids)
+            return snapshot and self._share_users(snapshot)
+        return (await self.load_aggregate(guild_id)).snapshot
 
     async def _fetch_copy(self, aggregate_id: int, members: Collection[int] | None) -> Aggregate:
         copy = Aggregate(self, aggregate_id)
@@ -303,7 +321,7 @@ class Runtime:
             self._buffered[aggregate_id] = []
             if leader is None:
                 snapshot = await self.metadata.load_snapshot(aggregate_id)
-                if snapshot is not None and self.has_peers and partition in epochs:
+                if snapshot is not None and partition in epochs:
                     channel_ids = [*snapshot.channels, *snapshot.threads]
                     await self.log.open_aggregate(aggregate_id, channel_ids)
             else:
@@ -339,7 +357,7 @@ class Runtime:
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         """Return the ID of a channel's aggregate, or None for an unknown channel.
 
-        Channels never move between aggregates, so the result is cached forever.
+        Channels never move between aggregates, so a cached result is never stale.
         """
         aggregate_id = self._aggregate_by_channel.get(channel_id)
         if aggregate_id is None:
@@ -380,14 +398,24 @@ class Runtime:
         self.evict(idle)
         self.null_aggregate.prune(now)
         self.replica_demand.reset()
+        if self.has_peers and self.users.needs_sweep:
+            self.users.sweep(self.member_ids())
+        if len(self._aggregate_by_channel) > MAX_CHANNEL_LOOKUPS:
+            lookups = self._aggregate_by_channel.items()
+            self._aggregate_by_channel = {i: id for i, id in lookups if id in self.aggregates}
         return len(idle)
+
+    def member_ids(self) -> set[int]:
+        """Return the members of all loaded guilds and DMs."""
+        snapshots = (aggregate.snapshot for aggregate in self.aggregates.values())
+        return set[int]().union(*(snapshot.members for snapshot in snapshots if snapshot))
 
     def evict(self, aggregate_ids: Iterable[int]) -> None:
         """Remove loaded aggregates from memory."""
         for aggregate_id in aggregate_ids:
             evicted = self.aggregates.pop(aggregate_id)
             self._version_floor = max(self._version_floor, evicted.version)
-            if self.has_peers and evicted.snapshot is not None:
+            if self.is_leader and evicted.snapshot is not None:
                 self.log.close_aggregate(aggregate_id)
 
     # Users and attachments for responses and events
@@ -449,7 +477,7 @@ class Runtime:
         save: Sequence[Entity],
         delete: Sequence[Entity],
         events: Sequence[Event],
-        store_only: Sequence[Entity] = (),
+        store_only: Sequence[Entity | Precondition] = (),
         hide: Sequence[Entity] = (),
     ) -> None:
         """Store a change in one SQL transaction, then publish it with its events.
@@ -489,7 +517,9 @@ class Runtime:
         with suppress(TimeoutError):
             await asyncio.wait_for(self.tasks.wait("commit"), timeout_s)
 
-    async def write(self, save: Sequence[Entity], delete: Sequence[Entity] = ()) -> None:
+    async def write(
+        self, save: Sequence[Entity | Precondition], delete: Sequence[Entity] = ()
+    ) -> None:
         """Store objects that no process caches. Publishes nothing and needs no lock.
 
         Like every write method, it raises a 503 if the disk is full.

@@ -235,6 +235,16 @@ class SystemUserScope(Scope):
             raise ApiError(UNAUTHORIZED)
 
 
+class GuildLeaderScope(SystemScope):
+    """For the server itself, in the leader of `guild_id`. That guild need not exist."""
+
+    has_snapshot = True
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return int(params["guild_id"])
+
+
 class HumanScope(UserScope):
     """For users, not bots. The aggregate is the caller's own."""
 

@@ -17,13 +17,14 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.invites import InviteChannelObject
 from hearth.core.guilds.models import Guild, GuildPreviewObject, Snapshot, guild_preview_object
 from hearth.core.guilds.public_access import is_open_to_everyone
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.words import search_terms, tokenize
 from hearth.core.voice.models import stage_object
+from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, HumanScope
+from hearth.runtime.scopes import GuildScope, HumanScope, SystemScope
 
 PUBLIC_PRIVACY_LEVEL = 1
 """The privacy level that makes a stage discoverable outside its guild."""
@@ -37,6 +38,12 @@ class JoinedObject(Struct, gc=False, kw_only=True):
 
     guild_id: str
     is_member: bool
+
+
+class GuildSelection(Struct):
+    """Guilds that each leader looks up in its memory."""
+
+    ids: list[int]
 
 
 class GuildVisitorScope(GuildScope):
@@ -82,22 +89,34 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
     runtime, terms = scope.runtime, search_terms(query.query)
-    ranked: list[tuple[bool, int, ListedGuildObject]] = []
-    for guild in await _load_listed_guilds(runtime):
-        if _matches_terms(terms, f"{guild.name} {guild.description or ''}"):
-            rendered = await _render_listed_guild(runtime, guild)
-            ranked.append(
-                (
-                    not _matches_terms(terms, guild.name),
-                    -rendered.approximate_member_count,
-                    rendered,
-                )
-            )
-    ranked.sort(key=lambda row: row[:2])
-    page = [row[2] for row in ranked[query.offset : query.offset + query.limit]]
+    guilds = [
+        guild
+        for guild in await _load_listed_guilds(runtime)
+        if _matches_terms(terms, f"{guild.name} {guild.description or ''}")
+    ]
+    selection = GuildSelection([guild.id for guild in guilds])
+    parts = await dispatch_to_all(runtime, OPERATIONS["list_loaded_guilds"], SYSTEM, {}, selection)
+    loaded = {int(item.id): item for part in parts for item in part}
+    ranked = [
+        loaded.get(guild.id) or await _render_listed_guild(runtime, guild) for guild in guilds
+    ]
+    ranked.sort(
+        key=lambda item: (not _matches_terms(terms, item.name), -item.approximate_member_count)
+    )
+    page = ranked[query.offset : query.offset + query.limit]
     return ListedGuildsObject(
         guilds=page, total=len(ranked), offset=query.offset, limit=query.limit
     )
+
+
+@operation(name="list_loaded_guilds", any_leader=True)
+async def list_loaded_guilds(scope: SystemScope, body: GuildSelection) -> list[ListedGuildObject]:
+    """Render those of the guilds that this leader has in memory, with their live counts."""
+    return [
+        await _render_listed_guild(scope.runtime, snapshot.required_guild)
+        for guild_id in body.ids
+        if (snapshot := _cached_snapshot(scope.runtime, guild_id))
+    ]
 
 
 @operation("GET", "/stage-instances", rate=Rate(20, per=10))
@@ -108,8 +127,20 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     listed = (guild.id for guild in await _load_listed_guilds(runtime))
+    ids = [*dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed))]
+    find, params = OPERATIONS["find_live_stages"], {"caller_id": caller_id}
+    parts = await dispatch_to_all(runtime, find, SYSTEM, params, GuildSelection(ids))
+    return _busiest([stage for part in parts for stage in part])
+
+
+@operation(name="find_live_stages", any_leader=True)
+async def find_live_stages(
+    scope: SystemScope, caller_id: int, body: GuildSelection
+) -> list[LiveStageObject]:
+    """Return the live stages that a user may see in this leader's share of the guilds."""
+    runtime = scope.runtime
     live_stages: list[LiveStageObject] = []
-    for guild_id in dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed)):
+    for guild_id in body.ids:
         snapshot = _cached_snapshot(runtime, guild_id)
         if snapshot is None or not snapshot.stages:
             continue
@@ -139,7 +170,11 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
                     participant_count=participant_counts[channel.id],
                 )
                 live_stages.append(live)
-    return sorted(live_stages, key=lambda item: -item.participant_count)[:MAX_STAGES]
+    return _busiest(live_stages)
+
+
+def _busiest(stages: list[LiveStageObject]) -> list[LiveStageObject]:
+    return sorted(stages, key=lambda item: -item.participant_count)[:MAX_STAGES]
 
 
 def _is_listed(runtime: Runtime, guild: Guild) -> bool:

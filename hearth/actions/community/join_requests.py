@@ -150,7 +150,7 @@ async def list_my_join_requests(scope: HumanScope) -> list[JoinRequestObject]:
     rendered: list[JoinRequestObject] = []
     for request in await runtime.metadata.user_join_requests(caller_id):
         if request.status != APPROVED and (
-            snapshot := (await runtime.load_aggregate(request.guild_id)).snapshot
+            snapshot := await runtime.load_membership(request.guild_id, ())
         ):
             rendered.append(join_request_object(request, runtime.user(caller_id)))
             rendered[-1].guild = invite_guild_object(snapshot.required_guild)
@@ -298,9 +298,7 @@ async def action_guild_join_request(
         events = [GuildMemberUpdate(updated) for updated in released]
         await scope.commit(save=released, store_only=[after], audit=audit, events=events)
     scope.publish([JoinRequestDelete(guild_id, request_id)])
-    runtime.publish(
-        runtime.user_aggregate(user_id), events=[JoinRequestUpdate(user_id, guild_id, after.status)]
-    )
+    runtime.notify_user(JoinRequestUpdate(user_id, guild_id, after.status))
     return (await _render_requests(scope, [after]))[0]
 
 

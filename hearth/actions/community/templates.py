@@ -36,7 +36,7 @@ CODE_LENGTH = 12
 _TEMPLATES_PATH = "/guilds/{guild_id}/templates"
 
 
-@operation("GET", "/guilds/templates/{code}")
+@operation("GET", "/guilds/templates/{code}", any_leader=True)
 async def get_guild_template(scope: PublicScope, code: str) -> TemplateObject:
     """Return a template. No authentication is required."""
     return await _render_template(
@@ -149,7 +149,7 @@ async def _require_template(runtime: Runtime, code: str) -> Template:
 async def _require_usable_template(runtime: Runtime, code: str) -> Template:
     """Return a template, unless it is paused because its creator is sanctioned."""
     template = await _require_template(runtime, code)
-    snapshot = (await runtime.load_aggregate(template.guild_id)).snapshot
+    snapshot = await runtime.load_membership(template.guild_id, [template.creator_id])
     if snapshot is None or await is_paused(runtime, snapshot, template.creator_id, P.MANAGE_GUILD):
         raise ApiError(UNKNOWN_GUILD_TEMPLATE)
     return template

@@ -38,7 +38,7 @@ from hearth.core.operations import PngImage, operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import AuditDraft, GuildScope, PublicScope
+from hearth.runtime.scopes import AuditDraft, GuildScope, Params, PublicScope
 
 MAX_WIDGET_MEMBERS = 100
 """Maximum members in a widget."""
@@ -94,7 +94,11 @@ async def update_guild_widget_settings(
     return _render_settings(after)
 
 
-@operation("GET", "/guilds/{guild_id}/widget.json")
+async def _path_guild_id(runtime: Runtime, params: Params, body: None) -> int:
+    return int(params["guild_id"])
+
+
+@operation("GET", "/guilds/{guild_id}/widget.json", affinity=_path_guild_id)
 async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     """Return the open voice channels of a guild, and up to 100 members who are online."""
     runtime = scope.runtime
@@ -139,7 +143,7 @@ async def get_guild_widget(scope: PublicScope, guild_id: int) -> WidgetObject:
     )
 
 
-@operation("GET", "/guilds/{guild_id}/widget.png")
+@operation("GET", "/guilds/{guild_id}/widget.png", affinity=_path_guild_id)
 async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQuery) -> PngImage:
     """Return an image with the number of members who are online, in the guild's language."""
     runtime = scope.runtime
@@ -161,7 +165,6 @@ async def get_guild_widget_png(scope: PublicScope, guild_id: int, query: WidgetQ
 
 
 async def _require_widget_guild(runtime: Runtime, guild_id: int) -> Snapshot:
-    # This may be a replica, which is fine for reading.
     snapshot = (await runtime.load_aggregate(guild_id)).snapshot if guild_id else None
     if snapshot is None or snapshot.guild is None:
         raise ApiError(UNKNOWN_GUILD)

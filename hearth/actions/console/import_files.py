@@ -1,7 +1,7 @@
 """Console operations for the import folder: listing exports and chunked uploads.
 
-Chunks are forwarded to the leader like any other call, so files land on the machine that runs
-imports, whichever worker or node the browser reached.
+Chunks are forwarded like any other call, so in a cluster, files land on the coordinator's disk,
+whichever worker or node the browser reached.
 """
 
 from pathlib import PurePath

@@ -42,9 +42,8 @@ async def _format_field(runtime: Runtime, form: Any, name: str) -> str:
     if name == "channel" and isinstance(value, int):
         return await _format_channel(runtime, value)
     if name in ("guild", "role", "emoji", "sticker"):
-        snapshot = (
-            await runtime.load_aggregate(await find_guild_id(runtime, str(form.guild)))
-        ).snapshot
+        guild_id = await find_guild_id(runtime, str(form.guild))
+        snapshot = (await runtime.load_aggregate(guild_id, members=())).snapshot
         if snapshot is not None and snapshot.guild is not None:
             entities = {
                 "role": snapshot.roles,
@@ -66,7 +65,11 @@ async def _format_import(runtime: Runtime, import_id: int) -> str:
 async def _format_channel(runtime: Runtime, channel_id: int) -> str:
     """Return a guild channel's name, or the ID for DMs and archived threads."""
     key = await runtime.aggregate_id_of(channel_id)
-    snapshot = None if key in (None, channel_id) else (await runtime.load_aggregate(key)).snapshot
+    snapshot = (
+        None
+        if key in (None, channel_id)
+        else (await runtime.load_aggregate(key, members=())).snapshot
+    )
     if snapshot is None or snapshot.guild is None:
         return f"channel {channel_id}"
     channel = snapshot.channel(channel_id)

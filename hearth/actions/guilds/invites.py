@@ -183,7 +183,13 @@ async def list_guild_invites(scope: GuildScope) -> list[InviteObject]:
     return [await _render_for_member(scope, invite, with_metadata=can_manage) for invite in visible]
 
 
-@operation("GET", "/invites/{code}")
+async def _invite_guild_id(runtime: Runtime, params: Params, body: None) -> int | None:
+    code = str(params["code"])
+    row = await runtime.metadata.invite(code) or await runtime.metadata.vanity_url(code.lower())
+    return None if row is None else row.guild_id
+
+
+@operation("GET", "/invites/{code}", affinity=_invite_guild_id)
 async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> InviteObject:
     """Return an invite. No authentication is required.
 
@@ -243,10 +249,10 @@ async def find_invite(runtime: Runtime, code: str) -> tuple[Invite, Snapshot, Va
     invite = await runtime.metadata.invite(code)
     vanity = None if invite else await runtime.metadata.vanity_url(code.lower())
     resolved = invite or vanity
-    # This may be a replica, which is fine for reading.
-    snapshot = (
-        None if resolved is None else (await runtime.load_aggregate(resolved.guild_id)).snapshot
-    )
+    if resolved is None:
+        raise ApiError(UNKNOWN_INVITE)
+    inviters = [invite.inviter_id] if invite and invite.inviter_id else []
+    snapshot = (await runtime.load_aggregate(resolved.guild_id, members=inviters)).snapshot
     if snapshot is not None and vanity is not None:
         landing = Invite(
             code=vanity.code,

@@ -3,7 +3,7 @@
 import asyncio
 import secrets
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from itertools import count
 from typing import NamedTuple
 
@@ -31,6 +31,8 @@ from hearth.core.messages.files.blobs import BlobTooLargeError
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import sniff_image_type
 from hearth.core.messages.models import Message
+from hearth.core.ports.errors import ConflictError
+from hearth.core.ports.preconditions import Insert
 from hearth.core.users import usernames
 from hearth.core.users.models import User
 from hearth.runtime.runtime import Runtime
@@ -46,6 +48,7 @@ BOT_TOKEN_TTL_MS = 90 * 24 * 3_600_000
 
 MAX_CACHED_AUTHORS = 50_000
 
+_MAX_CONFLICTS = 5
 _MAX_CONCURRENT_AVATARS = 4
 _MAX_REASON_LENGTH = 512
 
@@ -220,6 +223,14 @@ class AuthorImporter:
         erased, but the rows are left unchanged, because the restore may be meant to undo the
         erasure.
         """
+        for _ in range(_MAX_CONFLICTS):
+            with suppress(ConflictError):  # Another leader's import has just taken one of the IDs.
+                return await self._try_upsert(users, members)
+        return await self._try_upsert(users, members)
+
+    async def _try_upsert(
+        self, users: Sequence[ForeignUser], members: Mapping[int, ForeignMember] | None
+    ) -> dict[int, ImportedAuthor]:
         runtime, metadata = self._runtime, self._runtime.metadata
         by_id = {user.id: user for user in users}
         hashes = {id: authors.author_hashes(runtime.settings.key, self._origin, id) for id in by_id}
@@ -237,7 +248,7 @@ class AuthorImporter:
                 {id: hashes[id] for id in by_id if id not in known_authors}, states
             )
             accounts = {u.id: u for u in await metadata.users(a.id for a in known_authors.values())}
-            save: list[Entity] = []
+            save: list[Entity | Insert] = []
             changed: list[User] = []
             for id, before in (known_authors | new).items():
                 if states[id] > before.state:
@@ -248,10 +259,11 @@ class AuthorImporter:
                 known_authors[id] = author
                 if id in new or author != before:
                     save.append(author)
-                if user != account:
-                    # Avoid pushing users that no one has loaded into every process's cache.
-                    loaded = account is not None or runtime.cached_user(user.id) is not None
-                    (changed if loaded else save).append(user)
+                if account is None:
+                    save.append(Insert(user))
+                # Avoid pushing users that no one has loaded into every process's cache.
+                if user != account and (account or runtime.cached_user(user.id)):
+                    changed.append(user)
             if save or changed:
                 await runtime.write([*save, *changed])
             if changed:

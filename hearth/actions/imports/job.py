@@ -8,6 +8,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from hearth.actions.imports.remote_source import RemoteSource
 from hearth.core.commits import Entity
 from hearth.core.encryption import NONCE_BYTES, seal, unseal
 from hearth.core.imports.foreign import ImportLoss
@@ -80,6 +81,8 @@ class ImportJob:
             guild_id=run.source_guild_id,
             token=token or "",
         )
+        if run.kind != "discord" and not self.runtime.partitions.coordinating.is_set():
+            return await RemoteSource.open(self.runtime, spec)
         return await self.runtime.imports.open_source(spec)
 
     async def save(

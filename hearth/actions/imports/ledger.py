@@ -59,18 +59,23 @@ async def load_imported_message_ids(
     return message_ids
 
 
-async def _iter_journal(runtime: Runtime) -> AsyncIterator[list[JournalRow]]:
+async def _iter_journal(runtime: Runtime, guild_id: int) -> AsyncIterator[list[JournalRow]]:
     """Yield the journal's current rows in batches."""
-    after, last = 0, runtime.log.last_row()
+    partition = runtime.log.journal_of(guild_id)
+    after, last = 0, runtime.log.last_row(partition=partition)
     while after < last and (
-        rows := await runtime.log.journal(after, JOURNAL_BATCH_SIZE, JOURNAL_BATCH_SIZE)
+        rows := await runtime.log.journal(
+            after, JOURNAL_BATCH_SIZE, JOURNAL_BATCH_SIZE, partition=partition
+        )
     ):
         yield rows
         after = rows[-1].n
         await asyncio.sleep(0)
 
 
-async def record_modified_messages(runtime: Runtime, channel_ids: Container[int]) -> None:
+async def record_modified_messages(
+    runtime: Runtime, guild_id: int, channel_ids: Container[int]
+) -> None:
     """Add messages to the ledger that were deleted, or lost a reaction or pin.
 
     After a crash or a full disk, the log can hold messages that are missing from the ledger.
@@ -78,14 +83,14 @@ async def record_modified_messages(runtime: Runtime, channel_ids: Container[int]
     """
     changed: defaultdict[int, set[int]] = defaultdict(set)
     unmarked: set[tuple[int, int]] = set()
-    async for rows in _iter_journal(runtime):
+    async for rows in _iter_journal(runtime, guild_id):
         for kind, channel_id, id in (entry for row in rows for entry in row.entries):
             if kind == EntryKind.DELETE and channel_id in channel_ids:
                 changed[channel_id].add(id)
             elif kind in _REMOVAL_KINDS and channel_id in channel_ids:
                 unmarked.add((channel_id, id))
     if unmarked:  # The undo preview counts messages outside the ledger, so keep local ones out.
-        async for rows in _iter_journal(runtime):
+        async for rows in _iter_journal(runtime, guild_id):
             for channel_id, id in unmarked.intersection(message_keys(rows, {EntryKind.IMPORT})):
                 changed[channel_id].add(id)
     for channel_id, ids in changed.items():

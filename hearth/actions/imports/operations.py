@@ -46,10 +46,11 @@ from hearth.core.imports.progress import (
     percent_done,
 )
 from hearth.core.imports.reasons import describe_reason
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.serialization import timestamp
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import OperatorScope
+from hearth.runtime.scopes import GuildLeaderScope, OperatorScope
 
 MAX_CONCURRENT_CHECKS = 3
 
@@ -133,11 +134,28 @@ async def steer_import(scope: OperatorScope, body: ImportActionForm) -> ImportOb
     runtime = scope.runtime
     async with runtime.imports.lock:
         run = await _get_run(runtime, body.id)
-        if body.step == "resume" and run.state in _WRITING_STATES and body.token is None:
+        if not _is_resumed_already(run, body):
+            _require_step(run, body)
+            await log_operator_action(scope, f"{body.step}_import", run.id)
+        step, params = OPERATIONS["apply_import_step"], {"guild_id": run.guild_id or 0}
+        return (await dispatch(runtime, step, SYSTEM, params, body)).value
+
+
+def _is_resumed_already(run: ImportRun, body: ImportActionForm) -> bool:
+    return body.step == "resume" and run.state in _WRITING_STATES and body.token is None
+
+
+@operation(name="apply_import_step")
+async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> ImportObject:
+    """Change an import in the process that runs its task."""
+    runtime = scope.runtime
+    async with runtime.imports.task_lock:
+        if not runtime.leads(scope.aggregate.id):
+            raise runtime.partitions.reject(scope.aggregate.id)
+        run = await _get_run(runtime, body.id)
+        if _is_resumed_already(run, body):
             start_import_task(runtime, run)  # Without a running server, it has no task yet.
             return import_object(runtime, run)
-        _require_step(run, body)
-        await log_operator_action(scope, f"{body.step}_import", run.id)
         others = await _list_dependent_runs(runtime, run) if body.step == "undo" else []
         halted = [run, *others]
         try:

@@ -77,7 +77,7 @@ async def _existing_name(runtime: Runtime, guild_id: int, service: str) -> str:
     Raises `ImportSourceError` if it has another origin.
     """
     snapshot, origin = (
-        (await runtime.load_aggregate(guild_id)).snapshot,
+        await runtime.load_membership(guild_id, ()),
         await runtime.metadata.get_import_origin(guild_id),
     )
     if snapshot is None:

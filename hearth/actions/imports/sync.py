@@ -55,7 +55,9 @@ async def _sync_once(
     await job.save(phase="threads")
     targets += await importer.import_threads(throttle)
     if is_first and not importer.is_new:
-        await ledger.record_modified_messages(job.runtime, {target.id for target in targets})
+        await ledger.record_modified_messages(
+            job.runtime, importer.foreign.id, {target.id for target in targets}
+        )
     await job.save(phase="messages", repeated=importer.collect_recurring_losses())
     await _import_messages(importer, throttle, targets, revisit=is_first and job.run.is_reimport)
     await throttle.wait_until_indexed()

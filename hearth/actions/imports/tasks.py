@@ -1,15 +1,21 @@
-"""Background tasks for imports. They are driven by stored state, so any leader can resume them."""
+"""Background tasks for imports. They are driven by stored state, so any leader can resume them.
+
+An import runs in its guild's leader. Its check has no guild yet, and runs in the coordinator.
+"""
 
 import asyncio
 import logging
+from collections.abc import Set
 from contextlib import suppress
+from functools import partial
 
 from hearth.actions.imports.job import ImportJob
 from hearth.actions.imports.preflight import run_preflight
 from hearth.actions.imports.sync import run_import
 from hearth.actions.imports.undo import undo_import
 from hearth.actions.operator.alerts import raise_alert
-from hearth.core.errors import STORAGE_FULL, ApiError
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.ids import created_ms
 from hearth.core.imports.models import BUSY_STATES, DRAFT_STATES, ImportRun, ImportStatus
 from hearth.core.imports.ports import ImportSourceError
@@ -35,21 +41,41 @@ RETRY_DELAY_S = 5.0
 async def supervise_imports(runtime: Runtime) -> None:
     """Resume interrupted imports and delete stale checks. Canceling this stops all import tasks."""
     runtime.imports.has_indexer = True
+    acquired = asyncio.Event()
+    runtime.partitions.acquired.append(lambda _: acquired.set())
+    runtime.partitions.releasing.append(partial(_stop_partitions, runtime))
     try:
         while True:
+            acquired.clear()
             pause_s = CLEANUP_INTERVAL_S
             try:
                 await _reconcile(runtime)
             except (ApiError, StorageFullError):
                 pause_s = RETRY_DELAY_S
-            await asyncio.sleep(pause_s)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause_s):
+                    await acquired.wait()
     finally:
         await stop_import_tasks(runtime)
 
 
+async def _stop_partitions(runtime: Runtime, leaving: Set[int]) -> None:
+    async with runtime.imports.task_lock:
+        for import_id, partition in [*runtime.imports.partitions.items()]:
+            if partition in leaving:
+                await stop_import_task(runtime, import_id)
+
+
+def _runs_here(runtime: Runtime, run: ImportRun) -> bool:
+    led, partition = runtime.partitions, partition_of(run.guild_id or 0)
+    return partition in led.epochs and partition not in led.draining
+
+
 async def _reconcile(runtime: Runtime) -> None:
-    async with runtime.imports.lock:
+    async with runtime.imports.task_lock:
         for run in await runtime.metadata.list_import_runs():
+            if not _runs_here(runtime, run):
+                continue
             if run.state in DRAFT_STATES and created_ms(run.id) < runtime.wall_ms() - DRAFT_TTL_MS:
                 await stop_import_task(runtime, run.id)
                 await runtime.write([], [run])
@@ -58,13 +84,14 @@ async def _reconcile(runtime: Runtime) -> None:
 
 
 def start_import_task(runtime: Runtime, run: ImportRun) -> None:
-    """Start a task for a busy import, unless one is running."""
-    tasks = runtime.imports.tasks
-    if run.state in BUSY_STATES and run.id not in tasks:
+    """Start a task for a busy import, unless one is running or another leader is responsible."""
+    tasks, partitions = runtime.imports.tasks, runtime.imports.partitions
+    if run.state in BUSY_STATES and run.id not in tasks and _runs_here(runtime, run):
+        partitions[run.id] = partition_of(run.guild_id or 0)
         tasks[run.id] = runtime.tasks.start(
             _run_with_retry(runtime, run.id), name=f"import-{run.id}"
         )
-        tasks[run.id].add_done_callback(lambda _: tasks.pop(run.id))
+        tasks[run.id].add_done_callback(lambda _: (tasks.pop(run.id), partitions.pop(run.id)))
 
 
 async def stop_import_task(runtime: Runtime, import_id: int) -> None:
@@ -87,6 +114,7 @@ async def _run_with_retry(runtime: Runtime, import_id: int) -> None:
             if (
                 run is None
                 or run.state not in BUSY_STATES
+                or not _runs_here(runtime, run)
                 or await _attempt(ImportJob(runtime, run))
             ):
                 return
@@ -103,9 +131,7 @@ async def _attempt(job: ImportJob) -> bool:
     except ImportSourceError as failure:
         reason, subject = failure.reason, sanitize_subject(failure.subject)
     except Exception as error:
-        if isinstance(error, StorageUnavailableError) or isinstance(
-            error.__cause__, StorageUnavailableError
-        ):
+        if _is_outage(error):
             return False
         if isinstance(error, StorageFullError) or getattr(error, "error", None) is STORAGE_FULL:
             reason = "disk_full"
@@ -128,3 +154,12 @@ async def _attempt(job: ImportJob) -> bool:
         text = f"The import {job.run.id} has stopped. {describe_reason(reason)}"
         await raise_alert(job.runtime, ALERT_KEY, text, "Resume, finish or undo the import.")
     return True
+
+
+def _is_outage(error: Exception) -> bool:
+    """Return whether a storage server or another leader is temporarily unavailable."""
+    if isinstance(error, ApiError) and (
+        error.error is SHUTTING_DOWN or "Retry-After" in error.headers
+    ):
+        return True
+    return any(isinstance(cause, StorageUnavailableError) for cause in (error, error.__cause__))

@@ -96,6 +96,8 @@ class ImportThrottle:
 
     async def record_written(self, messages: int) -> None:
         """Record that messages are in the log, and wait if the search index is too far behind."""
+        if self._runtime.log.is_partitioned:
+            return  # Guilds are indexed on demand, so no live message queues behind these.
         self._unindexed.append((self._runtime.log.last_row(), messages))
         self._backlog += messages
         row = 0

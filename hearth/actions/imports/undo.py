@@ -40,7 +40,9 @@ async def _get_created_guild_id(runtime: Runtime, run: ImportRun) -> int | None:
 async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUndoPreview:
     """Count the members and messages that users have added to an import's guild."""
     guild_id = await _get_created_guild_id(runtime, run)
-    snapshot = None if guild_id is None else (await runtime.load_aggregate(guild_id)).snapshot
+    snapshot = (
+        None if guild_id is None else (await runtime.load_aggregate(guild_id, members=())).snapshot
+    )
     if guild_id is None or snapshot is None:
         return ImportUndoPreview(members=0, messages=0, exact=True)
     runs = await runtime.metadata.list_import_runs()
@@ -56,7 +58,7 @@ async def count_added_since_import(runtime: Runtime, run: ImportRun) -> ImportUn
                 ids - await load_imported_message_ids(runtime, channel_id, min(ids), max(ids))
             )
             after = max(ids)
-    members = len(snapshot.members) - 1
+    members = await runtime.metadata.member_count(guild_id) - 1
     return ImportUndoPreview(
         members=members, messages=messages, exact=messages < MAX_COUNTED_MESSAGES
     )

@@ -77,7 +77,7 @@ async def _has_shared_guild(runtime: Runtime, sender: User, recipient: User) -> 
     if (guilds and recipient.bot) or await is_unsanctioned_in(runtime, sender.id, unpaused):
         return True
     for guild_id in guilds:
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        snapshot = await runtime.load_membership(guild_id, [sender.id, recipient.id])
         for user in (sender, recipient):
             member = None if snapshot is None else snapshot.members.get(user.id)
             if (
@@ -91,8 +91,11 @@ async def _has_shared_guild(runtime: Runtime, sender: User, recipient: User) -> 
 
 async def is_unsanctioned_in(runtime: Runtime, user_id: int, guild_ids: Iterable[int]) -> bool:
     """Return whether a user may do more than read in at least one of these guilds."""
+    user_ids = [user_id]
+    if runtime.user(user_id).bot and (application := await runtime.applications.find(user_id)):
+        user_ids.append(application.owner_id)  # A bot can share its owner's sanction.
     for guild_id in guild_ids:
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        snapshot = await runtime.load_membership(guild_id, user_ids)
         member = snapshot and snapshot.members.get(user_id)
         if snapshot and member and not await sanction_error(runtime, snapshot, member):
             return True

@@ -278,9 +278,10 @@ async def add_group_dm_user(
         await _require_addable(runtime, runtime.user(scope.caller.user_id), user)
     renamed = channel != scope.channel
     (recipient,) = _new_recipients(runtime, channel.id, [user_id])
+    # Replicas may not have loaded the user yet. Only the user's leader may store that row.
+    scope.publish((), save=[user])
     await scope.commit(
-        # Replicas may not have loaded the user yet.
-        save=[user, replace(recipient, open=True), *([channel] if renamed else [])],
+        save=[replace(recipient, open=True), *([channel] if renamed else [])],
         events=[
             DmChannelCreate(channel, user_id, others),
             ChannelRecipientAdd(channel.id, user_id),

@@ -185,12 +185,8 @@ async def usable_emoji(scope: ChannelScope, emoji_id: int) -> ReactionEmoji:
         emoji = await scope.runtime.metadata.emoji(emoji_id)
         if emoji is None:
             return await _application_emoji(scope, emoji_id)
-        aggregate = await scope.runtime.load_aggregate(emoji.guild_id)
-        member = (
-            None
-            if aggregate.snapshot is None
-            else aggregate.snapshot.members.get(scope.member.user_id)
-        )
+        source = await scope.runtime.load_membership(emoji.guild_id, [scope.member.user_id])
+        member = None if source is None else source.members.get(scope.member.user_id)
         if member is None:
             raise ApiError(UNKNOWN_EMOJI)
         roles = member.roles

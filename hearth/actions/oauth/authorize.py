@@ -65,7 +65,8 @@ async def _list_guild_choices(
         return []
     choices: list[GuildChoice] = []
     for guild_id in await runtime.metadata.user_guild_ids(me):
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        members = me, request.application.bot_id
+        snapshot = (await runtime.load_aggregate(guild_id, members=members)).snapshot
         member = None if snapshot is None else snapshot.members.get(me)
         if snapshot is None or member is None:
             continue

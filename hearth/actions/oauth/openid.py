@@ -3,13 +3,14 @@
 import asyncio
 import base64
 import secrets
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 from hearth.actions.oauth.authorizations import BearerScope
 from hearth.actions.users.users import render_own_user
-from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
 from hearth.core.oauth.models import (
     OAUTH_SCOPES,
     AccessToken,
@@ -19,6 +20,8 @@ from hearth.core.oauth.models import (
     UserInfoObject,
 )
 from hearth.core.operations import operation
+from hearth.core.ports.errors import ConflictError
+from hearth.core.ports.preconditions import Insert
 from hearth.runtime.oauth import hash_secret
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
@@ -56,7 +59,7 @@ def build_discovery_document(origin: str) -> dict[str, Any]:
     }
 
 
-@operation("GET", "/oauth2/keys")
+@operation("GET", "/oauth2/keys", any_leader=True)
 async def get_public_keys(scope: PublicScope) -> KeysObject:
     """Return the public key that verifies ID tokens."""
     key = await _get_signing_key(scope.runtime)
@@ -108,15 +111,19 @@ async def create_id_token(
 async def _get_signing_key(runtime: Runtime) -> "RSAKey":
     """Return the ID token signing key, generating it on first use or after a server key change."""
     async with runtime.auth.signing_key_lock:
-        for stored in await runtime.metadata.list_signing_keys():
-            der = unseal(runtime.settings.key, _KEY_PURPOSE, stored.private_key)
-            if der is not None:
-                return await asyncio.to_thread(_load_key, stored.id, der)
-        der = await asyncio.to_thread(_generate_key)
-        sealed = seal(runtime.settings.key, _KEY_PURPOSE, der, secrets.token_bytes(NONCE_BYTES))
-        row = SigningKey(id=runtime.make_id(), private_key=sealed)
-        await runtime.write([row])
-        return _load_key(row.id, der)
+        while True:
+            rows = await runtime.metadata.list_signing_keys()
+            for stored in rows:
+                der = unseal(runtime.settings.key, _KEY_PURPOSE, stored.private_key)
+                if der is not None:
+                    return await asyncio.to_thread(_load_key, stored.id, der)
+            der = await asyncio.to_thread(_generate_key)
+            sealed = seal(runtime.settings.key, _KEY_PURPOSE, der, secrets.token_bytes(NONCE_BYTES))
+            # Leaders that race derive the same ID, so the database keeps only one of their keys.
+            digest = keyed_hash(runtime.settings.key, "signing key ID", b"%d" % len(rows))
+            row = SigningKey(id=int.from_bytes(digest[:6]), private_key=sealed)
+            with suppress(ConflictError):
+                await runtime.write([Insert(row)])
 
 
 def _generate_key() -> bytes:

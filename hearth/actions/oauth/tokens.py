@@ -57,7 +57,7 @@ class TokenGrant(Struct):
     for_refresh: bytes | None = None
 
 
-@operation("POST", "/oauth2/token", rate=RATE, quiet=True)
+@operation("POST", "/oauth2/token", rate=RATE, quiet=True, any_leader=True)
 async def create_oauth2_token(scope: PublicScope, body: TokenForm) -> OAuthTokenObject:
     """Return a Bearer token for a code, a refresh token, or the application's own credentials."""
     runtime, application = scope.runtime, await authenticate_client(scope, body)
@@ -147,8 +147,9 @@ async def _apply_guild_grants(
         text = f"The user can no longer grant this in the community: {exc.error.text}"
         raise oauth_error("invalid_grant", text) from None
     if response is not None and code.guild_id is not None and BOT_SCOPE in code.scopes:
-        snapshot = (await runtime.load_aggregate(code.guild_id)).snapshot
         application = await runtime.applications.find(code.application_id)
+        bots = [application.bot_id] if application else []
+        snapshot = (await runtime.load_aggregate(code.guild_id, members=bots)).snapshot
         if snapshot and application and application.bot_id in snapshot.members:
             response.guild = guild_object(snapshot)
 
@@ -266,7 +267,7 @@ async def _consume_code(
     return replace(code, used=True)
 
 
-@operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True)
+@operation("POST", "/oauth2/token/revoke", rate=RATE, quiet=True, any_leader=True)
 async def revoke_oauth2_token(scope: PublicScope, body: RevokeForm) -> dict[str, str]:
     """Revoke a token's whole authorization. Unknown tokens are ignored."""
     runtime, application = scope.runtime, await authenticate_client(scope, body)

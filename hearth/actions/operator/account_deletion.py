@@ -7,7 +7,11 @@ from msgspec.structs import replace
 
 from hearth.actions.operator.exports import delete_user_export
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
-from hearth.actions.operator.provisioning import UserSelector, find_user, lock_operators
+from hearth.actions.operator.provisioning import (
+    UserSelector,
+    find_user,
+    protect_last_operator,
+)
 from hearth.actions.operator.purge import adopt_legacy_purges, find_started_purges, purge_users
 from hearth.actions.users.auth.login import reauthenticate
 from hearth.actions.users.auth.registration import links_created_by
@@ -102,8 +106,9 @@ async def _request_suspension(
 async def set_disabled(scope: SystemUserScope, body: SuspensionForm) -> None:
     """Suspend or restore a user, under the lock of the user's aggregate."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
-    async with lock_operators(runtime, user_id, keep_one=body.keep_one):
-        await _set_account_state(runtime, scope.aggregate, user_id, body.disabled)
+    await _set_account_state(
+        runtime, scope.aggregate, user_id, body.disabled, keep_one=body.keep_one
+    )
 
 
 @operation(name="delete_user")
@@ -143,13 +148,14 @@ async def _get_account(runtime: Runtime, user_id: int) -> Account:
 
 
 async def _set_account_state(
-    runtime: Runtime, aggregate: Aggregate, user_id: int, state: int
+    runtime: Runtime, aggregate: Aggregate, user_id: int, state: int, *, keep_one: bool = False
 ) -> None:
+    conditions = await protect_last_operator(runtime, user_id) if keep_one else []
     account = await _get_account(runtime, user_id)
     if account.disabled == DELETED:
         raise ApiError(ACCOUNT_DISABLED)
     tokens = [] if state == ACTIVE else await runtime.metadata.user_tokens(user_id)
-    extra_rows = [replace(account, disabled=state), *revocation_rows(runtime, tokens)]
+    extra_rows = [*conditions, replace(account, disabled=state), *revocation_rows(runtime, tokens)]
     links = [] if state == ACTIVE else await links_created_by(runtime, user_id)
     await runtime.commit(aggregate, [], [*tokens, *links], [], extra_rows)
     if SUSPENDED in (account.disabled, state):
@@ -204,12 +210,11 @@ async def _delete_account(
     tokens = [
         token for account_id in deleted for token in await runtime.metadata.user_tokens(account_id)
     ]
-    async with lock_operators(runtime, user_id, keep_one=keep_one):
-        for account_id in deleted:
-            await _revoke_paused(runtime, account_id, all_invites=by_operator)
-        await runtime.commit(
-            aggregate, [], [*revoked, *tokens], [], [*marked, *revocation_rows(runtime, tokens)]
-        )
+    conditions = await protect_last_operator(runtime, user_id) if keep_one else []
+    for account_id in deleted:
+        await _revoke_paused(runtime, account_id, all_invites=by_operator)
+    extra_rows = [*conditions, *marked, *revocation_rows(runtime, tokens)]
+    await runtime.commit(aggregate, [], [*revoked, *tokens], [], extra_rows)
     for bot_id in bots:  # Under the bot's lock, so that a concurrent write cannot revive its data.
         await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": bot_id})
     await _remove_memberships(runtime, user_id)

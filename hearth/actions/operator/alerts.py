@@ -14,7 +14,7 @@ from hearth.core.operator.models import Alert, AlertObject, AlertText, alert_obj
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import OperatorScope, SystemScope, SystemUserScope
+from hearth.runtime.scopes import OperatorScope, SystemScope
 
 logger = logging.getLogger(__name__)
 
@@ -95,7 +95,7 @@ async def put_alert(scope: SystemScope, body: AlertForm) -> None:
 
 
 @operation(name="show_alerts")
-async def show_alerts(scope: SystemUserScope) -> None:
+async def show_alerts(scope: SystemScope) -> None:
     """Send the alerts to the sessions of an operator who has just connected."""
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     await flush_alerts(runtime)
@@ -162,10 +162,19 @@ async def notify_operators(runtime: Runtime) -> None:
         publish_alerts(runtime, user_id, runtime.alerts.active())
 
 
+async def resend_alerts(runtime: Runtime, user_id: int) -> None:
+    """Show the alerts to a new operator, or hide them from a former one."""
+    await flush_alerts(runtime)
+    async with runtime.alerts.lock:
+        is_operator = user_id in await _get_operator_ids(runtime)
+        publish_alerts(runtime, user_id, runtime.alerts.active() if is_operator else [])
+    runtime.alerts.changed.set()
+
+
 def publish_alerts(runtime: Runtime, user_id: int, alerts: list[Alert]) -> None:
     """Replace the alerts that the sessions of a user show."""
     event = ServerAlertsUpdate(user_id, [alert_object(alert) for alert in alerts])
-    runtime.publish(runtime.user_aggregate(user_id), events=[event])
+    runtime.notify_user(event)
 
 
 async def _get_operator_ids(runtime: Runtime) -> list[int]:

@@ -25,7 +25,7 @@ async def decide_dm_report(runtime: Runtime, report: Report, decision: ReportDec
     decided = await apply_report_decision(runtime, report, decision, None)
     await runtime.write(decided)
     for reporter_id in filter(None, (report.reporter_id for report in decided)):
-        runtime.publish(runtime.user_aggregate(reporter_id), events=[CasesUpdate(reporter_id)])
+        runtime.notify_user(CasesUpdate(reporter_id))
     await _update_alert(runtime)
 
 

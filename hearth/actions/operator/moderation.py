@@ -361,7 +361,7 @@ async def _change_role(
     scope: OperatorScope, body: MemberRoleForm, action: str, name: str
 ) -> AffectedId:
     params = await _resolve_member(scope.runtime, body)
-    snapshot = (await scope.runtime.load_aggregate(params["guild_id"])).snapshot
+    snapshot = await scope.runtime.load_membership(params["guild_id"], ())
     roles = {} if snapshot is None else snapshot.roles
     role_id = _resolve_name(roles.values(), "role", body.role, UNKNOWN_ROLE)
     await log_operator_action(scope, action, params["user_id"])
@@ -398,7 +398,7 @@ async def list_emojis_as_operator(scope: OperatorScope, body: GuildSelector) -> 
 async def delete_emoji(scope: OperatorScope, body: EmojiSelector) -> AffectedId:
     """Delete an emoji and its image. Messages keep its name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
-    snapshot = (await scope.runtime.load_aggregate(guild_id)).snapshot
+    snapshot = (await scope.runtime.load_aggregate(guild_id, members=())).snapshot
     emojis = {} if snapshot is None else snapshot.emojis
     emoji_id = _resolve_name(emojis.values(), "emoji", body.emoji, UNKNOWN_EMOJI)
     await log_operator_action(scope, "delete_emoji", guild_id)
@@ -421,7 +421,7 @@ async def list_stickers_as_operator(scope: OperatorScope, body: GuildSelector) -
 async def delete_sticker(scope: OperatorScope, body: StickerSelector) -> AffectedId:
     """Delete a sticker and its image. Messages keep its name."""
     guild_id = await find_guild_id(scope.runtime, body.guild)
-    snapshot = (await scope.runtime.load_aggregate(guild_id)).snapshot
+    snapshot = (await scope.runtime.load_aggregate(guild_id, members=())).snapshot
     stickers = {} if snapshot is None else snapshot.stickers
     sticker_id = _resolve_name(stickers.values(), "sticker", body.sticker, UNKNOWN_STICKER)
     await log_operator_action(scope, "delete_sticker", guild_id)

@@ -3,9 +3,13 @@
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.alerts import flush_alerts, publish_alerts
+from hearth.actions.operator.alerts import resend_alerts
 from hearth.actions.operator.operator_log import get_operator_id, log_operator_action
-from hearth.actions.operator.provisioning import UserSelector, find_user, lock_operators
+from hearth.actions.operator.provisioning import (
+    UserSelector,
+    find_user,
+    protect_last_operator,
+)
 from hearth.actions.operator.statistics import ACCOUNT_STATES
 from hearth.actions.users.auth.registration import links_created_by
 from hearth.actions.users.users import render_own_user
@@ -77,6 +81,7 @@ async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOpe
         scope, "add_operator" if form.operator else "remove_operator", user.id
     )
     await dispatch(scope.runtime, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, form)
+    await resend_alerts(scope.runtime, user.id)
 
 
 @operation(name="set_operator", commits=True)
@@ -86,15 +91,9 @@ async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
     account = await runtime.metadata.account(user_id) or Account(user_id=user_id)
     if account.disabled == DELETED:
         raise ApiError(ACCOUNT_DISABLED)
-    await flush_alerts(runtime)
-    alerts = runtime.alerts
-    async with lock_operators(runtime, user_id, keep_one=body.keep_one):
-        revoked = [] if body.operator else await links_created_by(runtime, user_id)
-        await runtime.write([replace(account, operator=body.operator)], revoked)
-        me = await render_own_user(runtime, user_id)
-        updated = replace(me, operator=body.operator and runtime.settings.console)
-        scope.publish([UserUpdate(user_id, updated)])
-        others = [operator_id for operator_id in alerts.operator_ids if operator_id != user_id]
-        alerts.operator_ids = [*others, user_id] if body.operator else others
-        publish_alerts(runtime, user_id, alerts.active() if body.operator else [])
-    alerts.changed.set()
+    conditions = await protect_last_operator(runtime, user_id) if body.keep_one else []
+    revoked = [] if body.operator else await links_created_by(runtime, user_id)
+    await runtime.write([*conditions, replace(account, operator=body.operator)], revoked)
+    me = await render_own_user(runtime, user_id)
+    updated = replace(me, operator=body.operator and runtime.settings.console)
+    scope.publish([UserUpdate(user_id, updated)])

@@ -1,7 +1,5 @@
 """Operator actions that create users, bots, guilds and links, and explain permissions."""
 
-from collections.abc import AsyncGenerator
-from contextlib import asynccontextmanager
 from typing import Annotated, Any
 
 from msgspec import Meta, Struct
@@ -46,6 +44,7 @@ from hearth.core.permissions import (
     has_permission,
     parse_permission,
 )
+from hearth.core.ports.preconditions import KeepOperator
 from hearth.core.users import usernames
 from hearth.core.users.auth.models import ACTIVE, DELETED, Password
 from hearth.core.users.models import Credential, User
@@ -195,19 +194,15 @@ async def require_existing(runtime: Runtime, user_id: int) -> None:
         raise ApiError(UNKNOWN_USER)
 
 
-@asynccontextmanager
-async def lock_operators(runtime: Runtime, user_id: int, *, keep_one: bool) -> AsyncGenerator[None]:
-    """Lock the set of operators while an account changes.
+async def protect_last_operator(runtime: Runtime, user_id: int) -> list[KeepOperator]:
+    """Fail if a user is the only active operator. The caller must hold the user's lock.
 
-    Acquire the account's aggregate lock first. With `keep_one`, fail if the user is the only active
-    operator.
+    Return the preconditions for the write, because another operator may be leaving right now.
     """
-    async with runtime.alerts.lock:
-        if keep_one:
-            operators = await runtime.metadata.operators()
-            if [operator.id for operator in operators if operator.disabled == ACTIVE] == [user_id]:
-                raise ApiError(LAST_OPERATOR)
-        yield
+    active = [row.id for row in await runtime.metadata.operators() if row.disabled == ACTIVE]
+    if active == [user_id]:
+        raise ApiError(LAST_OPERATOR)
+    return [KeepOperator(user_id)] if user_id in active else []
 
 
 async def notify_password_reset(scope: OperatorScope, user: User) -> None:
@@ -408,7 +403,7 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
     else:
         keys = await runtime.metadata.user_guild_ids(user.id)
     channel_name = text.removeprefix("#")
-    aggregates = [await runtime.load_aggregate(key) for key in keys]
+    aggregates = [await runtime.load_aggregate(key, members=[user.id]) for key in keys]
     ids = [int(text)] if _is_id(text) else []
     snapshots = [
         await runtime.archived_threads.extend_snapshot(h.snapshot, ids)

@@ -247,7 +247,7 @@ async def show_account(scope: OperatorScope, body: UserSelector) -> AccountDetai
     await runtime.load_users(bots)
     guilds: list[MembershipSummary] = []
     for guild_id in await metadata.user_guild_ids(user.id):
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        snapshot = await runtime.load_membership(guild_id, ())
         if snapshot is not None and snapshot.guild is not None:
             guild = snapshot.guild
             guilds.append(MembershipSummary(str(guild_id), guild.name, guild.owner_id == user.id))
@@ -306,7 +306,7 @@ async def show_guild(scope: OperatorScope, body: GuildSelector) -> GuildDetails:
     """Show a guild with its owner and channels."""
     runtime = scope.runtime
     row = await _get_guild_row(runtime, body.guild)
-    snapshot = (await runtime.load_aggregate(row.id)).snapshot
+    snapshot = (await runtime.load_aggregate(row.id, members=())).snapshot
     if snapshot is None or snapshot.guild is None:
         raise ApiError(UNKNOWN_GUILD)
     await runtime.load_users([row.owner_id])
@@ -330,7 +330,7 @@ async def measure_guild(scope: OperatorScope, body: GuildSelector) -> GuildUsage
     """Measure a guild's messages and files. This reads every message, without blocking."""
     runtime = scope.runtime
     row = await _get_guild_row(runtime, body.guild)
-    snapshot = (await runtime.load_aggregate(row.id)).snapshot
+    snapshot = (await runtime.load_aggregate(row.id, members=())).snapshot
     count = size = 0
     thread_ids = await runtime.metadata.thread_ids(row.id)
     for channel_id in [] if snapshot is None else [*snapshot.channels, *thread_ids]:

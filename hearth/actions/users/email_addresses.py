@@ -135,7 +135,7 @@ async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool
 # Operations
 
 
-@operation("POST", "/auth/verify", rate=Rate(10, per=60))
+@operation("POST", "/auth/verify", rate=Rate(10, per=60), any_leader=True)
 async def verify_email(scope: PublicScope, body: VerifyEmailForm) -> VerifiedEmailObject:
     """Confirm an email address with the link that was sent there.
 

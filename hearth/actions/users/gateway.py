@@ -72,7 +72,7 @@ def sanitize_nonce(nonce: Any) -> str | None:
     return None
 
 
-@operation("GET", "/gateway")
+@operation("GET", "/gateway", any_leader=True)
 async def get_gateway(scope: PublicScope) -> GatewayObject:
     """Return the URL of the gateway."""
     return GatewayObject(url=str(scope.params["gateway_url"]))

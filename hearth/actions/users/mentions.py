@@ -97,7 +97,7 @@ async def _load_mentions(
     else:
         guild_ids = [guild_id for guild_id in guild_ids if guild_id == query.guild_id]
     for guild_id in guild_ids:
-        aggregate = await runtime.load_aggregate(guild_id)
+        aggregate = await runtime.load_aggregate(guild_id, members=[caller_id])
         member = None if aggregate.snapshot is None else aggregate.snapshot.members.get(caller_id)
         if member is None or aggregate.visibility is None:
             continue

@@ -81,7 +81,7 @@ async def ack_pins(scope: MessageScope) -> None:
     at_ms = runtime.log.last_pin_ms(scope.channel.id) or 0
     await runtime.write([PinAck(user_id=caller_id, channel_id=scope.channel.id, at_ms=at_ms)])
     event = ChannelPinsAck(caller_id, scope.channel.id, at_ms, runtime.wall_ms())
-    runtime.publish(runtime.user_aggregate(caller_id), events=[event])
+    runtime.notify_user(event)
 
 
 @operation("POST", "/guilds/{guild_id}/ack", rate=Rate(10, per=10), status=204)
@@ -109,7 +109,7 @@ async def ack_bulk(scope: HumanScope, body: BulkAckPut) -> None:
         try:
             await dispatch(scope.runtime, OPERATIONS["ack_message"], scope.caller, params, AckPut())
         except ApiError as exc:
-            if exc.error.status == 429:
+            if exc.error.status in (429, 503):
                 raise
 
 

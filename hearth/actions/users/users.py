@@ -164,7 +164,7 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
     bot = scope.caller.kind == "bot"
-    await runtime.load_users([caller_id])
+    await runtime.users.refresh([caller_id])  # The whole row is written back.
     before = user = runtime.user(caller_id)
     email = None if bot else await prepare_email_change(runtime, caller_id, body.email)
     if not bot and (
@@ -367,8 +367,7 @@ async def get_user_profile(scope: HumanScope, user_id: int, query: ProfileQuery)
     )
     mutual: list[MutualGuild] = []
     for guild_id in shared_ids:
-        # This may be a replica, which is fine for reading.
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        snapshot = await runtime.load_membership(guild_id, [user_id])
         member = None if snapshot is None else snapshot.members.get(user_id)
         if member is None:
             continue
@@ -439,8 +438,10 @@ async def list_my_guilds(scope: UserScope, query: MyGuildsQuery) -> list[MyGuild
         ids = ids[: query.limit]
     guilds: list[MyGuildObject] = []
     for guild_id in ids:
-        # This may be a replica, which is fine for reading.
-        snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+        if query.with_counts:
+            snapshot = (await runtime.load_aggregate(guild_id, members=[caller_id])).snapshot
+        else:
+            snapshot = await runtime.load_membership(guild_id, [caller_id])
         member = None if snapshot is None else snapshot.members.get(caller_id)
         if snapshot is not None and member is not None:
             permissions = resolve_permissions(snapshot, member, None, runtime.wall_ms())

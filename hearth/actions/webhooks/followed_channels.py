@@ -46,7 +46,8 @@ async def add_source_fields(runtime: Runtime, result: WebhookObject, webhook: We
     """Add the guild and the channel that a webhook follows, while the channel is open to it."""
     if webhook.source_guild_id is None:
         return
-    snapshot = (await runtime.load_aggregate(webhook.source_guild_id)).snapshot
+    members = [webhook.user_id or 0]
+    snapshot = (await runtime.load_aggregate(webhook.source_guild_id, members=members)).snapshot
     channel = await get_followed_channel(runtime, snapshot, webhook)
     if snapshot is not None and channel is not None:
         guild = snapshot.required_guild

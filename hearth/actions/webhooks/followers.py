@@ -152,7 +152,7 @@ async def list_channel_followers(scope: ChannelScope) -> list[ListedFollowerObje
             paused=await get_followed_channel(runtime, scope.snapshot, webhook) is None,
         )
         for webhook in webhooks
-        if (target := (await runtime.load_aggregate(webhook.guild_id)).snapshot)
+        if (target := await runtime.load_membership(webhook.guild_id, ()))
         and (guild := target.guild)
     ]
 

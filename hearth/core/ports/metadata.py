@@ -3,7 +3,7 @@
 Each subject declares its own queries. Writes go through `commit`.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Protocol
 
 from msgspec import Struct
@@ -75,7 +75,8 @@ class MetadataStore(
 
         The transaction happens whole or not at all. The order within `save` and within `delete`
         does not matter. Raises `ConflictError`, `StorageFullError`, and TypeError for a type that
-        has no table. A cancelled caller does not learn the outcome.
+        has no table. A cancelled caller does not learn the outcome. `save` may also contain each
+        kind of `Precondition`.
 
         Some rows are deleted along with others:
         - with a guild: everything that belongs to it
@@ -95,6 +96,10 @@ class MetadataStore(
 
     async def load_snapshot(self, aggregate_id: int) -> Snapshot | None:
         """Return a whole guild, or a DM with its recipients and their users."""
+        ...
+
+    async def load_membership(self, guild_id: int, user_ids: Collection[int]) -> Snapshot | None:
+        """Return a guild with only its roles, integrations, these members and their sponsors."""
         ...
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:

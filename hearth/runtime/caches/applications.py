@@ -12,6 +12,8 @@ class ApplicationCache:
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
         self._loaded: dict[int, Application] = {}
+        self._stale: set[int] = set()
+        """Applications that `find` must read again. Running calls can still `get` them."""
         self._version = 0
         self.pending_log_entries: dict[int, tuple[RequestLogEntry, ...]] = {}
         """Unflushed request log entries, by application."""
@@ -22,14 +24,16 @@ class ApplicationCache:
 
     async def find(self, application_id: int) -> Application | None:
         """Return the application with an ID, or None. A bot has the ID of its application."""
-        while (application := self._loaded.get(application_id)) is None:
+        while application_id not in self._loaded or application_id in self._stale:
             version = self._version
             application = await self._metadata.get_application(application_id)
             if self._version == version:  # Otherwise the row may already be stale.
-                if application is not None:
-                    self._loaded[application_id] = application
-                break
-        return application
+                self._stale.discard(application_id)
+                if application is None:
+                    self._loaded.pop(application_id, None)
+                    return None
+                self._loaded[application_id] = application
+        return self._loaded[application_id]
 
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
@@ -43,6 +47,6 @@ class ApplicationCache:
                 self._version += 1
 
     def clear(self) -> None:
-        """Clear the cache, because a commit may have been missed."""
-        self._loaded.clear()
+        """Invalidate the cache, because a commit may have been missed."""
+        self._stale = {*self._loaded}
         self._version += 1

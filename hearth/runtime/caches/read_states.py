@@ -4,7 +4,7 @@ import asyncio
 import logging
 from collections.abc import Collection
 
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import ReadState
 from hearth.util.tasks import BackgroundTasks
@@ -14,11 +14,18 @@ logger = logging.getLogger(__name__)
 FLUSH_DELAY_S = 2.0
 """Seconds until a read state is flushed. A crash before then loses it."""
 
+CLUSTER_FLUSH_DELAY_S = 0.1
+"""The delay in a cluster, where a login reads SQL without asking every leader to flush."""
+
 
 class ReadStateBuffer:
     """Read states that have not been flushed yet."""
 
-    def __init__(self, metadata: MetadataStore, tasks: BackgroundTasks) -> None:
+    def __init__(
+        self, metadata: MetadataStore, tasks: BackgroundTasks, *, has_peers: bool = False
+    ) -> None:
+        self._has_peers = has_peers
+        self._has_failed = False
         self._metadata = metadata
         self._tasks = tasks
         self._pending: dict[tuple[int, int], ReadState] = {}
@@ -77,7 +84,10 @@ class ReadStateBuffer:
                     [state for key, state in states.items() if key not in rewind],
                     [state for key, state in states.items() if key in rewind],
                 )
-            except DatabaseUnavailableError:
+                self._has_failed = False
+            # In a conflict, another leader was deleting a user. The next write skips their rows.
+            except (DatabaseUnavailableError, ConflictError):
+                self._has_failed = True
                 self._requeue(states, rewind)
             except StorageFullError:
                 logger.warning("disk full, read marks lost=%d", len(states))
@@ -95,5 +105,6 @@ class ReadStateBuffer:
                 self.set(*key, state.last_message_id, rewind=key in rewind)
 
     async def _flush_later(self) -> None:
-        await asyncio.sleep(FLUSH_DELAY_S)
+        is_urgent = self._has_peers and not self._has_failed
+        await asyncio.sleep(CLUSTER_FLUSH_DELAY_S if is_urgent else FLUSH_DELAY_S)
         await self.flush()

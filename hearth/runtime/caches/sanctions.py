@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
 from hearth.core.cluster.invalidations import StandingChange
-from hearth.core.commits import Commit, Entity
+from hearth.core.commits import Commit
 from hearth.core.community.models import WelcomeSettings
 from hearth.core.guilds.members import Departure
 from hearth.core.notifications.email.models import EmailAddress
@@ -19,7 +19,7 @@ MAX_ENTRIES = 65_536
 T = TypeVar("T")
 
 
-def standing_changes(written: Iterable[Entity]) -> list[StandingChange]:
+def standing_changes(written: Iterable[object]) -> list[StandingChange]:
     """Return what other leaders must learn about a write."""
     return [
         StandingChange(entity.user_id, entity.disabled if isinstance(entity, Account) else None)
@@ -63,7 +63,7 @@ class SanctionCache:
         prompts = welcome.prompts if welcome and welcome.onboarding_enabled else ()
         return {id for prompt in prompts for option in prompt.options for id in option.role_ids}
 
-    def invalidate(self, written: Iterable[Entity]) -> None:
+    def invalidate(self, written: Iterable[object]) -> None:
         """Invalidate only what a write may have changed. The rest outlasts a database outage."""
         caches, metadata = self._caches, self._metadata
         for entity in written:

@@ -8,6 +8,9 @@ from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
 from hearth.runtime.caches.users import UserCache
 
+MAX_ENTRIES = 250_000
+"""Maximum number of cached tokens. The older half is evicted at once."""
+
 MAX_REVOKED = 10_000
 """How many revoked tokens are remembered for workers whose cache lags behind."""
 
@@ -56,6 +59,8 @@ class TokenCache:
             mfa=caller.mfa,
             content=caller.flags & CONTENT_INTENT_FLAGS != 0,
         )
+        if len(self._principals) >= MAX_ENTRIES:
+            self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
         self._principals[digest] = principal
         self.used.add(digest)
         return principal

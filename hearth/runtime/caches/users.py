@@ -1,6 +1,6 @@
 """The process-wide user cache, with one object per user."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 
 from hearth.core.commits import Commit
 from hearth.core.guilds.events import GuildMemberUpdate
@@ -11,12 +11,35 @@ BATCH_SIZE = 500
 """Batch size for reloading users."""
 
 
+MIN_SWEEP_SIZE = 200_000
+"""A smaller cache is not worth a sweep."""
+
+
 class UserCache:
     """A cache of users. Commits keep it up to date; `loaded` is shared with all snapshots."""
 
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
         self.loaded: dict[int, User] = {}
+        self._unused: set[int] = set()
+        """Users that the next sweep evicts, unless they are loaded again before it."""
+        self._sweep_size = MIN_SWEEP_SIZE
+
+    @property
+    def needs_sweep(self) -> bool:
+        """Whether the cache has doubled since the last eviction, or has marked users."""
+        return bool(self._unused) or len(self.loaded) > self._sweep_size
+
+    def sweep(self, member_ids: Set[int]) -> None:
+        """Mark the users who are in no snapshot, or evict those that the last sweep marked.
+
+        The time between two sweeps lets running calls finish with the users that they have loaded.
+        """
+        marked = self._unused
+        self._unused = set() if marked else self.loaded.keys() - member_ids
+        for user_id in marked - member_ids:
+            self.loaded.pop(user_id, None)
+        self._sweep_size = max(MIN_SWEEP_SIZE, 2 * len(self.loaded))
 
     def get(self, user_id: int) -> User | None:
         """Return a cached user."""
@@ -24,6 +47,9 @@ class UserCache:
 
     async def load(self, ids: Iterable[int]) -> None:
         """Load any of these users that are not cached yet."""
+        if self._unused:
+            ids = [*ids]
+            self._unused.difference_update(ids)
         missing = {user_id for user_id in ids if user_id not in self.loaded}
         if missing:
             self.add(await self._metadata.users(missing))
@@ -32,6 +58,7 @@ class UserCache:
         """Cache copies of users. A cached object wins, because commits keep it current."""
         for user in users:
             self.loaded.setdefault(user.id, user)
+            self._unused.discard(user.id)
 
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
@@ -53,6 +80,7 @@ class UserCache:
     async def refresh(self, ids: Iterable[int]) -> None:
         """Read users from SQL, which can be ahead of another leader's broadcast."""
         before = {user_id: self.loaded.get(user_id) for user_id in ids}
+        self._unused.difference_update(before)
         for user in await self._metadata.users(before):
             # A commit during the read is newer.
             if self.loaded.get(user.id) is before[user.id] and user != before[user.id]:

@@ -176,7 +176,7 @@ async def _shares_block(runtime: Runtime, bot_id: int, reader_id: int) -> bool:
     ):
         return False
     for guild_id in await runtime.metadata.shared_guilds(bot_id, reader_id, runtime.wall_ms()):
-        if snapshot := (await runtime.load_aggregate(guild_id)).snapshot:
+        if snapshot := await runtime.load_membership(guild_id, ()):
             integration = snapshot.integrations.get(bot_id)  # None if the operator added the bot.
             if integration is None or integration.user_id != application.owner_id:
                 return False

@@ -6,7 +6,7 @@ from hearth.core.operator.models import Alert, AlertText
 
 
 class AlertState:
-    """All alerts by key. The leader's memory is authoritative, since SQL may be full or down."""
+    """All alerts by key. The coordinator's memory is authoritative: SQL may be full or down."""
 
     def __init__(self) -> None:
         self.logged: dict[str, AlertText | None] = {}

@@ -9,7 +9,7 @@ class ClaimsRuntime:
 
     def __init__(self) -> None:
         self.lock = asyncio.Lock()
-        """Held while authors and claims are read and changed.
+        """Held while authors and claims are read and changed, which only their guild's leader does.
 
         Take an aggregate's lock before it.
         """

@@ -1,7 +1,9 @@
 """Per-process state for imports."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+
+from msgspec import Struct, field
 
 from hearth.core.imports.models import SourceSpec
 from hearth.core.imports.ports import (
@@ -17,6 +19,16 @@ async def _no_source(request: SourceSpec) -> ImportSource:
     raise ImportSourceError("source_unknown")
 
 
+class ServedSource(Struct):
+    """An export that another leader reads. Its iterators are keyed by stream and next index."""
+
+    source: ImportSource
+    used_at: float
+    pages: dict[tuple[int, int], AsyncIterator[object]] = {}
+    files: dict[tuple[int, int], AsyncIterator[object]] = {}
+    is_done: asyncio.Event = field(default_factory=asyncio.Event)
+
+
 class ImportsRuntime:
     """Running import tasks, and access to their sources."""
 
@@ -29,8 +41,13 @@ class ImportsRuntime:
         """The exports on this machine's disk."""
         self.tasks: dict[int, asyncio.Task[None]] = {}
         """Running tasks by import ID."""
+        self.partitions: dict[int, int] = {}
+        """The partition of each running task, by import ID."""
         self.lock = asyncio.Lock()
-        """Held while an operator modifies an import."""
+        """Held in the coordinator while an operator modifies an import."""
+        self.task_lock = asyncio.Lock()
+        """Held while tasks are stopped and started. Take `lock` before it."""
+        self.served: dict[int, ServedSource] = {}
         self.has_indexer = False
         """Whether the search indexer is running, so imports can wait for it."""
         self.follow_interval_s = 300.0

@@ -5,7 +5,7 @@ Responses must not wait for SQL, so rows are written behind in batches.
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Set
 from contextlib import suppress
 from itertools import islice
 from typing import Generic, TypeVar
@@ -14,6 +14,7 @@ from msgspec import Struct, field
 
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.interactions.ports import InteractionTransport
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.ports.errors import ConflictError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.util.tasks import BackgroundTasks
@@ -112,6 +113,12 @@ class WriteBehindCache(Generic[Row]):
                 del self._unwritten[id]
         self._evict()
 
+    def invalidate(self, is_stale: Callable[[int], bool]) -> None:
+        """Forget the written rows of the channels that `is_stale` selects."""
+        for id, row in [*self._rows.items()]:
+            if row is not None and id not in self._unwritten and is_stale(row.channel_id):
+                del self._rows[id]
+
     def _evict(self) -> None:
         for id in list(islice(self._rows, max(0, len(self._rows) - MAX_CACHED))):
             if id not in self._unwritten:
@@ -148,6 +155,16 @@ class InteractionState:
             except StorageFullError as error:
                 logger.warning("interactions not saved reason=%s", error.reason)
                 self._schedule_flush(RETRY_DELAY_S)
+
+    def invalidate(self, gained: Set[int], aggregate_id_of: Callable[[int], int | None]) -> None:
+        """Forget rows from the last time that this process led these partitions."""
+
+        def is_stale(channel_id: int) -> bool:
+            aggregate_id = aggregate_id_of(channel_id)
+            return aggregate_id is None or partition_of(aggregate_id) in gained
+
+        self.acknowledged.invalidate(is_stale)
+        self.ephemeral.invalidate(is_stale)
 
     def _schedule_flush(self, delay_s: float = FLUSH_DELAY_S) -> None:
         if not self._flush_scheduled:

@@ -8,9 +8,10 @@ from pathlib import Path
 from msgspec import Struct
 
 from hearth.core.guilds.models import Snapshot
+from hearth.core.ports.preconditions import Insert, KeepOperator, Precondition
 from hearth.store.metadata import check, schema
 from hearth.store.metadata.queries import consumers, dms, guilds
-from hearth.store.metadata.queries.accounts import AccountQueries
+from hearth.store.metadata.queries.accounts import AccountQueries, require_other_operator
 from hearth.store.metadata.queries.applications import ApplicationQueries
 from hearth.store.metadata.queries.assets import AssetQueries
 from hearth.store.metadata.queries.attachments import AttachmentQueries
@@ -134,8 +135,20 @@ class SqlMetadataStore(
         return cls(await asyncio.to_thread(Database, engine, lambda connection: None))
 
     async def commit(self, save: Iterable[Struct], delete: Iterable[Struct]) -> None:
-        saves, deletes = schema.group_by_table(save), schema.group_by_table(delete)
-        await self._database.write(lambda c: schema.write(c, saves, deletes))
+        rows = [*save]
+        leaving = [row.user_id for row in rows if isinstance(row, KeepOperator)]
+        inserts = schema.group_by_table(row.row for row in rows if isinstance(row, Insert))
+        saves = schema.group_by_table(row for row in rows if not isinstance(row, Precondition))
+        deletes = schema.group_by_table(delete)
+
+        def write(connection: SqlConnection) -> None:
+            for user_id in leaving:
+                require_other_operator(connection, user_id)
+            for table, new in inserts:
+                table.insert(connection, new)
+            schema.write(connection, saves, deletes)
+
+        await self._database.write(write)
 
     async def consume(
         self, consumer: str, n: int, save: Iterable[Struct], delete: Iterable[Struct]

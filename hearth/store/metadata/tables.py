@@ -118,6 +118,21 @@ class Table(Generic[Stored]):
                 self._upsert(connection.placeholders, len(batch)), [*chain.from_iterable(batch)]
             )
 
+    def insert(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        """Insert `structs`. An existing key violates a constraint."""
+        placeholders = [connection.placeholders[kind] for kind in self._column_types]
+        for batch in _batches([*map(self.to_row, structs)]):
+            source = _values(placeholders, len(batch))
+            connection.execute(
+                f"INSERT INTO {self.name} ({', '.join(self.columns)}) {source}",
+                [*chain.from_iterable(batch)],
+            )
+
+    def lock(self, connection: SqlConnection, where: str, parameters: Sequence[Value] = ()) -> None:
+        """Keep other leaders from changing these rows until the transaction ends."""
+        key = self.key[0]  # SQLite has no FOR UPDATE.
+        connection.execute(f"UPDATE {self.name} SET {key} = {key} WHERE {where}", parameters)  # noqa: S608
+
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         """Delete the rows with the keys of `structs`."""
         keys = [[getattr(struct, name) for name in self._delete_by] for struct in structs]

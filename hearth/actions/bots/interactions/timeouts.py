@@ -43,10 +43,9 @@ def fail_interaction(
     """Fail a pending interaction, notify its user, and add the reason to the request log."""
     interaction = pending.interaction
     remove_pending(runtime, pending)
-    # The channel's aggregate may be gone, so publish through the user's.
     offline = pending.offline and not pending.rejected
     failure = InteractionFailure(interaction.user_id, interaction.id, pending.nonce, offline)
-    runtime.publish(runtime.user_aggregate(interaction.user_id), events=[failure])
+    runtime.notify_user(failure)
     subject = describe_interaction(pending)
     log_failure(
         runtime, interaction.application_id, "interaction", subject, reason=reason, remedy=remedy
@@ -71,6 +70,11 @@ def fail_overdue(runtime: Runtime) -> None:
 
 def _explain_timeout(runtime: Runtime, pending: PendingInteraction) -> tuple[str, str]:
     """Return the reason and the remedy for the request log."""
+    if not runtime.leads(runtime.cached_aggregate_id_of(pending.interaction.channel_id) or 0):
+        return (
+            "The channel moved to another server node before the bot responded.",
+            "Nothing is wrong with the bot. The user can try again.",
+        )
     if pending.rejected:
         return (
             "The bot responded, but its response was rejected.",

@@ -130,7 +130,7 @@ async def submit_claim(scope: GuildScope, body: ClaimSubmission) -> bool:
 async def assign_claim(scope: GuildScope, author: ImportedAuthor, user_id: int, proof: str) -> None:
     """Store a claim, and invalidate all requests, codes and links for the author.
 
-    The caller must hold the guild lock and `runtime.claims.rows`.
+    The caller must hold the guild lock and `runtime.claims.lock`.
     """
     runtime = scope.runtime
     await apply_denials(scope, author, user_id)

@@ -53,7 +53,9 @@ def get_bot_token(runtime: Runtime, origin: ImportOrigin) -> str | None:
 async def delete_expired_bot_tokens(runtime: Runtime) -> None:
     """Delete import bot tokens that have expired."""
     async with runtime.claims.lock:
-        origins = await runtime.metadata.list_import_origins()
+        origins = [
+            o for o in await runtime.metadata.list_import_origins() if runtime.leads(o.guild_id)
+        ]
         expired = [
             o for o in origins if o.bot_token is not None and get_bot_token(runtime, o) is None
         ]

@@ -8,16 +8,17 @@ from hearth.actions.imports.claims.assignment import (
 from hearth.core.commits import Entity
 from hearth.core.imports.authors import ALL_GUILDS, PURGED, build_anonymous_user, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED, ImportedAuthor, Objection
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import SystemUserScope
+from hearth.runtime.scopes import GuildLeaderScope, SystemUserScope
 
 
 async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) -> None:
     """Delete an author's name, avatar and foreign ID, and with ERASED their messages too.
 
     The objection applies only to imports of this source guild, because anyone can put any ID in an
-    export. The caller must hold `runtime.claims.rows`.
+    export. The caller must lead the guild and hold `runtime.claims.lock`.
     """
     if state <= author.state:
         return
@@ -42,27 +43,39 @@ async def withdraw_author(runtime: Runtime, author: ImportedAuthor, state: int) 
     runtime.claims.wakeup.set()
 
 
+@operation(name="withdraw_author")
+async def withdraw_author_by_hash(scope: GuildLeaderScope, id_hash: str, state: int) -> bool:
+    """Withdraw a guild's author, if it has this one. Return whether that changed anything."""
+    runtime = scope.runtime
+    async with runtime.claims.lock:
+        authors = await runtime.metadata.get_authors_by_hash(scope.aggregate.id, [id_hash])
+        for author in authors:
+            await withdraw_author(runtime, author, state)
+    return any(author.state < state for author in authors)
+
+
+async def _withdraw_in(runtime: Runtime, guild_id: int, id_hash: str, state: int) -> bool:
+    params = {"guild_id": guild_id, "id_hash": id_hash, "state": state}
+    return (await dispatch(runtime, OPERATIONS["withdraw_author"], SYSTEM, params)).value
+
+
 async def apply_objections(runtime: Runtime) -> None:
     """Withdraw the authors whom a restore or a rollback has brought back."""
-    async with runtime.claims.lock:
-        authors = await runtime.metadata.objecting_authors()
-        states = await runtime.metadata.get_objections([author.mark for author in authors])
-        for author in authors:
-            await withdraw_author(runtime, author, states[author.mark])
+    authors = await runtime.metadata.objecting_authors()
+    states = await runtime.metadata.get_objections([author.mark for author in authors])
+    for author in authors:
+        if author.mark in states:
+            await _withdraw_in(runtime, author.guild_id, author.mark, states[author.mark])
 
 
 async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
     """Erase a user and exclude them from all imports. Return the number of affected guilds."""
     key, count = runtime.settings.key, 0
-    async with runtime.claims.lock:
-        await runtime.write(
-            [Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)]
-        )
-        for origin in await runtime.metadata.list_import_origins():
-            id_hash = hash_author_id(key, origin.foreign_id, foreign_id)
-            for author in await runtime.metadata.get_authors_by_hash(origin.guild_id, [id_hash]):
-                count += author.state != ERASED
-                await withdraw_author(runtime, author, ERASED)
+    # A running import either sees this row, or has stored its author before the withdrawal.
+    await runtime.write([Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)])
+    for origin in await runtime.metadata.list_import_origins():
+        id_hash = hash_author_id(key, origin.foreign_id, foreign_id)
+        count += await _withdraw_in(runtime, origin.guild_id, id_hash, ERASED)
     return count
 
 
@@ -88,10 +101,9 @@ async def withdraw_claimed_authors(scope: SystemUserScope) -> None:
     """
     runtime, user_id = scope.runtime, int(scope.params["user_id"])
     state = ERASED if scope.params.get("purge") else ANONYMIZED
-    async with runtime.claims.lock:
-        guild_ids = [ALL_GUILDS, PURGED] if state == ERASED else [ALL_GUILDS]
-        hashes = (hash_author_id(runtime.settings.key, guild_id, user_id) for guild_id in guild_ids)
-        await runtime.write([Objection(mark=id_hash, state=state) for id_hash in hashes])
-        for claim in await runtime.metadata.list_user_claims(user_id):
-            for author in await runtime.metadata.get_authors(claim.guild_id, [claim.author_id]):
-                await withdraw_author(runtime, author, state)
+    guild_ids = [ALL_GUILDS, PURGED] if state == ERASED else [ALL_GUILDS]
+    hashes = (hash_author_id(runtime.settings.key, guild_id, user_id) for guild_id in guild_ids)
+    await runtime.write([Objection(mark=id_hash, state=state) for id_hash in hashes])
+    for claim in await runtime.metadata.list_user_claims(user_id):
+        for author in await runtime.metadata.get_authors(claim.guild_id, [claim.author_id]):
+            await _withdraw_in(runtime, author.guild_id, author.mark, state)

@@ -23,7 +23,13 @@ from hearth.actions.imports.claims.claim_secrets import (
     invitation_url,
 )
 from hearth.actions.imports.claims.verification import find_author_by_username
-from hearth.core.errors import MISSING_PERMISSIONS, NOT_IMPORTED, UNKNOWN_CHANNEL, ApiError
+from hearth.core.errors import (
+    MISSING_PERMISSIONS,
+    NOT_IMPORTED,
+    UNKNOWN_AUTHOR,
+    UNKNOWN_CHANNEL,
+    ApiError,
+)
 from hearth.core.guilds.invites import InviteCreateForm
 from hearth.core.imports.claims.bot_messages import format_link_message
 from hearth.core.imports.claims.forms import (
@@ -34,13 +40,13 @@ from hearth.core.imports.claims.forms import (
 )
 from hearth.core.imports.claims.models import DISCORD, ImportedAuthor, ImportOrigin
 from hearth.core.imports.ports import ImportSourceError
-from hearth.core.operations import OPERATIONS, operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, PublicScope
+from hearth.runtime.scopes import GuildLeaderScope, GuildScope, PublicScope
 
 logger = logging.getLogger(__name__)
 
@@ -159,7 +165,7 @@ async def _save_bot_token(scope: GuildScope, token: str | None) -> None:
         )
 
 
-@operation("POST", "/invites/{code}/greeting", rate=Rate(10, per=60))
+@operation("POST", "/invites/{code}/greeting", rate=Rate(10, per=60), any_leader=True)
 async def greet_imported_author(
     scope: PublicScope, code: str, body: ClaimGreetingForm
 ) -> ClaimGreetingObject:
@@ -200,7 +206,8 @@ async def _send_link(
     if await runtime.metadata.bans_for_users(origin.guild_id, [author.id]):
         return  # Banned users are not invited.
     try:
-        url = await claim_secrets.create_link(runtime, author, BOT_LINK, code)
+        params = {"guild_id": origin.guild_id, "author_id": author.id, "code": code}
+        url = (await dispatch(runtime, OPERATIONS["create_author_link"], SYSTEM, params)).value
         await runtime.imports.discord().send_dm(
             token, author.foreign_id, format_link_message(locale, url)
         )
@@ -208,3 +215,12 @@ async def _send_link(
         logger.info("personal link not sent guild=%d reason=%s", origin.guild_id, failed.reason)
     except ApiError:
         logger.info("personal link not sent guild=%d reason=limit", origin.guild_id)
+
+
+@operation(name="create_author_link")
+async def create_author_link(scope: GuildLeaderScope, author_id: int, code: str) -> str:
+    """Create a personal link in the guild's leader, whose lock enforces the resend limits."""
+    authors = await scope.runtime.metadata.get_authors(scope.aggregate.id, [author_id])
+    if not authors:
+        raise ApiError(UNKNOWN_AUTHOR)
+    return await claim_secrets.create_link(scope.runtime, authors[0], BOT_LINK, code)

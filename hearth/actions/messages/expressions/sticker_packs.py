@@ -33,8 +33,7 @@ async def get_sticker_pack(scope: UserScope, pack_id: int) -> StickerPackObject:
 
 
 async def _load_pack(runtime: Runtime, guild_id: int) -> StickerPackObject | None:
-    # This may be a replica, which is fine for reading.
-    snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+    snapshot = (await runtime.load_aggregate(guild_id, members=())).snapshot
     if snapshot is None or (guild := snapshot.guild) is None:
         return None
     return sticker_pack_object(guild.id, guild.name, guild.description, snapshot.stickers.values())

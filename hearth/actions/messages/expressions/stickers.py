@@ -140,14 +140,10 @@ async def resolve_stickers(scope: ChannelScope, ids: Sequence[int]) -> tuple[Sti
 async def _find_usable_sticker(runtime: Runtime, user_id: int, sticker_id: int) -> Sticker | None:
     """Return a sticker if the user is a member of its guild, or if it belongs to a pack."""
     sticker = await runtime.metadata.sticker(sticker_id)
-    if sticker is None:
-        return None
-    # This may be a replica, which is fine for reading.
-    snapshot = (await runtime.load_aggregate(sticker.guild_id)).snapshot
-    offered = sticker.guild_id in runtime.settings.sticker_packs
-    if snapshot is None or not (offered or snapshot.can_access(user_id)):
-        return None
-    return snapshot.stickers.get(sticker_id)
+    if sticker is None or sticker.guild_id in runtime.settings.sticker_packs:
+        return sticker
+    snapshot = await runtime.load_membership(sticker.guild_id, [user_id])
+    return sticker if snapshot is not None and snapshot.can_access(user_id) else None
 
 
 def _validate_upload(uploads: Sequence[Upload]) -> tuple[Upload, int]:

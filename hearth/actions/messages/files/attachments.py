@@ -422,7 +422,7 @@ def upload_reader(runtime: Runtime, name: str, chunks: AsyncIterable[bytes]) -> 
     return read
 
 
-@operation(name="put_upload", rate=Rate(500, per=10))
+@operation(name="put_upload", rate=Rate(500, per=10), any_leader=True)
 async def put_upload(scope: PublicScope, upload_filename: str) -> None:
     """Receive a pending upload. Knowing the secret URL is the authorization."""
     pending = await _require_pending_upload(scope.runtime, upload_filename)
@@ -499,8 +499,9 @@ async def can_view_file(scope: Scope, file: StoredFile) -> bool:
     if file.scheduled_id is not None and file.message_id is None and file.user_id != caller_id:
         return False  # Its message is not sent yet.
     key = await runtime.aggregate_id_of(file.channel_id)
-    # This may be a replica, which is fine for reading.
-    snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
+    snapshot = (
+        None if key is None else (await runtime.load_aggregate(key, members=[caller_id])).snapshot
+    )
     if snapshot is None:
         return False
     snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [file.channel_id])

@@ -46,28 +46,36 @@ from hearth.core.users.usernames import normalize_username
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import load_locale
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
+from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
 
 MFA_TICKET_TTL_S = 300
 
 # First factor
 
 
-@operation("POST", "/auth/login")
+async def _find_user(runtime: Runtime, login: str) -> User | None:
+    name = normalize_username(login)
+    user = await runtime.metadata.user_by_name(name)
+    return await user_by_email(runtime, login) if user is None and "@" in name else user
+
+
+async def _named_user_id(runtime: Runtime, params: Params, body: LoginForm) -> int | None:
+    user = await _find_user(runtime, body.login)
+    return None if user is None else user.id
+
+
+@operation("POST", "/auth/login", affinity=_named_user_id)
 async def login(scope: PublicScope, body: LoginForm) -> LoginObject:
     """Log in with a password. Returns a token, or a ticket if a second factor is required.
 
     `login` is a username, or a verified email address that no other account shares.
     """
     runtime = scope.runtime
-    name = normalize_username(body.login)
-    user = await runtime.metadata.user_by_name(name)
-    if user is None and "@" in name:
-        user = await user_by_email(runtime, body.login)
+    user = await _find_user(runtime, body.login)
 
     # Unknown names are throttled and hashed too, so that responses do not reveal accounts.
     if user is None:
-        attempt = await begin_attempt(scope, name, None)
+        attempt = await begin_attempt(scope, normalize_username(body.login), None)
         credential = None
     else:
         attempt = await begin_attempt(scope, user.username, user.id)
@@ -148,13 +156,18 @@ async def renew_password_hash(scope: SystemUserScope, body: PasswordRehash) -> N
 # Second factor
 
 
-@operation("POST", "/auth/mfa/totp")
+async def _ticket_user_id(runtime: Runtime, params: Params, body: MfaLogin) -> int | None:
+    payload = unseal_ticket(runtime.settings.key, "login", body.ticket)
+    return None if payload is None else int(payload.split()[0])
+
+
+@operation("POST", "/auth/mfa/totp", affinity=_ticket_user_id)
 async def login_with_totp(scope: PublicScope, body: MfaLogin) -> MfaLoginObject:
     """Complete a login with a code from an authenticator app."""
     return await _complete_second_factor(scope, body, recovery=False)
 
 
-@operation("POST", "/auth/mfa/backup")
+@operation("POST", "/auth/mfa/backup", affinity=_ticket_user_id)
 async def login_with_backup_code(scope: PublicScope, body: MfaLogin) -> MfaLoginObject:
     """Complete a login with a single-use backup code."""
     return await _complete_second_factor(scope, body, recovery=True)

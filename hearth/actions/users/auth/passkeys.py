@@ -41,7 +41,7 @@ from hearth.core.users.auth.models import PasswordForm
 from hearth.core.users.models import LoginObject
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
+from hearth.runtime.scopes import HumanScope, Params, PublicScope, Scope, SystemUserScope
 
 MAX_PASSKEYS = 20
 """Maximum passkeys per user."""
@@ -56,19 +56,28 @@ PASSKEYS_PATH = "/users/@me/mfa/webauthn/credentials"
 # Logging in
 
 
-@operation("POST", "/auth/passwordless/start")
+@operation("POST", "/auth/passwordless/start", any_leader=True)
 async def start_passkey_login(scope: PublicScope) -> ChallengeObject:
     """Return a challenge for logging in with a passkey."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
 
 
-@operation("POST", "/auth/conditional/start")
+@operation("POST", "/auth/conditional/start", any_leader=True)
 async def start_passkey_autofill(scope: PublicScope) -> ChallengeObject:
     """Return a challenge for passkey autofill in the username field."""
     return _issue_challenge(scope.runtime, LOGIN_PURPOSE)
 
 
-@operation("POST", "/auth/conditional/finish")
+async def _passkey_user_id(runtime: Runtime, params: Params, body: PasskeyLogin) -> int | None:
+    try:
+        credential_id = passkey_protocol.parse_credential_id(body.credential)
+    except InvalidCredentialError:
+        return None
+    passkey = await runtime.metadata.passkey(credential_id)
+    return None if passkey is None else passkey.user_id
+
+
+@operation("POST", "/auth/conditional/finish", affinity=_passkey_user_id)
 async def login_with_passkey(scope: PublicScope, body: PasskeyLogin) -> LoginObject:
     """Log in with a passkey. The response includes a token, or a ticket for a second factor."""
     passkey, attempt = await _authenticate(scope, LOGIN_PURPOSE, body)

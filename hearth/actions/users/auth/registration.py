@@ -179,7 +179,7 @@ def _hash_code(code: str) -> bytes:
 # Registration
 
 
-@operation("GET", "/auth/registration")
+@operation("GET", "/auth/registration", any_leader=True)
 async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     """Return the registration mode and the available login methods."""
     runtime = scope.runtime
@@ -199,7 +199,7 @@ async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     )
 
 
-@operation("POST", "/auth/register")
+@operation("POST", "/auth/register", any_leader=True)
 async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     """Create an account with an invite or claim link, or without one if registration is open."""
     runtime = scope.runtime
@@ -217,7 +217,7 @@ async def register(scope: PublicScope, body: RegisterForm) -> NewAccountObject:
     return await complete_registration(scope, user, entities, code, [] if link is None else [link])
 
 
-@operation("POST", "/auth/claim/check", rate=Rate(20, per=60))
+@operation("POST", "/auth/claim/check", rate=Rate(20, per=60), any_leader=True)
 async def check_claim_link(scope: PublicScope, body: ClaimLinkForm) -> ClaimLinkStatusObject:
     """Return whether the link for a new operator still works. The link is not used up."""
     try:
@@ -360,7 +360,7 @@ def _clean_display_name(text: object) -> str | None:
 # Passwords
 
 
-@operation("POST", "/auth/forgot")
+@operation("POST", "/auth/forgot", any_leader=True)
 async def forgot_password(scope: PublicScope, body: ForgotPasswordForm) -> None:
     """Send a password reset link to an account's verified email address.
 
@@ -409,7 +409,7 @@ async def _send_reset_emails(runtime: Runtime, login: str, language: str) -> Non
         )
 
 
-@operation("POST", "/auth/reset")
+@operation("POST", "/auth/reset", any_leader=True)
 async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetObject:
     """Set a new password with a reset link, and revoke all tokens of the account.
 

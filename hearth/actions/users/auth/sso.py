@@ -82,13 +82,13 @@ def redirect_uri(origin: str, provider_id: str) -> str:
 # Logging in
 
 
-@operation("POST", "/auth/sso/start")
+@operation("POST", "/auth/sso/start", any_leader=True)
 async def start_sso_login(scope: PublicScope, body: SsoStart) -> SsoStarted:
     """Begin a login at a provider."""
     return await _begin_flow(scope.runtime, body.provider, LOGIN_PURPOSE)
 
 
-@operation("POST", "/auth/sso/finish")
+@operation("POST", "/auth/sso/finish", any_leader=True)
 async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     """Finish an SSO login. Users without a linked account get a signup ticket."""
     runtime = scope.runtime
@@ -110,7 +110,7 @@ async def login_with_sso(scope: PublicScope, body: SsoLogin) -> SsoLoginObject:
     return SsoLoginObject(newcomer=newcomer)
 
 
-@operation("POST", "/auth/sso/register")
+@operation("POST", "/auth/sso/register", any_leader=True)
 async def register_with_sso(scope: PublicScope, body: SsoRegister) -> NewAccountObject:
     """Create a passwordless account from a signup ticket, if registration allows it."""
     runtime, invite = scope.runtime, body.invite or None

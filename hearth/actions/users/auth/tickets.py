@@ -8,6 +8,8 @@ import msgspec
 
 from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
 from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
+from hearth.core.ports.errors import ConflictError
+from hearth.core.ports.preconditions import Insert
 from hearth.core.users.auth.login_methods import ProofObject
 from hearth.core.users.auth.models import OneTimeLink
 from hearth.runtime.runtime import Runtime
@@ -61,10 +63,12 @@ async def require_unspent(runtime: Runtime, name: str, seconds: int) -> OneTimeL
 
 async def spend(runtime: Runtime, name: str, seconds: int) -> None:
     """Mark a ticket as used, or raise 50035 if it is. Forget the tickets that have expired."""
-    async with runtime.auth.ticket_lock:
-        marker, now = await require_unspent(runtime, name, seconds), runtime.wall_ms()
-        spent_links = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
-        await runtime.write([marker], [link for link in spent_links if link.expires_at_ms < now])
+    marker, now = await require_unspent(runtime, name, seconds), runtime.wall_ms()
+    spent = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
+    try:
+        await runtime.write([Insert(marker)], [link for link in spent if link.expires_at_ms < now])
+    except ConflictError:
+        raise invalid_ticket_error() from None
 
 
 def invalid_ticket_error() -> ApiError:

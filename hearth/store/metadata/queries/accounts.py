@@ -2,7 +2,9 @@
 
 from collections.abc import Iterable
 
+from hearth.core.errors import LAST_OPERATOR, ApiError
 from hearth.core.users.auth.models import (
+    ACTIVE,
     DELETED,
     Account,
     OneTimeLink,
@@ -24,6 +26,14 @@ TOKEN_USES = Table(TokenUse, "token_uses", ["hash"])
 SECOND_FACTORS = Table(SecondFactor, "second_factors", ["user_id"])
 RECOVERY_CODES = Table(RecoveryCode, "recovery_codes", ["user_id", "hash"])
 LINKS = Table(OneTimeLink, "links", ["hash"])
+
+
+def require_other_operator(connection: SqlConnection, user_id: int) -> None:
+    """Enforce `KeepOperator`."""
+    ACCOUNTS.lock(connection, "operator = 1")
+    others = "operator = 1 AND disabled = ? AND user_id <> ?"
+    if ACCOUNTS.one(connection, others, [ACTIVE, user_id]) is None:
+        raise ApiError(LAST_OPERATOR)
 
 
 class AccountQueries(BaseQueries):

@@ -164,5 +164,6 @@ def _rewrite(
     where: str,
     parameters: Sequence[Value],
 ) -> None:
+    table.lock(connection, where, parameters)
     rows = table.many(connection, f"WHERE {where}", parameters)
     table.save(connection, [after for row in rows if (after := change(row)) != row])

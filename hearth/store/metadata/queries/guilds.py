@@ -1,6 +1,6 @@
 """Guilds in SQL."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import TypeVar
 
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
@@ -16,7 +16,7 @@ from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
 from hearth.store.metadata.queries.emojis import EMOJIS
-from hearth.store.metadata.queries.members import load_guild_members
+from hearth.store.metadata.queries.members import MEMBERS, load_guild_members
 from hearth.store.metadata.queries.oauth import INTEGRATIONS
 from hearth.store.metadata.queries.roles import ROLES
 from hearth.store.metadata.queries.scheduled_events import SCHEDULED_EVENTS
@@ -84,6 +84,29 @@ class GuildQueries(BaseQueries):
 
     async def guild(self, guild_id: int) -> Snapshot | None:
         return await self._database.read_batched(load_guild_snapshots, guild_id, consistent=True)
+
+    async def load_membership(self, guild_id: int, user_ids: Collection[int]) -> Snapshot | None:
+        def read(connection: SqlConnection) -> Snapshot | None:
+            guild = GUILDS.one(connection, "id = ?", [guild_id])
+            if guild is None:
+                return None
+            in_guild = "WHERE guild_id = ?"
+            roles = ROLES.few(connection, in_guild, [guild_id])
+            bots = INTEGRATIONS.few(connection, in_guild, [guild_id])
+            sponsor_ids = [bot.user_id for bot in bots if bot.bot_id in user_ids]
+            is_listed, ids = connection.in_condition("user_id", [*user_ids, *sponsor_ids])
+            members = MEMBERS.few(connection, f"{in_guild} AND {is_listed}", [guild_id, ids])
+            return Snapshot(
+                guild=guild,
+                channels={},
+                roles={role.id: role for role in roles},
+                members={member.user_id: member for member in members},
+                users={},
+                presences={},
+                integrations={bot.bot_id: bot for bot in bots},
+            )
+
+        return await self._database.read(read, consistent=True)
 
     async def guild_ids(self) -> list[int]:
         return await self._ids("id", "FROM guilds ORDER BY id")
