@@ -1,4 +1,4 @@
-"""`hearth cluster`: show the nodes of a cluster, their load, and the leader."""
+"""`hearth cluster`: show the nodes of a cluster, with their partitions and load."""
 
 import sys
 from pathlib import Path
@@ -13,7 +13,7 @@ from hearth.commands.config import load_config, require_data
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Show the nodes of the cluster, their load, and the leader. Exits with 1 if there is none."""
+    """Show each node's partitions and load. Exits with 1 if the cluster has no coordinator."""
     # Only this command needs these modules.
     import msgspec
 

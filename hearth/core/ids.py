@@ -42,6 +42,10 @@ class SnowflakeGenerator:
         """The greatest ID so far."""
         return self._last
 
+    def advance(self, last: int) -> None:
+        """Keep all further IDs above `last`, which another node may have generated."""
+        self._last = max(self._last, last)
+
     def generate(self, wall_ms: int) -> int:
         """Return the next ID at `wall_ms`, in epoch milliseconds."""
         last = self._last

@@ -13,9 +13,10 @@ from hearth.core.backups.manifest import MESSAGES_FILE, METADATA_FILE
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import CommitCallback, LogEntry
 from hearth.core.ports.clock import Clock
-from hearth.core.ports.workers import CommitBus, LocalPlacement
+from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
 from hearth.runtime.bus import MemoryBus
 from hearth.runtime.future_ids import starting_id
+from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
 from hearth.server.backups.schedule import BackupScheduler
 from hearth.server.imports.sources import configure_imports
@@ -51,10 +52,14 @@ async def open_runtime(
     clock: Clock | None = None,
     bus: CommitBus | None = None,
     agent: "NodeAgent | None" = None,
+    *,
+    placement: Placement | None = None,
+    partitions: LedPartitions | None = None,
 ) -> AsyncGenerator[Runtime]:
     """Open the runtime, with exclusive use of the data directory until the block ends.
 
-    `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock.
+    `metrics` counts the message log's commits. In a cluster, `agent` already holds the lock,
+    and the runtime starts with empty `partitions`.
 
     Raises `AlreadyRunningError`, `StorageOpenError`, `StorageFullError`, OSError.
     """
@@ -97,8 +102,6 @@ async def open_runtime(
         stack.push_async_callback(log.close)
         await asyncio.to_thread(addresses.record, "messages")
         await asyncio.to_thread(write_data_version, data)
-        if agent is not None:
-            agent.health.log = log
         if metrics is not None:
             log.subscribe(_commit_counter(metrics))
         files = await open_files(config, directory, clock.wall, keep_until)
@@ -120,22 +123,27 @@ async def open_runtime(
         stack.push_async_callback(cache.close)
         images = ImagePool(blobs, cache, data / "drafts", config.media.cache_bytes, reserve_bytes)
         stack.push_async_callback(images.close)
+        if agent is None:
+            ids = SnowflakeGenerator(0, await starting_id(directory, log, int(clock.wall() * 1000)))
+        else:  # It advances as partitions arrive.
+            ids = SnowflakeGenerator(agent.lease.node_bits)
         runtime = Runtime(
             metadata=directory,
             log=log,
             blobs=blobs,
             images=images,
             bus=bus or MemoryBus(),
-            placement=LocalPlacement(),
+            placement=placement or LocalPlacement(),
+            partitions=partitions,
             clock=clock,
-            ids=SnowflakeGenerator(0, await starting_id(directory, log, int(clock.wall() * 1000))),
+            ids=ids,
             tasks=tasks,
             settings=build_runtime_settings(config, key),
             search=index,
             backups=backups,
         )
         runtime.operator.settings = live = await LiveSettings.open(config, runtime)
-        if live.config.backups.place is not None:
+        if agent is None and live.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(live.config, runtime)
         compacted: dict[str, CompactFile] = {MESSAGES_FILE: log.compact, "search.db": index.compact}
         if metadata is None:

@@ -217,7 +217,7 @@ def run_in_cluster(
         stack.callback(s3.kill)
         stack.callback(server.delete)
         database = server.create()
-        nodes = asyncio.run(cluster(path, s3, database, 2 + gateway_nodes, voters=1))
+        nodes = asyncio.run(cluster(path, s3, database, 2 + gateway_nodes))
         for node in nodes:
             node.env["HEARTH_CLUSTER_ROLES"] = "jobs" if node in nodes[:2] else "gateway,rest"
             node.env["HEARTH_SERVER_WORKERS"] = "1" if node in nodes[:2] else str(workers)

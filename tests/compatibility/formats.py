@@ -13,7 +13,6 @@ from hearth.core.bots.commands.models import NewCommandObject
 from hearth.core.bots.components.forms import ComponentType
 from hearth.core.bots.interactions.message_metadata import InteractionType
 from hearth.core.bots.interactions.models import CallbackType
-from hearth.core.cluster.leases import Question, Vote
 from hearth.core.cluster.nodes import GossipPacket
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.guilds.channels import ChannelType, OverwriteType
@@ -147,7 +146,6 @@ FORMATS: dict[str, object] = {
     "cluster_clear_search_job": ClearSearch,
     "cluster_identity": ServerIdentity,
     "cluster_join": WorkerJoinRequest,
-    "cluster_lease_request": Question,
     "cluster_load": WorkerLoad,
     "cluster_packet": GossipPacket,
     "cluster_preview": LinkPreview,
@@ -158,7 +156,6 @@ FORMATS: dict[str, object] = {
     "cluster_status": ClusterStatus,
     "cluster_tls_request": TlsSyncRequest,
     "cluster_view": ClusterView,
-    "cluster_vote": Vote,
     "cluster_welcome": WorkerJoinResponse,
     "dce_head": DceHeader,
     "dce_message": DceMessage,

@@ -2,39 +2,20 @@
 
 import asyncio
 from collections.abc import Callable
-from types import SimpleNamespace
 from typing import Any
 
-import pytest
-
-from hearth.core.cluster.nodes import NodeAddress
-from hearth.net.cluster import election, node
 from tests.sim.network import Clock, Network
 
 
-def use_virtual_time(monkeypatch: pytest.MonkeyPatch, network: Network) -> None:
-    """Replace the system's clocks and random numbers for nodes."""
-    rng = network.dice
-    clocks = SimpleNamespace(
-        CLOCK_MONOTONIC=0,
-        clock_gettime=lambda clock: asyncio.get_running_loop().time(),
-        time=lambda: 1e9 + network.now,
-    )
-    secrets = SimpleNamespace(randbits=rng.getrandbits, token_bytes=rng.randbytes)
-    monkeypatch.setattr(node, "time", clocks)
-    monkeypatch.setattr(node, "secrets", secrets)
-    monkeypatch.setattr(node, "random", SimpleNamespace(SystemRandom=lambda: rng))
-    monkeypatch.setattr(election, "random", rng)
-
-
 class SimulatedLoop(asyncio.AbstractEventLoop):
-    """The event loop of one process, with its own clock and one socket for datagrams."""
+    """The event loop of one process, with its own clock."""
 
-    def __init__(self, network: Network, sockets: "dict[NodeAddress, SimulatedLoop]") -> None:
+    def __init__(self, network: Network) -> None:
         self.clock = Clock(network)
         self.runs = True
         """False after the process was killed."""
-        self._network, self._sockets = network, sockets
+        self.frozen_until = 0.0
+        self._network = network
 
     def time(self) -> float:
         return self.clock.now()
@@ -62,18 +43,10 @@ class SimulatedLoop(asyncio.AbstractEventLoop):
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         """Ignore unfinished tasks of a killed process. Errors end the simulation by themselves."""
 
-    async def create_datagram_endpoint(self, make: Any, address: Any, **more: Any) -> None:
-        self._address, self._protocol = NodeAddress(*address), make()
-        self._sockets[self._address] = self
-        self._protocol.connection_made(SimpleNamespace(sendto=self._send, close=lambda: None))
-
-    def _send(self, data: bytes, target: NodeAddress) -> None:
-        if (other := self._sockets.get(target)) is not None:
-            receive = other._protocol.datagram_received
-            self._network.send(self._address, target, other._run, receive, data, self._address)
-
     def _run(self, what: Callable[..., object], *arguments: Any) -> None:
-        if self.runs:
+        if self._network.now < self.frozen_until:
+            self._network.at(self.frozen_until, self._run, what, *arguments)
+        elif self.runs:
             asyncio._set_running_loop(self)
             try:
                 what(*arguments)

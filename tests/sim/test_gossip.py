@@ -257,18 +257,18 @@ def test_nodes_know_whether_another_one_could_serve(seed: int) -> None:
     cluster = Cluster(seed, 20)
     cluster.settle()
     views = [item.gossip for item in cluster.all]
-    assert not any(view.has_standby for view in views)
+    assert not any(view.has_eligible_peer for view in views)
     views[7].set_eligible(True)
     cluster.run(SETTLE_S)
-    assert [view.has_standby for view in views] == [number != 7 for number in range(20)]
+    assert [view.has_eligible_peer for view in views] == [number != 7 for number in range(20)]
     views[7].set_eligible(False)
     cluster.run(SETTLE_S)
-    assert not any(view.has_standby for view in views)
+    assert not any(view.has_eligible_peer for view in views)
     views[7].set_eligible(True)
     cluster.run(SETTLE_S)
     cluster.all[7].stop()
     cluster.settle()
-    assert not any(view.has_standby for view in views)
+    assert not any(view.has_eligible_peer for view in views)
 
 
 def test_only_nodes_that_fail_count_as_harmed() -> None:
@@ -282,4 +282,4 @@ def test_only_nodes_that_fail_count_as_harmed() -> None:
     cluster.settle()
     restarted.start()
     cluster.settle()
-    assert judge.gossip.healthy_addresses == {item.address for item in (restarted, left, working)}
+    assert judge.gossip.responsive_addresses == {item.address for item in (restarted, working)}

@@ -2,40 +2,49 @@
 
 from itertools import count
 
-from hearth.core.cluster.health import AWAY_S, HERE_S, LOOK_S, SILENT_S, Fault, Health
+from hearth.core.cluster.health import (
+    CHECK_INTERVAL_S,
+    LOCAL_GRACE_S,
+    REMOTE_GRACE_S,
+    STALL_TIMEOUT_S,
+    Fault,
+    Health,
+)
 
 FULL = Fault("disk full")
 
 
 def seconds(
-    health: Health, fault: Fault | None, *, spare: bool = True, hangs: bool = False
+    health: Health, fault: Fault | None, *, has_healthy_peer: bool = True, hangs: bool = False
 ) -> float:
     """Return after how many seconds another node should take over."""
     for step in count(1):
         if not hangs:
-            health.answered()
-        if health.look(step * LOOK_S, fault, spare):
-            return step * LOOK_S
+            health.record_progress()
+        if health.check(step * CHECK_INTERVAL_S, fault, has_healthy_peer):
+            return step * CHECK_INTERVAL_S
         if step > 1000:
             return float("inf")
     raise AssertionError
 
 
 def test_a_fault_that_lasts_lets_another_node_take_over() -> None:
-    assert seconds(Health(0), FULL) == HERE_S
-    assert seconds(Health(0), Fault("PostgreSQL does not answer", AWAY_S)) == AWAY_S
+    assert seconds(Health(0), FULL) == LOCAL_GRACE_S
+    assert seconds(Health(0), Fault("PostgreSQL does not answer", REMOTE_GRACE_S)) == REMOTE_GRACE_S
     # Time in which the event loop may still be busy comes first.
-    assert seconds(Health(0), None, hangs=True) == SILENT_S + HERE_S - LOOK_S
+    assert (
+        seconds(Health(0), None, hangs=True) == STALL_TIMEOUT_S + LOCAL_GRACE_S - CHECK_INTERVAL_S
+    )
 
 
 def test_a_node_stays_the_leader_if_no_other_one_could_do_better() -> None:
-    assert seconds(Health(0), FULL, spare=False) == float("inf")
+    assert seconds(Health(0), FULL, has_healthy_peer=False) == float("inf")
     assert seconds(Health(0), None) == float("inf")
 
 
 def test_a_pause_of_the_machine_is_no_fault() -> None:
     health = Health(0)
-    assert not health.look(3600, None, spare=True)
-    health.answered()
-    assert not health.look(3600 + LOOK_S, None, spare=True)
+    assert not health.check(3600, None, has_healthy_peer=True)
+    health.record_progress()
+    assert not health.check(3600 + CHECK_INTERVAL_S, None, has_healthy_peer=True)
     assert health.fault is None

@@ -9,27 +9,36 @@ import msgspec
 from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
 from hearth.core.cluster.health import OUTDATED
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus, NodeStatus
 
 MAX_CLOCK_SKEW_S = 2.0
 """Clock skew from the database that triggers a warning."""
 
 MAX_LAG_S = 0.5
-"""Lag behind the leader that triggers a warning."""
+"""Response time of a leader that triggers a warning."""
+
+MAX_LEADER_CPU = 0.8
+"""Share of a core above which a leader is close to saturation."""
 
 _MISSING_ROLE_EFFECTS = {
     "gateway": "clients cannot connect",
     "rest": "all requests are refused",
     "voice": "nobody can talk in calls",
-    "jobs": "no node can be the leader",
+    "jobs": "nothing can be changed",
 }
 """The effect if no node has a role."""
 
 _MISMATCH_EFFECTS = (
-    ("makes no link previews", "[outside], [previews] and file types in [media]"),
-    ("sends no notifications", "[outside] and [push]"),
+    ("link previews", "[outside], [previews] and file types in [media]"),
+    ("notifications", "[outside] and [push]"),
 )
-"""The effect if a part of `NodeLoad.rules` differs, and the settings behind it."""
+"""The feature affected if a part of `NodeLoad.rules` differs, and the settings behind it."""
+
+_TAKEOVER = (
+    "Another node takes over within 5 seconds. If none does, look at the logs of the nodes with the"
+    " role jobs."
+)
 
 STATUS_TIMEOUT_S = 40.0
 """Generous, because an unavailable database can delay the node's response."""
@@ -50,14 +59,14 @@ def fetch_cluster_status(data: Path) -> ClusterStatus | None:
 def format_node(status: ClusterStatus, node: NodeStatus) -> str:
     """Format one node's line of `hearth cluster`."""
     work = node.work
-    parts = ["waits" if work is None or work.lag_s is None else "follows"]
+    parts = ["waits" if work is None or work.lag_s is None else "serves"]
     if node.address == status.owner:
         since = datetime.fromtimestamp(status.since, UTC).strftime("%Y-%m-%d %H:%M:%S")
-        parts = [f"serves since {since} UTC (epoch {status.epoch})"]
-    if node.votes:
-        parts.append("votes")
-    if node.address == status.owner:
-        parts.append("owner")
+        parts.append(f"coordinator since {since} UTC" if status.since else "coordinator")
+    if node.has_lease:
+        parts.append(f"partitions {node.partitions}")
+        if work is not None:
+            parts += [f"leader CPU {work.leader_cpu:.0%}", f"writes {work.writes_per_s:.0f}/s"]
     if work is not None:
         parts += [f"roles {' '.join(work.roles)}", f"sessions {work.sessions}"]
         if work.region is not None:
@@ -87,13 +96,12 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         Finding("node", "ok", f"{status.name} at {status.address} is a node of the cluster.")
     ]
     if status.owner is None:
-        remedy = "Another node takes over within 5 seconds, if most nodes that vote run."
-        if status.lost_voters:
-            remedy = f"Start Hearth at {' and '.join(status.lost_voters)}, or repair the network."
-        findings.append(Finding("owner", "trouble", "The cluster has no leader now.", remedy))
+        findings.append(
+            Finding("owner", "trouble", "The cluster has no coordinator now.", _TAKEOVER)
+        )
     else:
-        leader = names.get(status.owner, "The node")
-        findings.append(Finding("owner", "ok", f"{leader} at {status.owner} is the leader."))
+        name = names.get(status.owner, "The node")
+        findings.append(Finding("owner", "ok", f"{name} at {status.owner} is the coordinator."))
     findings += [
         Finding(
             "nodes",
@@ -101,10 +109,10 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
             f"This node gets no answer from {item}.",
             "Start Hearth there, and allow UDP and TCP with this port between all nodes.",
         )
-        for item in dict.fromkeys((*expected, *status.lost_voters))
+        for item in dict.fromkeys((*expected, *status.lost_leaders))
         if item not in names
     ]
-    findings.append(_check_quorum(status))
+    findings.append(_check_partitions(status))
     if status.database:
         remedy = "Until it is back, no other node can take over. Run `hearth doctor database`."
         findings.append(Finding("database", "trouble", status.database, remedy))
@@ -115,16 +123,19 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         findings.append(Finding("clock", "warning", text, remedy))
     else:
         findings.append(Finding("database", "ok", "PostgreSQL answers, and has the same time."))
-    if status.copy:
-        text = f"This node lacks messages: {status.copy}"
-        remedy = "It can take over later than others. If this lasts, run `hearth doctor messages`."
-        findings.append(Finding("messages", "warning", text, remedy))
-    checks = _check_eligibility, _check_connections, _check_roles, _check_counters, _check_jobs
+    checks = (
+        _check_eligibility,
+        _check_connections,
+        _check_roles,
+        _check_counters,
+        _check_jobs,
+        _check_load,
+    )
     return findings + [item for check in checks for item in check(status)]
 
 
 def _check_jobs(status: ClusterStatus) -> list[Finding]:
-    """Report the nodes that decline jobs because their settings differ from the leader's."""
+    """Report the leaders whose settings differ from the coordinator's."""
     rules = {node: node.work.rules for node in status.nodes if node.work and node.work.rules}
     leader = next((rule for rule in rules if rule.address == status.owner), None)
     if leader is None:
@@ -133,7 +144,7 @@ def _check_jobs(status: ClusterStatus) -> list[Finding]:
         Finding(
             "jobs",
             "warning",
-            f"{node.name} {effect}, because its settings differ from those of {leader.name}.",
+            f"{node.name} has other settings for {effect} than {leader.name}.",
             f"Set the same {settings} on all nodes with the role jobs, and restart them.",
         )
         for node, node_rules in rules.items()
@@ -145,14 +156,30 @@ def _check_jobs(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_counters(status: ClusterStatus) -> list[Finding]:
-    """Report nodes that would lose the shared counters if they became the leader."""
+    """Report a cluster that lacks Valkey on some or all of its nodes."""
     works = {node.name: node.work for node in status.nodes if node.work is not None}
-    candidates = {name: work.counters for name, work in works.items() if "jobs" in work.roles}
-    missing = [name for name, has in candidates.items() if not has and any(candidates.values())]
-    remedy = "Set counters in section [storage] there, as on the other nodes."
+    missing = [name for name, work in works.items() if not work.counters]
+    if not missing:
+        return []
+    remedy = "Set counters in section [storage] on all nodes, and restart them."
+    if len(missing) == len(works):
+        text = "Without Valkey, one node leads all partitions, and its crash ends sessions."
+    else:
+        text = f"Valkey is not set on {', '.join(missing)}, so only some of the nodes can serve."
+    return [Finding("counters", "warning", text, remedy)]
+
+
+def _check_load(status: ClusterStatus) -> list[Finding]:
+    """Report the leaders that are close to saturation."""
     return [
-        Finding("counters", "warning", f"{name} would forget failed logins and quotas.", remedy)
-        for name in missing
+        Finding(
+            "load",
+            "warning",
+            f"The leader on {node.name} uses {node.work.leader_cpu:.0%} of a core.",
+            "If this lasts, add a node with the role jobs.",
+        )
+        for node in status.nodes
+        if node.partitions and node.work is not None and node.work.leader_cpu > MAX_LEADER_CPU
     ]
 
 
@@ -165,23 +192,20 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
             text = f"{node.name} at {node.address} accepts no connection from this node."
             remedy = "Allow TCP with this port between all nodes, and update Hearth there."
         elif node.work.lag_s is None and status.owner is not None:
-            text = f"{node.name} does not reach the leader, so it serves nobody."
+            text = f"{node.name} does not reach the leaders, so it serves nobody."
             remedy = (
-                "If it has just started, wait a few seconds. Otherwise, update the leader if it"
-                f" is older, and allow TCP from there to {status.owner}."
+                "If it has just started, wait a few seconds. Otherwise, update the leaders if"
+                f" they are older, and allow TCP from there to {status.owner}."
             )
         elif (lag_s := node.work.lag_s or 0.0) > MAX_LAG_S:
             text = f"{node.name} gets events {lag_s:.1f} s late."
-            remedy = (
-                "If all nodes are late, give the leader a dedicated machine. Otherwise, add"
-                " workers."
-            )
+            remedy = "If all nodes are late, add nodes with the role jobs. Otherwise, add workers."
         else:
             continue
         findings.append(Finding("links", "warning" if is_served else "trouble", text, remedy))
     if findings or not is_served:
         return findings
-    return [Finding("links", "ok", "All running nodes reach the leader.")]
+    return [Finding("links", "ok", "All running nodes reach the leaders.")]
 
 
 def _check_roles(status: ClusterStatus) -> list[Finding]:
@@ -203,10 +227,10 @@ def _check_roles(status: ClusterStatus) -> list[Finding]:
 
 
 def _check_eligibility(status: ClusterStatus) -> list[Finding]:
-    """Report the nodes that run, but could not be the leader."""
+    """Report the nodes that run, but cannot lead."""
     findings: list[Finding] = []
-    if status.fault and not status.copy and not status.database:
-        serves = status.address == status.owner
+    if status.fault and not status.database:
+        serves = any(node.partitions for node in status.nodes if node.address == status.address)
         text = f"This node cannot {'store messages' if serves else 'take over'}: {status.fault}."
         remedy = "Free space on its disk." if "full" in status.fault else "Look at its log."
         if status.fault == OUTDATED.reason:
@@ -214,21 +238,20 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
         findings.append(Finding("health", "trouble" if serves else "warning", text, remedy))
     for node in status.nodes:
         should = node.work is None or "jobs" in node.work.roles
-        if should and not node.able and node.address not in (status.address, status.owner):
+        if should and not node.able and node.address != status.address:
             text = f"{node.name} at {node.address} cannot take over now."
             findings.append(Finding("nodes", "warning", text, "Run `hearth doctor cluster` there."))
     return findings
 
 
-def _check_quorum(status: ClusterStatus) -> Finding:
-    """Report how many node failures the quorum tolerates."""
-    voters = sum(node.votes for node in status.nodes)
-    spare = voters - (voters + len(status.lost_voters)) // 2 - 1
-    if spare > 0:
-        several = "any of them" if spare == 1 else f"any {spare} of them"
-        return Finding("votes", "ok", f"{voters} nodes vote. The cluster can lose {several}.")
-    text = f"{voters} of {len(status.nodes)} running nodes vote. If one fails, nobody takes over."
-    remedy = "Run at least three nodes. New ones vote after about 10 seconds."
-    if status.lost_voters:
-        remedy = "Start the missing nodes, so that at least three nodes vote."
-    return Finding("votes", "warning", text, remedy)
+def _check_partitions(status: ClusterStatus) -> Finding:
+    """Report whether every partition has a leader, and a node that could replace it."""
+    if status.leaderless:
+        text = f"{status.leaderless} of {PARTITIONS} partitions have no leader now."
+        return Finding("partitions", "trouble", text, _TAKEOVER)
+    leaders = sum(node.has_lease for node in status.nodes)
+    if leaders < 2:
+        text = "Only one node can lead. If it fails, nobody takes over."
+        return Finding("partitions", "warning", text, "Run another node with the role jobs.")
+    text = f"All {PARTITIONS} partitions have a leader, and {leaders} nodes can lead."
+    return Finding("partitions", "ok", text)

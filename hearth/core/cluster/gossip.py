@@ -125,11 +125,10 @@ class Gossip:
         return [self.me, *(entry.node for entry in self.reports.values() if entry.state.is_running)]
 
     @property
-    def healthy_addresses(self) -> set[NodeAddress]:
-        """Addresses of the peers that are alive or have left gracefully."""
-        by_age = sorted(self.reports.values(), key=lambda report: report.node.id)
-        newest = {entry.node.address: entry.state for entry in by_age}
-        return {at for at, state in newest.items() if state in (NodeState.ALIVE, NodeState.LEFT)}
+    def responsive_addresses(self) -> set[NodeAddress]:
+        """Addresses of the peers that are running and not suspected."""
+        reports = self.reports.values()
+        return {entry.node.address for entry in reports if entry.state is NodeState.ALIVE}
 
     @property
     def version(self) -> int:
@@ -143,7 +142,7 @@ class Gossip:
         return others | ({self.me.address} if self._eligible else set())
 
     @property
-    def has_standby(self) -> bool:
+    def has_eligible_peer(self) -> bool:
         """Whether another node is eligible to lead."""
         return any(entry.able and entry.state is NodeState.ALIVE for entry in self.reports.values())
 

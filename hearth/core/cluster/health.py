@@ -1,55 +1,62 @@
-"""Decides when the leader should leave its slots to another node, because it cannot work itself."""
+"""Decides when a node should leave its work to the others."""
+
+from collections.abc import Set
 
 from msgspec import Struct
 
-LOOK_S = 0.5
-"""Interval between looks at the health of a node."""
+from hearth.core.cluster.nodes import NodeAddress
 
-SILENT_S = 2.0
-"""Time without a step of the server's event loop after which a node cannot serve users."""
+CHECK_INTERVAL_S = 0.5
 
-HERE_S = 3.0
-"""Time for which a fault of this machine must last before another node takes over."""
+STALL_TIMEOUT_S = 2.0
+"""An event loop that makes no progress for this long counts as hung."""
 
-AWAY_S = 6.0
-"""The same for servers that do not respond. After a failure, each node reconnects alone."""
+LOCAL_GRACE_S = 3.0
+"""How long a fault of this machine must last before the other nodes take over."""
+
+REMOTE_GRACE_S = 6.0
+"""The same for an unreachable engine. After its outage, nodes reconnect at different times."""
 
 
 class Fault(Struct, frozen=True):
-    """The reason why a node cannot serve users, and how long another node waits before it does."""
+    """The reason why a node cannot lead, and how long it gets to recover."""
 
     reason: str
-    patience_s: float = HERE_S
+    grace_s: float = LOCAL_GRACE_S
 
 
-STARTS = Fault("the node starts")
-HANGS = Fault("the event loop does not answer")
+HUNG = Fault("the event loop does not answer")
 OUTDATED = Fault("a newer version of Hearth has changed the database")
 
 
 class Health:
-    """The health of one node. Its leader calls `look` every `LOOK_S`.
+    """The health of one node, which calls `check` every `CHECK_INTERVAL_S`.
 
-    Only time in which the node itself runs counts. A busy machine therefore changes nothing.
+    Only time in which the node itself runs counts, so a suspended machine is not unhealthy.
     """
 
     def __init__(self, now: float) -> None:
-        self.fault: Fault | None = STARTS
-        self._looked_at = now
-        self._silent_s = self._worse_s = 0.0
+        self.fault: Fault | None = None
+        self._checked_at = now
+        self._stalled_s = self._unhealthy_s = 0.0
 
-    def answered(self) -> None:
-        """Record that the event loop of the server has made a step."""
-        self._silent_s = 0.0
+    def record_progress(self) -> None:
+        """Record that the main event loop is running."""
+        self._stalled_s = 0.0
 
-    def look(self, now: float, fault: Fault | None, spare: bool) -> bool:
-        """Return whether another node should serve users instead of this one.
+    def check(self, now: float, fault: Fault | None, has_healthy_peer: bool) -> bool:
+        """Return whether this node should step down. A fault that all nodes share never counts."""
+        step_s = min(now - self._checked_at, 2 * CHECK_INTERVAL_S)
+        self._checked_at = now
+        self._stalled_s += step_s
+        self.fault = HUNG if self._stalled_s >= STALL_TIMEOUT_S else fault
+        is_worse = self.fault is not None and has_healthy_peer
+        self._unhealthy_s = self._unhealthy_s + step_s if is_worse else 0.0
+        return self.fault is not None and self._unhealthy_s >= self.fault.grace_s
 
-        `fault` was found at this moment, and `spare` says whether another node has none.
-        """
-        step_s = min(now - self._looked_at, 2 * LOOK_S)
-        self._looked_at = now
-        self._silent_s += step_s
-        self.fault = HANGS if self._silent_s >= SILENT_S else fault
-        self._worse_s = self._worse_s + step_s if self.fault is not None and spare else 0.0
-        return self.fault is not None and self._worse_s >= self.fault.patience_s
+
+def is_in_minority(
+    own: NodeAddress, leaders: Set[NodeAddress], responsive: Set[NodeAddress]
+) -> bool:
+    """Return whether a node that has lost the database should blame its own network."""
+    return 2 * len({own} | (leaders & responsive)) <= len({own} | leaders)

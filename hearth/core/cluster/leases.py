@@ -1,267 +1,143 @@
-"""Leases: a node may own slots as long as a majority of voters renews its lease.
+"""The rules for leases: who may become a leader, and when a silent one is replaced.
 
-A slot is a partition of the aggregates. The database records each slot's holder and epoch. Another
-node takes a slot by incrementing the epoch, but only after a majority has confirmed that the
-holder's lease expired. So a slot never has two leaders, and sending messages needs the voters but
-not the database.
+These rules only affect availability. Safety needs no clock: a leader is fenced in every store
+before its partitions are freed.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Collection, Iterable
 from enum import IntEnum
+from math import inf
 
 from msgspec import Struct
 
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.partitions import PARTITIONS, LeaseHolder, PartitionMap
 
-RENEW_S = 0.5
-"""Interval between renewals."""
+LEASE_S = 3.0
+"""How long a lease lasts after its last renewal, by the database's clock."""
 
-VALID_S = 2.0
-"""Time for which a renewal is valid, from the moment when it was requested."""
+RENEWALS_PER_LEASE = 12
+"""Each renewal also fetches the partition map, so this bounds the pause of a handover."""
 
-LATE_S = 1.25
-"""Age of the last renewal at which two later ones have failed."""
-
-SILENT_S = 3.0
-"""Time without a renewal after which a lease is over. It also covers clocks of different speed."""
-
-ANSWER_S = 1.0
-"""Time within which the voters must confirm the end of a lease."""
-
-MAX_VOTERS = 5
+RECONNECT_LEASES = 2.5
+"""Extra lease periods for a leader that still gossips, and may be reconnecting to the database."""
 
 
-class Voters(Struct, frozen=True, array_like=True):
-    """The nodes that vote. Each change raises `n`, and adds or removes one node."""
+class LeaseState(IntEnum):
+    """The stages of a leader's life. It never returns to an earlier one."""
 
-    n: int
-    addresses: tuple[NodeAddress, ...]
-
-    @property
-    def majority(self) -> int:
-        """Return the number of votes that decide."""
-        return len(self.addresses) // 2 + 1
-
-
-class Wish(IntEnum):
-    """The subject of a vote."""
-
-    RENEW = 0
-    """Renew the lease of the holder."""
-    END = 1
-    """Confirm that the lease of the holder is over, and renew it no more."""
-    SETTLE = 2
-    """Confirm that no lease depends on earlier voters."""
+    PREPARING = 0
+    """It is the only leader, and creates or migrates the stores."""
+    STARTING = 1
+    READY = 2
+    """It takes its share of the partitions."""
+    LEAVING = 3
+    REVOKED = 4
+    """It is fenced in SQL, but keeps its partitions until it is also fenced in the message log."""
 
 
-class Question(Struct, frozen=True, array_like=True, tag=1):
-    """Asks one voter."""
+class Generation(Struct, frozen=True):
+    """The properties that all concurrent leaders must have in common."""
 
-    number: int
-    voters: Voters
-    wish: Wish
-    holder: int
+    migrations: int
+    has_broker: bool
+    """Whether events go through Valkey. Otherwise the coordinator keeps all partitions."""
 
-
-class Vote(Struct, frozen=True, array_like=True, tag=2):
-    """The response to a question."""
-
-    number: int
-    yes: bool
-    voters: Voters
-    """The newest voters that the sender knows."""
+    def serves(self, node: "Generation") -> bool:
+        """Return whether leaders of this generation can serve the workers of a node."""
+        return self.migrations >= node.migrations and self.has_broker == node.has_broker
 
 
-class Voter:
-    """Votes for the node at `address`.
+class Lease(Struct, frozen=True):
+    """A leader's row in the database."""
 
-    After a start it says no until all leases that it forgot are over. A new voter confirms the end
-    of no lease until each holder had time to ask for a renewal.
+    holder: LeaseHolder
+    generation: Generation
+    state: LeaseState
+    node_bits: int
+    """The leader's part of each snowflake, unique among all leases."""
+    age_s: float = 0.0
+    """Time since the last renewal."""
+
+
+class Assignment(Struct, frozen=True):
+    """The partitions' rows in the database. `version` grows with every change."""
+
+    version: int = 0
+    holders: tuple[int, ...] = (0,) * PARTITIONS
+    epochs: tuple[int, ...] = (0,) * PARTITIONS
+    is_clean: tuple[bool, ...] = (True,) * PARTITIONS
+
+    def held_by(self, holder_id: int) -> list[int]:
+        """Return a leader's partitions, or the free ones for 0."""
+        return [partition for partition, id in enumerate(self.holders) if id == holder_id]
+
+
+class LeaseTable(Struct, frozen=True):
+    """A consistent snapshot of all leases, by holder ID, and all partitions."""
+
+    leases: dict[int, Lease] = {}
+    assignment: Assignment = Assignment()
+
+    def partition_map(self, node: Generation) -> PartitionMap:
+        """Return the map for a node, without the leaders that cannot serve it."""
+        assignment, holders = self.assignment, set(self.assignment.holders)
+        leaders = {
+            id: lease.holder
+            for id, lease in self.leases.items()
+            if id in holders and lease.generation.serves(node)
+        }
+        visible = tuple(id if id in leaders else 0 for id in assignment.holders)
+        return PartitionMap(assignment.version, leaders, visible, assignment.epochs)
+
+
+def initial_state(leases: Iterable[Lease], generation: Generation) -> LeaseState | None:
+    """Return the state in which a new leader starts, or None if it has to wait."""
+    live = [lease for lease in leases if lease.state is not LeaseState.REVOKED]
+    if any(lease.state is LeaseState.PREPARING or lease.generation != generation for lease in live):
+        return None
+    return LeaseState.STARTING if live else LeaseState.PREPARING
+
+
+def choose_node_bits(leases: Iterable[Lease], holder_id: int) -> int:
+    """Return unused snowflake node bits. A server outside a cluster has 0.
+
+    Taking the lowest would reuse a dead leader's bits at once, possibly with a slower clock.
+    """
+    unused = sorted(set(range(1, 1024)) - {lease.node_bits for lease in leases})
+    return unused[holder_id % len(unused)]
+
+
+class ExpiryDetector:
+    """Decides which leases one node may revoke.
+
+    After a database outage every lease has expired, through no fault of its holder. A node
+    therefore counts only the time during which it could reach the database itself.
     """
 
-    def __init__(self, address: NodeAddress, now: float) -> None:
-        self._address = address
-        self._began = self._votes_since = now
-        self._voters = Voters(0, ())
-        self._changed = now
-        self._renewed: dict[int, float] = {}
-        """When each holder last asked for a renewal."""
-        self._over: dict[int, float] = {}
-        """When the end of a lease was confirmed."""
+    def __init__(self, lease_s: float) -> None:
+        self._lease_s = lease_s
+        self._connected_at = self._observed_at = -inf
+        self._expired_at: dict[int, float] = {}
 
-    def answer(self, now: float, question: Question) -> Vote:
-        """Return the response to a question."""
-        if question.voters.n > self._voters.n:
-            if self._address not in self._voters.addresses:
-                self._votes_since = now
-            self._voters, self._changed = question.voters, now
-        if question.wish is Wish.RENEW:
-            # The holder still runs, so its end is not confirmed, even if this vote is a no.
-            self._renewed[question.holder] = now
-        fits = question.voters.n == self._voters.n and now - self._began >= SILENT_S
-        return Vote(question.number, fits and self._agrees(now, question), self._voters)
-
-    def _agrees(self, now: float, question: Question) -> bool:
-        holder = question.holder
-        for times in (self._renewed, self._over):
-            for each in [each for each, at in times.items() if now - at >= SILENT_S]:
-                del times[each]
-        if question.wish is Wish.SETTLE:
-            return now - self._changed >= SILENT_S
-        if question.wish is Wish.RENEW:
-            return holder not in self._over
-        if holder in self._renewed or now - self._votes_since < SILENT_S:
-            return False
-        self._over[holder] = now
-        return True
-
-
-class Ballot(Struct):
-    """A question to all voters."""
-
-    question: Question
-    sent: float
-    yes: set[NodeAddress]
-
-
-Asked = list[tuple[NodeAddress, Question]]
-"""Questions, and where to send them."""
-
-
-class Lease:
-    """The lease of one node, and the slots that the node owns by it.
-
-    If the lease ends, the node loses all slots and becomes another holder. `new_holder` returns a
-    number that no holder ever had. Times are in monotonic seconds that also pass while the machine
-    sleeps.
-    """
-
-    def __init__(self, voters: Voters, now: float, new_holder: Callable[[], int]) -> None:
-        self.voters = voters
-        self.holder = new_holder()
-        self._renewed_by = 0
-        """The number `n` of the newest voters that renewed this lease."""
-        self._new_holder = new_holder
-        self._until: float | None = None
-        self._epochs: dict[int, int] = {}
-        """The epoch of each slot that this node owns."""
-        self._released: dict[int, int] = {}
-        """The last epoch of each slot that this node gave away."""
-        self._next = now
-        # A vote for the previous life of this node must not fit a question of this one.
-        self._number = self.holder << 20 & (1 << 62) - 1
-        self._ballots: dict[int, Ballot] = {}
-
-    @property
-    def wake_at(self) -> float:
-        """Return when `tick` is due."""
-        return self._next
-
-    def is_valid(self, now: float) -> bool:
-        """Return whether this node may own slots. A lease that has ended never becomes valid."""
-        if self._until is None:
-            return False
-        if now < self._until:
-            return True
-        self.holder, self._until, self._renewed_by = self._new_holder(), None, 0
-        self._epochs.clear()
-        self._released.clear()
-        self._ballots.clear()
-        return False
-
-    def is_late(self, now: float) -> bool:
-        """Return whether a majority has left the last two renewals unanswered."""
-        return self._until is not None and now > self._until - VALID_S + LATE_S
-
-    def epoch(self, now: float, slot: int) -> int | None:
-        """Return the epoch in which this node owns a slot, or None.
-
-        Ask before each change, and again after it is durable: only then it may be acknowledged.
-        """
-        return self._epochs.get(slot) if self.is_valid(now) else None
-
-    def holds(self, now: float, slot: int) -> bool:
-        """Return whether this node owns a slot. Unlike `epoch`, every thread may ask."""
-        until = self._until
-        return until is not None and now < until and slot in self._epochs
-
-    def took(self, now: float, slot: int, holder: int, epoch: int) -> None:
-        """Record what the database says about a slot. Only the current holder owns it."""
-        released = self._released.get(slot, 0) >= epoch
-        if self.is_valid(now) and holder == self.holder and not released:
-            self._epochs[slot] = epoch
-        else:
-            self._epochs.pop(slot, None)
-
-    def release(self, now: float, slot: int) -> int | None:
-        """Give a slot up because this node ends; return its epoch, or None if another node has it.
-
-        Once all writes are done, the database can set its holder to 0. Then others need not wait.
-        """
-        epoch = self.epoch(now, slot)
-        if epoch is not None:
-            self._released[slot] = epoch
-            del self._epochs[slot]
-        return epoch
-
-    def tick(self, now: float) -> Asked:
-        """Renew the lease if that is due."""
-        self.is_valid(now)
-        if now < self._next:
+    def observe(
+        self, now: float, leases: Iterable[Lease], responsive: Collection[NodeAddress]
+    ) -> list[int]:
+        """Return the holders to revoke, given fresh leases and the nodes that answer gossip."""
+        lease_s = self._lease_s
+        if now - self._observed_at > lease_s * 2 / 3:
+            self._connected_at, self._expired_at = now, {}
+        self._observed_at = now
+        expired = {
+            lease.holder.id: lease.holder.address
+            for lease in leases
+            if lease.age_s > lease_s and lease.state is not LeaseState.REVOKED
+        }
+        self._expired_at = {id: self._expired_at.get(id, now) for id in expired}
+        if now - self._connected_at < lease_s:
             return []
-        self._next = now + RENEW_S
-        for number in [n for n, each in self._ballots.items() if now - each.sent >= VALID_S]:
-            del self._ballots[number]
-        return self.ask(now, Wish.RENEW, self.holder)
-
-    def ask(self, now: float, wish: Wish, holder: int = 0) -> Asked:
-        """Ask all voters. `receive` returns the question once a majority has agreed."""
-        self._number += 1
-        question = Question(self._number, self.voters, wish, holder)
-        self._ballots[self._number] = Ballot(question, now, set())
-        return [(address, question) for address in self.voters.addresses]
-
-    def receive(self, now: float, source: NodeAddress, vote: Vote) -> Question | None:
-        """Count a vote. Return its question if a majority has just agreed to END or SETTLE.
-
-        The database may then give slots to this node, or change the voters, but only if its voters
-        have the number `n` of those in the question.
-        """
-        self.is_valid(now)
-        if vote.voters.n > self.voters.n:
-            self.voters = vote.voters
-        ballot = self._ballots.get(vote.number)
-        if ballot is None or not vote.yes or source not in ballot.question.voters.addresses:
-            return None
-        ballot.yes.add(source)
-        question = ballot.question
-        if len(ballot.yes) < question.voters.majority:
-            return None
-        del self._ballots[vote.number]
-        until = ballot.sent + VALID_S
-        if question.wish is Wish.RENEW and question.holder == self.holder and now < until:
-            self._until = max(self._until or until, until)
-            self._renewed_by = max(self._renewed_by, question.voters.n)
-        in_time = now - ballot.sent < ANSWER_S
-        # Other nodes ask the current voters for the end of this lease, so they must know it.
-        known = question.wish is Wish.SETTLE or self._renewed_by == question.voters.n
-        return question if question.wish is not Wish.RENEW and in_time and known else None
-
-
-def better(voters: Voters, running: Sequence[NodeAddress]) -> Voters | None:
-    """Return voters that survive more failures, after one change; None if there are none.
-
-    `voters` are those that agreed to SETTLE.
-    Three voters survive one failure, and five survive two.
-    """
-    present = voters.addresses
-    least = 3 if len(present) >= 3 else 1
-    size = max(min(MAX_VOTERS, len(running)) - 1 | 1, least)
-    spare = [each for each in running if each not in present]
-    lost = [each for each in present if each not in running]
-    if spare and (len(present) < size or (lost and len(present) == size)):
-        return Voters(voters.n + 1, (*present, spare[0]))
-    if len(present) > size:
-        gone = [*present, *lost[:1]][-1]
-        return Voters(voters.n + 1, tuple(each for each in present if each != gone))
-    return None
+        return [
+            id
+            for id, address in expired.items()
+            if address not in responsive or now - self._expired_at[id] > RECONNECT_LEASES * lease_s
+        ]

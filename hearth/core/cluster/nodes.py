@@ -8,8 +8,11 @@ from msgspec import Meta, Struct
 
 T = TypeVar("T")
 
-OLDEST_VERSION, NEWEST_VERSION = 1, 1
+OLDEST_VERSION, NEWEST_VERSION = 1, 2
 """The range of cluster protocol versions that this release supports."""
+
+PARTITIONED_VERSION = 2
+"""Nodes of earlier versions elect a single leader, and share only gossip with later ones."""
 
 
 class NodeAddress(NamedTuple):

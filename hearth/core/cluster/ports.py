@@ -1,49 +1,54 @@
-"""The port to the database rows that say which node owns which slot, and which nodes vote."""
+"""The ports of leadership: the database that holds the leases, and the process that leads."""
 
+from collections.abc import Collection, Mapping, Sequence, Set
 from typing import Protocol
 
-from msgspec import Struct
-
-from hearth.core.cluster.leases import Voters
+from hearth.core.cluster.leases import Generation, Lease, LeaseState, LeaseTable
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.partitions import PartitionGrant
 
 
-class Place(Struct, frozen=True):
-    """The leader of a slot."""
+class LeaseStore(Protocol):
+    """Every method is atomic. After `StorageFullError` or a subclass, its outcome is unknown."""
 
-    slot: int
-    holder: int
-    """The holder of the lease, or 0 if the slot is free."""
-    epoch: int
-    owner: NodeAddress | None = None
-    """The node of the last holder."""
-
-
-class Places(Protocol):
-    """The rows.
-
-    Every method can raise `DatabaseUnavailableError`, and then the outcome is not known.
-    """
-
-    async def read(self) -> tuple[Voters, list[Place]]:
-        """Return the voters and all slots."""
+    async def register(
+        self, name: str, address: NodeAddress, generation: Generation
+    ) -> Lease | None:
+        """Create a lease. Return None if `initial_state` or an exclusive writer forbids it."""
         ...
 
-    async def take(self, place: Place, holder: int, owner: NodeAddress, voters: int) -> bool:
-        """Give a slot to `holder` with the next epoch; return False if another node was faster.
-
-        A majority of the voters with the number `voters` has confirmed that the lease of the
-        previous holder is over.
-        """
+    async def renew(self, holder_id: int, state: LeaseState) -> LeaseTable:
+        """Renew a lease, unless it is missing or revoked, and return the table."""
         ...
 
-    async def release(self, slot: int, epoch: int) -> None:
-        """Free a slot after the last write of its leader."""
+    async def revoke(self, holder_id: int, min_age_s: float) -> bool:
+        """Fence a leader in SQL. Return False if it has renewed its lease or is fenced already."""
         ...
 
-    async def change(self, voters: Voters) -> bool:
-        """Replace the voters; return False if another node was faster.
+    async def remove(self, holder_id: int) -> None:
+        """Delete a revoked lease and free its partitions. Fence the message log first."""
+        ...
 
-        A majority of the current ones has agreed to `Wish.SETTLE`.
-        """
+    async def take(self, holder_id: int, partitions: Collection[int]) -> None:
+        """Assign those partitions that are still free, each with its next epoch."""
+        ...
+
+    async def release(self, holder_id: int, epochs: Mapping[int, int]) -> None:
+        """Free closed partitions. `epochs` keeps a retry from freeing a later grant."""
+        ...
+
+
+class PartitionHost(Protocol):
+    """The part of a leader that serves partitions."""
+
+    async def fence(self, holder_id: int) -> None:
+        """Keep another leader from acknowledging messages. Raises `StorageUnavailableError`."""
+        ...
+
+    async def open(self, grants: Sequence[PartitionGrant]) -> None:
+        """Recover partitions and start serving them, waiting out any storage outage."""
+        ...
+
+    async def close(self, partitions: Set[int]) -> None:
+        """Stop serving partitions, and store and publish their last changes."""
         ...

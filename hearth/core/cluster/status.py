@@ -1,6 +1,6 @@
 """The cluster status that a node reports to `hearth cluster`."""
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 STATUS_SOCKET = "cluster.sock"
 """The socket in the data directory that serves a node's `ClusterStatus` as JSON."""
@@ -13,13 +13,21 @@ class NodeLoad(Struct, frozen=True):
     region: str | None
     sessions: int
     lag_s: float | None
-    """The slowest worker's round-trip time to the leader. None if a worker has no leader."""
-    copy_lag_s: float | None
-    """Replication lag of the node's message log. None if it has no replica."""
+    """The slowest worker's round-trip time to a leader. None if a worker cannot serve."""
+    copy_lag_s: float | None = None
+    """Always None. Scripts may still expect the key."""
     counters: bool = False
-    """Whether the node keeps counters in Valkey."""
+    """Whether the node uses Valkey."""
     rules: tuple[str, str] | None = None
-    """Checksums of the node's settings for previews and for notifications, if it does jobs."""
+    """Checksums of the node's settings for previews and for notifications, if it leads."""
+    leader_cpu: float = 0.0
+    """The cores that the leader process has used lately. It is saturated near 1."""
+    writes_per_s: float = 0.0
+    """The leader's recent rate of messages, edits, deletions and reactions."""
+    messages: int = 0
+    """The messages that the leader has created since it started."""
+    in_voice: int = 0
+    """The users in the calls of the leader's guilds and DMs."""
 
 
 class NodeStatus(Struct, frozen=True):
@@ -27,12 +35,12 @@ class NodeStatus(Struct, frozen=True):
 
     name: str
     address: str
-    votes: bool
-    """Whether this node votes in leader elections."""
+    has_lease: bool = field(name="votes")
     able: bool = True
-    """Whether this node could be the leader now."""
+    """Whether this node is a healthy leader, which could take more partitions."""
     work: NodeLoad | None = None
     """None if the node is unreachable."""
+    partitions: int = 0
 
 
 class ClusterStatus(Struct, frozen=True):
@@ -42,19 +50,21 @@ class ClusterStatus(Struct, frozen=True):
     address: str
     nodes: list[NodeStatus]
     """All running nodes, including this one."""
-    lost_voters: list[str]
-    """Addresses of the voters that are down."""
+    lost_leaders: list[str] = field(name="lost_voters")
+    """Addresses of the nodes that have a lease, but don't answer gossip."""
     owner: str | None
-    """The address of the leader, or None."""
+    """The address of the coordinator, or None."""
     epoch: int
-    """Number of leader elections so far."""
+    """Number of coordinators so far."""
     since: int
-    """When the leader was elected, in Unix seconds."""
+    """When the coordinator took over, in Unix seconds."""
     ahead_s: float
     """The difference between the node's clock and that of the database."""
     database: str
     """Why the database does not respond, or an empty string."""
     copy: str = ""
-    """Why the replica of the messages on this node is not current, or an empty string."""
+    """Always empty. Scripts may still expect the key."""
     fault: str = ""
-    """Why this node cannot be the leader, or an empty string."""
+    """Why this node cannot lead, or an empty string."""
+    leaderless: int = 0
+    """The number of partitions that no running node leads."""

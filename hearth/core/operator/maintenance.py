@@ -8,6 +8,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.backups.manifest import BackupCounts
 from hearth.core.backups.retention import BackupRecord
 from hearth.core.backups.takeover import TakeoverReason
+from hearth.core.cluster.status import NodeLoad
 from hearth.core.voice.ports import MediaHealth
 from hearth.core.wire_names import wire_name
 
@@ -196,6 +197,15 @@ class RecoveryState(Struct, kw_only=True):
     last: RecoveryResult | None = None
 
 
+class NodeSummary(Struct):
+    """A running node of a cluster. `load` is None if it doesn't respond."""
+
+    name: str
+    coordinator: bool
+    partitions: int
+    load: NodeLoad | None
+
+
 class MaintenanceState(Struct, kw_only=True):
     """The state of the running server. `waiting` lists the settings that need a restart."""
 
@@ -207,3 +217,4 @@ class MaintenanceState(Struct, kw_only=True):
     updates: UpdatesState
     recovery: RecoveryState
     voice_processes: list[MediaHealth]
+    nodes: list[NodeSummary] = []

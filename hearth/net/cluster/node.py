@@ -1,4 +1,4 @@
-"""The UDP transport for the gossip and lease state machines."""
+"""The UDP transport for the gossip state machine."""
 
 import asyncio
 import logging
@@ -12,7 +12,6 @@ from typing import cast
 import msgspec
 
 from hearth.core.cluster.gossip import Gossip
-from hearth.core.cluster.leases import Lease, Question, Vote, Voter, Voters, Wish
 from hearth.core.cluster.nodes import GossipPacket, Node, NodeAddress, NodeReport
 from hearth.net.cluster.encryption import (
     ClockSkewError,
@@ -23,11 +22,8 @@ from hearth.net.cluster.encryption import (
 
 logger = logging.getLogger(__name__)
 
-ClusterDatagram = GossipPacket | Question | Vote
-"""The content of a datagram."""
-
 _encode = msgspec.msgpack.encode
-_decoder = msgspec.msgpack.Decoder(ClusterDatagram)
+_decoder = msgspec.msgpack.Decoder(GossipPacket)
 
 WARNING_INTERVAL_S = 60.0
 """Interval between clock skew warnings."""
@@ -82,10 +78,8 @@ class LocalNode(asyncio.DatagramProtocol):
         self._encryptor = DatagramEncryptor(key, secrets.token_bytes(16))
         self._decryptor = DatagramDecryptor(key)
         self._on_report, self._on_evicted = on_report, on_evicted
-        self.on_quorum: Callable[[Question], None] = lambda question: None
-        """Called once a majority has agreed to a question that `request_vote` sent."""
-        self._voter: Voter | None = None
-        self.lease: Lease | None = None
+        self.received_at = now()
+        """When the last packet arrived from any peer."""
         self.gossip: Gossip | None = None
         self._transport: asyncio.DatagramTransport | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -109,24 +103,12 @@ class LocalNode(asyncio.DatagramProtocol):
         self._joined = loop.create_future()
         me = Node(new_node_id(), self._name, address)
         self.gossip = Gossip(me, seeds, now(), random.SystemRandom(), self._on_report)
-        self._voter = Voter(address, now())
         self._tick()
         try:
             await self._joined
         except BaseException:
             self.close()
             raise
-
-    def start_lease(self, voters: Voters) -> Lease:
-        """Start acquiring a lease, and return it."""
-        self.lease = Lease(voters, now(), lambda: secrets.randbits(62))
-        self._tick()
-        return self.lease
-
-    def request_vote(self, motion: Wish, holder: int = 0) -> None:
-        """Ask the voters. `on_quorum` gets the question if a majority agrees."""
-        assert self.lease is not None
-        self._send(self.lease.ask(now(), motion, holder))
 
     def leave(self) -> None:
         """Notify peers of a graceful exit, and close the socket."""
@@ -150,9 +132,6 @@ class LocalNode(asyncio.DatagramProtocol):
             self._timer.cancel()
         self._send(self.gossip.tick(now()))
         due = self.gossip.wake_at
-        if self.lease is not None:
-            self._send(self.lease.tick(now()))
-            due = min(due, self.lease.wake_at)
         self._check_membership()
         loop = asyncio.get_running_loop()
         self._timer = loop.call_later(max(0.0, due - now()), self._tick)
@@ -174,7 +153,7 @@ class LocalNode(asyncio.DatagramProtocol):
 
     # Datagrams
 
-    def _send(self, contents: Iterable[tuple[NodeAddress, ClusterDatagram]]) -> None:
+    def _send(self, contents: Iterable[tuple[NodeAddress, GossipPacket]]) -> None:
         for target, content in contents:
             if self.gossip is not None and target == self.gossip.me.address:
                 asyncio.get_running_loop().call_soon(self._receive, target, content)
@@ -201,16 +180,9 @@ class LocalNode(asyncio.DatagramProtocol):
         except msgspec.DecodeError as error:
             logger.debug("datagram not understood node=%s reason=%s", addr[0], error)
 
-    def _receive(self, source: NodeAddress, content: ClusterDatagram) -> None:
+    def _receive(self, source: NodeAddress, content: GossipPacket) -> None:
         if self.gossip is None or self._transport is None:
             return
-        if isinstance(content, GossipPacket):
-            self._send(self.gossip.receive(now(), source, content))
-            self._check_membership()
-        elif isinstance(content, Question):
-            if self.gossip.joined and self._voter is not None:
-                self._send([(source, self._voter.answer(now(), content))])
-        elif self.lease is not None:
-            question = self.lease.receive(now(), source, content)
-            if question is not None:
-                self.on_quorum(question)
+        self.received_at = now()
+        self._send(self.gossip.receive(now(), source, content))
+        self._check_membership()

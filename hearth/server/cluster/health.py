@@ -1,117 +1,70 @@
-"""Monitors whether this cluster node can serve users. If not, another node takes over."""
+"""Monitors whether this node can lead. If it can't, the other nodes take over."""
 
 import asyncio
 import logging
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from hearth.core.cluster.health import AWAY_S, LOOK_S, OUTDATED, Fault, Health
-from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.net.cluster.election import Ownership
-from hearth.net.cluster.node import LocalNode, now
+from hearth.core.cluster.health import OUTDATED, REMOTE_GRACE_S, Fault, Health
+from hearth.core.cluster.leases import LEASE_S
+from hearth.net.cluster.node import now
 from hearth.store.free_space import free_bytes
 from hearth.store.sql.migrate import load_migrations
-from hearth.store.sql.postgres_slots import PostgresSlotStore
-
-if TYPE_CHECKING:
-    from hearth.store.cassandra.following import Follower
-    from hearth.store.messages.log import LmdbLog
+from hearth.store.sql.postgres_cluster import PostgresClusterStore
 
 logger = logging.getLogger(__name__)
 
 FREE_SPACE_FACTOR = 1.25
-"""Free space needed to take over, relative to the reserve.
+"""Free space needed to become a leader, relative to the reserve. The margin prevents flapping."""
 
-The leader needs only the reserve itself, so leadership doesn't flap between two nodes that are low
-on space.
-"""
-
-DATABASE_TIMEOUT_S = 3.0
-"""A node is unhealthy after the database has been unresponsive for this many seconds."""
-
-VERSION_POLL_INTERVAL_S = 1.0
-"""How often the database is checked for newer migrations."""
+DATABASE_FAULT = Fault("PostgreSQL does not answer", REMOTE_GRACE_S)
 
 
 class HealthMonitor:
-    """This node's health. Create it on the main event loop."""
+    """Create it on the main event loop, and check it from the cluster thread."""
 
-    def __init__(self, data: Path, reserve_bytes: int, *, is_candidate: bool) -> None:
-        self.is_candidate = is_candidate
-        """Whether this node has the role `jobs`, and is not stopping."""
+    def __init__(self, data: Path, reserve_bytes: int) -> None:
         self._data, self._reserve_bytes = data, reserve_bytes
-        self._server_loop = asyncio.get_running_loop()
+        self._main_loop = asyncio.get_running_loop()
         self._health = Health(now())
         self._ping_pending = False
-        self.log: LmdbLog | None = None
-        """The messages, once this node serves."""
-        self.follower: Follower | None = None
-        """The replica of the messages while another node serves."""
+        self.find_engine_fault: Callable[[], Fault | None] = lambda: None
+        """Checks the engines that only a leader connects to."""
+        self.should_step_down = False
         self.newer_migrations: list[str] = []
         """The migrations that the database has, and this version lacks."""
         self._known_migrations = {migration.name for migration in load_migrations()}
 
     @property
     def reason(self) -> str:
-        """Return why this node cannot serve users, or an empty string."""
+        """Why this node cannot lead, or an empty string."""
         fault = self._health.fault
         return "" if fault is None else fault.reason
 
-    async def compare_version(self, store: PostgresSlotStore) -> None:
-        """Set `newer_migrations`. Raises `DatabaseUnavailableError`."""
-        before, self.newer_migrations = (
-            self.newer_migrations,
-            await store.newer_migrations(self._known_migrations),
-        )
-        if self.newer_migrations and not before:
+    async def compare_version(self, store: PostgresClusterStore) -> None:
+        """Update `newer_migrations`. Raises `DatabaseUnavailableError`."""
+        newer = await store.newer_migrations(self._known_migrations)
+        if newer and not self.newer_migrations:
             logger.warning("this node cannot take over; update it reason=%s", OUTDATED.reason)
+        self.newer_migrations = newer
 
-    async def poll_version(self, store: PostgresSlotStore) -> None:
-        """Keep `newer_migrations` current until canceled."""
-        while True:
-            await asyncio.sleep(VERSION_POLL_INTERVAL_S)
-            with suppress(DatabaseUnavailableError):
-                await self.compare_version(store)
-
-    async def run(self, node: LocalNode, election: Ownership, slot: int) -> str:
-        """Wait until this node is the leader but should step down, and return why.
-
-        Runs on the cluster event loop, which keeps going if the main loop hangs.
-        """
-        gossip = node.gossip
-        assert gossip is not None
-        while True:
-            if not self._ping_pending:
-                self._ping_pending = True
-                with suppress(RuntimeError):  # The server has just stopped.
-                    self._server_loop.call_soon_threadsafe(self._on_ping)
-            await asyncio.sleep(LOOK_S)
-            should_step_down = self._health.look(
-                now(), self._find_fault(election), gossip.has_standby
-            )
-            gossip.set_eligible(self.is_candidate and self._health.fault is None)
-            if should_step_down and election.epoch(slot) is not None:
-                return self.reason
+    def check(self, database_silent_s: float, *, is_leader: bool, has_healthy_peer: bool) -> None:
+        """Update `reason` and `should_step_down`. Call this every `CHECK_INTERVAL_S`."""
+        if database_silent_s > LEASE_S:
+            fault = DATABASE_FAULT
+        elif self.newer_migrations:
+            fault = OUTDATED
+        elif free_bytes(self._data) < self._reserve_bytes * (1 if is_leader else FREE_SPACE_FACTOR):
+            fault = Fault("disk full")
+        else:
+            fault = self.find_engine_fault()
+        self.should_step_down = self._health.check(now(), fault, has_healthy_peer)
+        if not self._ping_pending:
+            self._ping_pending = True
+            with suppress(RuntimeError):  # The main loop has just stopped.
+                self._main_loop.call_soon_threadsafe(self._on_ping)
 
     def _on_ping(self) -> None:
         self._ping_pending = False
-        self._health.answered()
-
-    def _find_fault(self, election: Ownership) -> Fault | None:
-        """Return what keeps this node from serving users at the moment."""
-        log, follower = self.log, self.follower
-        if self.newer_migrations:
-            return OUTDATED
-        if log is not None:
-            if reason := log.rejection_reason():
-                return Fault(reason)
-            if log.is_upstream_unavailable():
-                return Fault("Cassandra does not answer", AWAY_S)
-        elif free_bytes(self._data) < FREE_SPACE_FACTOR * self._reserve_bytes:
-            return Fault("disk full")
-        if follower is not None and follower.fault is not None:
-            return Fault(follower.fault, AWAY_S)
-        if election.silent_s > DATABASE_TIMEOUT_S:
-            return Fault("PostgreSQL does not answer", AWAY_S)
-        return None
+        self._health.record_progress()

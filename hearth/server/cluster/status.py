@@ -1,71 +1,68 @@
-"""Reports a node's view of the cluster to `hearth cluster`."""
+"""Reports a node's view of the cluster to `hearth cluster` and the console."""
 
 import asyncio
-import time
+from collections import Counter
 from collections.abc import Callable, Coroutine
 from typing import Any
 
 import msgspec
 
+from hearth.core.cluster.leases import LeaseState
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PARTITIONS
 from hearth.core.cluster.status import ClusterStatus, NodeLoad, NodeStatus
 from hearth.core.ports.errors import DatabaseUnavailableError
-from hearth.net.cluster.election import Owner
-from hearth.net.cluster.node import LocalNode
 from hearth.net.cluster.services import NodeServices
-from hearth.server.cluster.health import HealthMonitor
-from hearth.store.sql.postgres_slots import PostgresSlotStore
+from hearth.server.cluster.join import measure_clock_skew
+from hearth.server.cluster.membership import Membership
 
 LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 2.0
 """The service that reports a node's `NodeLoad`, and its timeout."""
 
 
-async def collect_status(
-    node: LocalNode,
-    leader: Owner | None,
-    store: PostgresSlotStore,
-    services: NodeServices,
-    health: HealthMonitor,
-) -> ClusterStatus:
+async def collect_status(membership: Membership, services: NodeServices) -> ClusterStatus:
     """Return the state of the cluster, after asking all nodes and the database."""
-    assert node.gossip is not None
-    assert node.lease is not None
-    voters, eligible = node.lease.voters.addresses, node.gossip.eligible_addresses
-    running = sorted(node.gossip.running, key=lambda peer: peer.name)
+    gossip, store = membership.gossip, membership.store
+    running = sorted(gossip.running, key=lambda peer: peer.name)
     loads = await asyncio.gather(*(_fetch_load(services, peer.address) for peer in running))
+    since, ahead_s, database = 0, 0.0, ""
+    try:
+        since = await store.leases.coordinator_since()
+        ahead_s = await measure_clock_skew(store)
+    except DatabaseUnavailableError as error:
+        database = str(error)
+    table, addresses = membership.leadership.table, {peer.address for peer in running}
+    leaders = {
+        id: lease.holder.address
+        for id, lease in table.leases.items()
+        if lease.state is not LeaseState.REVOKED
+    }
+    partitions = Counter(leaders.get(id) for id in table.assignment.holders)
+    coordinator = leaders.get(table.assignment.holders[COORDINATOR_PARTITION])
+    eligible = gossip.eligible_addresses
     nodes = [
         NodeStatus(
             peer.name,
             _format_address(peer.address),
-            peer.address in voters,
-            peer.address in eligible,
-            load,
+            has_lease=peer.address in leaders.values(),
+            able=peer.address in eligible,
+            work=load,
+            partitions=partitions[peer.address],
         )
         for peer, load in zip(running, loads, strict=True)
     ]
-    addresses = {peer.address for peer in running}
-    leader_address = None if leader is None else leader.address
-    since, ahead_s, database = 0, 0.0, ""
-    try:
-        since = 0 if leader is None else await store.taken_at(leader.slot)
-        ahead_s = await measure_clock_skew(store)
-    except DatabaseUnavailableError as error:
-        database = str(error)
-    follower = health.follower
     return ClusterStatus(
-        node.gossip.me.name,
-        _format_address(node.address),
+        gossip.me.name,
+        _format_address(gossip.me.address),
         nodes,
-        [_format_address(voter) for voter in voters if voter not in addresses],
-        _format_address(leader_address)
-        if leader_address is not None and leader_address in addresses
-        else None,
-        0 if leader is None else leader.epoch,
-        since,
-        round(ahead_s, 1),
-        database,
-        "" if follower is None else follower.fault or "",
-        health.reason,
+        lost_leaders=[_format_address(at) for at in leaders.values() if at not in addresses],
+        owner=_format_address(coordinator) if coordinator and coordinator in addresses else None,
+        epoch=table.assignment.epochs[COORDINATOR_PARTITION],
+        since=since,
+        ahead_s=round(ahead_s, 1),
+        database=database,
+        fault=membership.health.reason,
+        leaderless=PARTITIONS - sum(node.partitions for node in nodes),
     )
 
 
@@ -100,10 +97,3 @@ def _format_address(address: NodeAddress) -> str:
     """Format an address as it appears in the settings."""
     host = f"[{address.host}]" if ":" in address.host else address.host
     return f"{host}:{address.port}"
-
-
-async def measure_clock_skew(store: PostgresSlotStore) -> float:
-    """Return how far this machine's clock is ahead of the database's, in seconds."""
-    started_at = time.time()
-    database_time = await store.wall()
-    return (started_at + time.time()) / 2 - database_time  # Account for the round trip.

@@ -1,6 +1,6 @@
-"""The cluster's certificate for `names`: the leader orders it, and every node serves it.
+"""The cluster's certificate for `names`: the coordinator orders it, and every node serves it.
 
-The CA may contact any node, so the leader distributes each challenge to all of them. The
+The CA may contact any node, so the coordinator distributes each challenge to all of them. The
 certificate and key are stored in the database, encrypted with the cluster key. Each node copies
 them to disk for its workers.
 """
@@ -17,7 +17,7 @@ from msgspec import Struct
 from hearth.config import Config
 from hearth.config.derived import ISSUED_CERT_FILE
 from hearth.core.cluster.nodes import NodeAddress
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.proxies import TrustedProxies
 from hearth.net.rest.app import http_logger
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
@@ -36,17 +36,19 @@ NAME = "certificate"
 """The name of both the inter-node service and the database note."""
 
 SHARED_FILES = ISSUED_CERT_FILE, ACCOUNT_KEY_FILE, FAILURE_FILE
-"""The files that all nodes share. The last one preserves the backoff across leader changes."""
+"""The files that all nodes share. The last one preserves the backoff across failovers."""
 
 POLL_INTERVAL_S = 60.0
-"""How often a node polls for new files, in case it missed the leader's notification."""
+"""How often a node polls for new files, in case it missed the coordinator's notification."""
+
+RETRY_DELAY_S = 5.0
 
 WORKER_START_TIMEOUT_S, RESPONSE_TIMEOUT_S = 10.0, 15.0
 """Timeouts for a starting node's workers to open their ports, and for a node to respond."""
 
 
 class TlsSyncRequest(Struct):
-    """The leader's request: which challenge to serve, if any, and whether to fetch files."""
+    """The coordinator's request: which challenge to serve, if any, and whether to fetch files."""
 
     challenge: AcmeChallenge | None = None
     fetch: bool = False
@@ -61,6 +63,7 @@ class NodeTls:
         self._challenges = ChallengeResponder(self._data)
         self._expiry: asyncio.TimerHandle | None = None
         self._tasks, self._fetch_lock = BackgroundTasks(), asyncio.Lock()
+        self._is_coordinator = False
         self._shared: dict[str, bytes] = {}
         """The files that the database has, as far as this node knows."""
         limits = config.http
@@ -84,19 +87,18 @@ class NodeTls:
         for address in self._config.tls.redirect:
             await self.ports.open(address)
 
-    async def on_elected(self) -> None:
-        """Get the last files of the previous leader. Raises `StorageOpenError`."""
-        try:
-            await self._fetch()
-        except (DatabaseUnavailableError, OSError) as error:
-            raise StorageOpenError(f"This node cannot get the certificate: {error}") from error
+    async def take_over(self) -> None:
+        """Get the previous coordinator's last files. Without them, an order would be repeated."""
+        while not await self._try_fetch():  # noqa: ASYNC110
+            await asyncio.sleep(RETRY_DELAY_S)
+        self._is_coordinator = True
 
     async def close(self) -> None:
         """Close the ports."""
         await self.ports.close()
         await self._tasks.close()
 
-    # Leader only
+    # Coordinator only
 
     @asynccontextmanager
     async def published(self, challenge: AcmeChallenge) -> AsyncGenerator[None]:
@@ -137,7 +139,7 @@ class NodeTls:
             except OSError:
                 logger.warning("certificate sync failed node=%s", address.host)
 
-        await asyncio.gather(*map(send, await self._agent.peer_addresses()))
+        await asyncio.gather(*(send(peer.address) for peer in self._agent.discovery.view.peers))
 
     # Every node
 
@@ -155,7 +157,7 @@ class NodeTls:
         with suppress(TimeoutError):
             await asyncio.wait_for(self._agent.wait_until_serving(), WORKER_START_TIMEOUT_S)
         self._challenges.publish(challenge)
-        # The leader may exit before it withdraws the challenge.
+        # The coordinator may exit before it withdraws the challenge.
         if self._expiry is not None:
             self._expiry.cancel()
         self._expiry = asyncio.get_running_loop().call_later(
@@ -167,18 +169,20 @@ class NodeTls:
             await asyncio.sleep(POLL_INTERVAL_S)
             await self._try_fetch()
 
-    async def _try_fetch(self) -> None:
-        """Download the files, unless this node is the leader and already has the newest."""
+    async def _try_fetch(self) -> bool:
+        """Download the files, unless this node is their source. Return False on failure."""
         try:
-            if self._agent.leadership is None:
+            if not self._is_coordinator:
                 await self._fetch()
         except (DatabaseUnavailableError, OSError) as error:
             logger.warning("certificate not fetched reason=%s", error)
+            return False
+        return True
 
     async def _fetch(self) -> None:
         async with self._fetch_lock:
             sealed = await self._agent.read_note(NAME)
-            # Without a note, or after a change of the key, the leader shares its own files.
+            # Without a note, or after a change of the key, the coordinator shares its own files.
             if sealed and (plaintext := self._agent.key.unseal(sealed)) is not None:
                 self._shared = msgspec.msgpack.decode(plaintext, type=dict[str, bytes])
                 await asyncio.to_thread(self._store, self._shared)

@@ -8,12 +8,14 @@ from importlib import import_module
 import msgspec
 from msgspec import Struct
 
+from hearth.core.cluster.status import ClusterStatus
 from hearth.core.notifications.email.templates import render_email, truncate_line
 from hearth.core.operator.maintenance import (
     BackupsState,
     CertificateState,
     MaintenanceState,
     MaintenanceTask,
+    NodeSummary,
     RecoveryForm,
     StatisticsSample,
     TaskFinding,
@@ -48,14 +50,19 @@ class MaintenanceService:
     """Implements the `Maintenance` port, and starts the statistics and update jobs."""
 
     def __init__(
-        self, live: LiveSettings, runtime: Runtime, report: Callable[[], Awaitable[str]]
+        self,
+        live: LiveSettings,
+        runtime: Runtime,
+        report: Callable[[], Awaitable[str]],
+        cluster_status: Callable[[], Awaitable[ClusterStatus]] | None = None,
     ) -> None:
+        self._cluster_status = cluster_status
         self._live, self._runtime = live, runtime
         self.https: HttpsManager | None = None
         """Set once the server listens."""
         self._started_at = timestamp(runtime.wall_ms())
         self._collector, self._releases = (
-            StatisticsCollector(runtime, report),
+            StatisticsCollector(runtime, report, cluster_status),
             UpdateChecker(live, runtime),
         )
         self._recovery = RecoveryManager(live, runtime)
@@ -78,6 +85,7 @@ class MaintenanceService:
             updates=await self._releases.state(),
             recovery=await self._recovery.state(),
             voice_processes=list(self._runtime.voice.health()),
+            nodes=await self._summarize_nodes(),
         )
 
     async def statistics(
@@ -111,6 +119,15 @@ class MaintenanceService:
         age = await asyncio.to_thread(import_module, "hearth.store.backups.age")
         private_key = age.generate_private_key()
         return private_key, age.derive_public_key(private_key)
+
+    async def _summarize_nodes(self) -> list[NodeSummary]:
+        if self._cluster_status is None:
+            return []
+        status = await self._cluster_status()
+        return [
+            NodeSummary(node.name, node.address == status.owner, node.partitions, node.work)
+            for node in status.nodes
+        ]
 
     def _certificate_state(self) -> CertificateState:
         tls, https = self._live.config.tls, self.https

@@ -8,6 +8,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
+from hearth.core.cluster.status import ClusterStatus
 from hearth.core.errors import ApiError
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operator.maintenance import StatisticsSample
@@ -45,7 +46,14 @@ class CounterReading(NamedTuple):
 class StatisticsCollector:
     """Collects statistics. `report` returns the metrics of all workers."""
 
-    def __init__(self, runtime: Runtime, report: Callable[[], Awaitable[str]]) -> None:
+    def __init__(
+        self,
+        runtime: Runtime,
+        report: Callable[[], Awaitable[str]],
+        cluster_status: Callable[[], Awaitable[ClusterStatus]] | None = None,
+    ) -> None:
+        self._cluster_status = cluster_status
+        self._messages_by_node: dict[str, int] = {}
         self._runtime, self._report = runtime, report
         self._history = StatisticsHistory()
         self._loaded = False
@@ -109,6 +117,20 @@ class StatisticsCollector:
             if entry.kind is EntryKind.CREATE and error is None:
                 self._messages += 1
 
+    async def _poll_other_leaders(self) -> int:
+        """Count their new messages, and return how many users are in their calls."""
+        if self._cluster_status is None:
+            return 0
+        status, in_voice = await self._cluster_status(), 0
+        for node in status.nodes:
+            if node.work is not None and node.name != status.name:
+                total = node.work.messages
+                before = self._messages_by_node.get(node.name, total)
+                self._messages += total - before if total >= before else total  # It has restarted.
+                self._messages_by_node[node.name] = total
+                in_voice += node.work.in_voice
+        return in_voice
+
     async def _measure(self, *, keep: bool) -> StatisticsSample | None:
         """Return the statistics for a minute, or None if a worker does not respond.
 
@@ -118,6 +140,7 @@ class StatisticsCollector:
         try:
             async with asyncio.timeout(METRICS_TIMEOUT_S):
                 text = await self._report()
+                in_voice = count_in_voice(runtime) + await self._poll_other_leaders()
                 free = 0 if data is None else await asyncio.to_thread(free_bytes, data)
         except (TimeoutError, OSError):
             return None
@@ -129,13 +152,12 @@ class StatisticsCollector:
         if keep:
             self._totals.append(totals)
         seconds = max(totals.now - since.now, 1.0)
-        online, in_voice = _count_users(runtime)
         media = (
             health.resident_bytes for health in runtime.voice.health() if health.process.isdecimal()
         )
         lag_s = metrics["loop_lag_minute_seconds" if keep else "loop_lag_seconds"]
         return StatisticsSample(
-            online=online,
+            online=runtime.presence.count_people(),
             messages=round((totals.messages - since.messages) * MINUTE_S / max(seconds, MINUTE_S)),
             in_voice=in_voice,
             # The sum falls when a worker is replaced.
@@ -146,10 +168,10 @@ class StatisticsCollector:
         )
 
 
-def _count_users(runtime: Runtime) -> tuple[int, int]:
-    """Return the number of users who are connected to any worker, and of those in voice."""
+def count_in_voice(runtime: Runtime) -> int:
+    """Return the number of users in the calls of this leader's guilds and DMs."""
     in_voice = 0
     for aggregate in runtime.aggregates.values():
         if aggregate.snapshot is not None:
             in_voice += len(aggregate.snapshot.voice_states)
-    return runtime.presence.count_people(), in_voice
+    return in_voice

@@ -39,6 +39,10 @@ class CommitInDoubtError(Exception):
         """The return value of the transaction's function."""
 
 
+class DeadlockError(DatabaseUnavailableError):
+    """The engine rolled a transaction back to let another process's transaction finish."""
+
+
 class SqlConnection(Protocol):
     """A connection to an engine, for one thread at a time. `?` marks parameters in statements."""
 
@@ -197,6 +201,8 @@ READS_PER_TASK = 16
 MAX_SHORT_READ_STREAK = 4
 """Maximum batches of short reads that may overtake a waiting long one."""
 
+MAX_DEADLOCK_RETRIES = 3
+
 _IN_DOUBT_POLL_INTERVAL_S = 0.25
 
 
@@ -262,12 +268,11 @@ class Database:
     async def write(self, fn: Callable[[SqlConnection], T]) -> T:
         """Return the result of `fn` once its transaction is durable. Writes run in order.
 
-        A canceled caller does not learn whether the transaction succeeded.
+        A canceled caller does not learn whether the transaction succeeded. After a deadlock with
+        another leader, `fn` runs again.
         """
         try:
-            return await asyncio.wrap_future(
-                self._writer.submit(self._run, self._write_pool, fn, TransactionMode.WRITE)
-            )
+            return await asyncio.wrap_future(self._writer.submit(self._run_write, fn))
         except CommitInDoubtError as doubt:
             if await self._was_committed(doubt.n):
                 return doubt.result
@@ -425,6 +430,13 @@ class Database:
                 await asyncio.sleep(_IN_DOUBT_POLL_INTERVAL_S)
             except RuntimeError:  # The executor has shut down.
                 return False
+
+    def _run_write(self, fn: Callable[[SqlConnection], T]) -> T:
+        # Retrying in the writer thread keeps later writes from overtaking this one.
+        for _ in range(MAX_DEADLOCK_RETRIES):
+            with suppress(DeadlockError):
+                return self._run(self._write_pool, fn, TransactionMode.WRITE)
+        return self._run(self._write_pool, fn, TransactionMode.WRITE)
 
     def _run(
         self,

@@ -23,7 +23,7 @@ from hearth.core.ports.errors import (
     StorageUnreachableError,
 )
 from hearth.core.retry import FailureKind
-from hearth.store.sql.database import CommitInDoubtError, Row, Value
+from hearth.store.sql.database import CommitInDoubtError, DeadlockError, Row, Value
 from hearth.store.sql.migrate import Migration, load_migrations, migrate, rebuild_schema
 from hearth.store.sql.postgres_claim import DatabaseClaim, FencingToken
 from hearth.store.sql.postgres_connection import (
@@ -41,6 +41,9 @@ from hearth.store.sql.postgres_copy import (
     replace_nul,
 )
 from hearth.store.sql.postgres_errors import classify
+
+_BEGIN_WRITE = "BEGIN ISOLATION LEVEL READ COMMITTED"
+"""Overrides a stricter default, under which concurrent leaders would abort each other."""
 
 _FETCH_SIZE = 500
 """Rows decoded per fetch. Decoding blocks the event loop."""
@@ -98,10 +101,14 @@ class PostgresConnection:
         if not write:
             self._run("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", prepare=False)
         elif self._claim is None:
-            self._run("BEGIN", prepare=False)
+            self._run(_BEGIN_WRITE, prepare=False)
         else:
             self._n, statement = self._claim.next_transaction()
-            result = self._run(f"BEGIN; {statement}", prepare=False)
+            try:
+                result = self._run(f"{_BEGIN_WRITE}; {statement}", prepare=False)
+            except psycopg.Error:
+                self.rollback()
+                raise
             result.nextset()
             if result.rowcount == 0:
                 self.rollback()
@@ -316,7 +323,9 @@ class PostgresEngine:
             return error
         verb = "does not answer" if failure is FailureKind.TEMPORARY else "refuses a request"
         text = f"{describe_database(self._write_params)} {verb}: {describe_error(error)}."
-        return DatabaseUnavailableError(text[0].upper() + text[1:], RETRY_AFTER_S, failure)
+        is_deadlock = isinstance(error, errors.DeadlockDetected)
+        kind = DeadlockError if is_deadlock else DatabaseUnavailableError
+        return kind(text[0].upper() + text[1:], RETRY_AFTER_S, failure)
 
 
 @lru_cache(4096)

@@ -7,6 +7,7 @@ from typing import Any
 import psycopg
 from msgspec import Struct
 
+from hearth.core.cluster.leases import LEASE_S, LeaseState
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.sql.postgres_connection import RawConnection, describe_database, shares_sessions
 
@@ -14,21 +15,16 @@ MIN_VERSION = 15
 """The oldest supported PostgreSQL version."""
 
 ADVISORY_LOCK = 0x4865_6172_7468_0001
-"""The server's advisory lock, released when its write connection closes."""
+"""Held by each write connection: shared among a cluster's leaders, and otherwise exclusive."""
 
-_HOLDS_LOCK = f"""l.locktype = 'advisory' AND l.granted AND l.database =
-    (SELECT oid FROM pg_database WHERE datname = current_database())
-    AND l.classid::bigint = {ADVISORY_LOCK >> 32}
-    AND l.objid::bigint = {ADVISORY_LOCK & 0xFFFF_FFFF}"""  # noqa: S608
-
-TERMINATE_HOLDER_SQL = f"SELECT pg_terminate_backend(l.pid) FROM pg_locks l WHERE {_HOLDS_LOCK}"  # noqa: S608
-"""Terminates the lock holder's connection and transaction."""
+LEASE_AGE_SQL = "abs(extract(epoch FROM clock_timestamp() - renewed_at))"
+"""Seconds since a lease was renewed. Setting the clock back must not extend a dead one."""
 
 SESSIONS_NOTE = "sessions"
 """The note in which a cluster leader hands its sessions over to the next leader."""
 
-_LOCK_TIMEOUT_S = 3.0
-"""How long to wait for a stopping server to release the lock."""
+_LOCK_TIMEOUT_S = LEASE_S
+"""How long to wait for a stopping server to release the lock, or for its lease to expire."""
 
 _SERVER_INFO_SQL = """
 SELECT current_setting('server_version_num')::int, current_setting('server_version'),
@@ -69,27 +65,32 @@ def find_database_problems(raw: RawConnection, parameters: dict[str, Any]) -> li
     return problems
 
 
+def holds_lock(key: int) -> str:
+    """Return the SQL condition that the row `l` of `pg_locks` holds an advisory lock."""
+    return (
+        "l.locktype = 'advisory' AND l.granted"  # noqa: S608
+        " AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
+        f" AND l.classid::bigint = {key >> 32} AND l.objid::bigint = {key & 0xFFFF_FFFF}"
+    )
+
+
 class FencingToken(Struct, frozen=True):
-    """The cluster slot that this node holds, and its epoch.
+    """Names a leader's row in `hearth_writers`. Once that is deleted, the leader cannot write."""
 
-    Once another node takes the slot, this node can no longer write.
-    """
-
-    slot: int
-    epoch: int
+    holder: int
 
     @property
-    def condition(self) -> str:
-        """Return an SQL condition that the epoch is current. It holds for the transaction."""
-        row = f"SELECT 1 FROM hearth_places WHERE slot = {self.slot} AND epoch = {self.epoch}"  # noqa: S608
-        return f"EXISTS ({row} FOR SHARE)"
+    def query(self) -> str:
+        """SQL that returns the leader's last transaction number, or no row if it is fenced."""
+        return f"SELECT n FROM hearth_writers WHERE holder = {self.holder}"  # noqa: S608
 
 
 class DatabaseClaim:
-    """A data directory's exclusive claim on a database.
+    """A server's claim on a database.
 
     The single row of `hearth_server` holds the directory's ID and the last transaction number.
-    After a failure, that number shows whether a commit succeeded.
+    After a failure, that number shows whether a commit succeeded. In a cluster, each leader keeps
+    its number in a row of its own, so leaders don't wait for each other.
     """
 
     def __init__(
@@ -121,9 +122,10 @@ class DatabaseClaim:
             raise StorageOpenError(f"{text} {remedy}")
         self._lock(raw)
         stored = self._read_last_transaction(raw)
-        if self._fence is None and _scalar(raw, "SELECT to_regclass('hearth_notes') IS NOT NULL"):
-            # Saved sessions would resume without the events of this process's changes.
-            raw.execute("DELETE FROM hearth_notes WHERE name = %s", (SESSIONS_NOTE,))
+        if self._fence is None:
+            _fence_leaders(raw)
+        else:
+            stored = self._join_leaders(raw, self._fence)
         if self._in_doubt is not None:
             self._outcomes[self._in_doubt], self._in_doubt = stored == self._in_doubt, None
         self._n = max(self._n, stored)
@@ -131,13 +133,13 @@ class DatabaseClaim:
     def next_transaction(self) -> tuple[int, str]:
         """Return the number of a new transaction, and the statement that stores it.
 
-        The statement changes no row if another node owns the slot now.
+        The statement changes no row if this leader is fenced.
         """
         self._n += 1
-        statement = f"UPDATE hearth_server SET n = {self._n}"  # noqa: S608
-        if self._fence is not None:
-            statement += f" WHERE {self._fence.condition}"
-        return self._n, statement
+        if self._fence is None:
+            return self._n, f"UPDATE hearth_server SET n = {self._n}"  # noqa: S608
+        holder = self._fence.holder
+        return self._n, f"UPDATE hearth_writers SET n = {self._n} WHERE holder = {holder}"  # noqa: S608
 
     def set_in_doubt(self, n: int | None) -> None:
         """Record the transaction being committed.
@@ -152,8 +154,6 @@ class DatabaseClaim:
 
     def _lock(self, raw: RawConnection) -> None:
         database = describe_database(self._parameters)
-        if self._fence is not None:
-            self._terminate_previous_leader(raw, self._fence)
         # A lost connection of this process can still hold the lock, or end a transaction.
         raw.execute(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
@@ -162,7 +162,7 @@ class DatabaseClaim:
             " AND pid <> pg_backend_pid()"
         )
         deadline = time.monotonic() + _LOCK_TIMEOUT_S
-        while not _scalar(raw, f"SELECT pg_try_advisory_lock({ADVISORY_LOCK})"):
+        while not self._try_lock(raw):
             if time.monotonic() > deadline:
                 raise StorageOpenError(
                     f"Another Hearth{_describe_holder(raw)} uses {database}. Stop that server, or"
@@ -171,15 +171,28 @@ class DatabaseClaim:
                 )
             time.sleep(0.1)
 
-    def _terminate_previous_leader(self, raw: RawConnection, fence: FencingToken) -> None:
-        """Terminate the previous leader's connection. Its machine may be gone."""
-        database = describe_database(self._parameters)
-        if not _scalar(raw, f"SELECT {fence.condition}"):
+    def _try_lock(self, raw: RawConnection) -> bool:
+        if self._fence is not None:
+            return _scalar(raw, f"SELECT pg_try_advisory_lock_shared({ADVISORY_LOCK})")
+        # A leader that is starting or reconnecting has a lease, but not the lock.
+        live_lease = (
+            f"SELECT 1 FROM hearth_leaders WHERE state < {LeaseState.REVOKED.value}"  # noqa: S608
+            f" AND {LEASE_AGE_SQL} < {LEASE_S}"
+        )
+        if _has_table(raw, "hearth_leaders") and _scalar(raw, live_lease):
+            return False
+        return _scalar(raw, f"SELECT pg_try_advisory_lock({ADVISORY_LOCK})")
+
+    def _join_leaders(self, raw: RawConnection, fence: FencingToken) -> int:
+        """Return this leader's last transaction number. Raises `StorageOpenError` if fenced."""
+        # This lock lets a successor find the connection and terminate it.
+        _scalar(raw, f"SELECT pg_advisory_lock_shared({fence.holder})")
+        # The row lock waits for a commit that the lost connection may still be making.
+        stored = _scalar(raw, f"{fence.query} FOR UPDATE")
+        if stored is None:
+            database = describe_database(self._parameters)
             raise StorageOpenError(f"Another node of this cluster writes to {database} now.")
-        if _scalar(raw, "SELECT to_regclass('hearth_server') IS NOT NULL"):
-            # A server outside this cluster has a different ID, and keeps its connection.
-            same_cluster = "EXISTS (SELECT 1 FROM hearth_server WHERE id = %s)"
-            raw.execute(f"{TERMINATE_HOLDER_SQL} AND {same_cluster}".encode(), (self._id,))
+        return stored
 
     def _read_last_transaction(self, raw: RawConnection) -> int:
         """Return the number of the last transaction.
@@ -187,7 +200,7 @@ class DatabaseClaim:
         Raises `StorageOpenError` for a foreign database.
         """
         database = describe_database(self._parameters)
-        known = _scalar(raw, "SELECT to_regclass('hearth_server') IS NOT NULL")
+        known = _has_table(raw, "hearth_server")
         row = raw.execute("SELECT id, n FROM hearth_server").fetchone() if known else None
         if row is None:
             if not self._new:
@@ -195,7 +208,7 @@ class DatabaseClaim:
                     f"There is no data in {database}, but the data directory has messages. Name the"
                     " database of this server in metadata in [storage], or restore a backup."
                 )
-            if _scalar(raw, "SELECT to_regclass('users') IS NOT NULL"):
+            if _has_table(raw, "users"):
                 raise StorageOpenError(
                     f"Another program has tables in {database}. Create a database for Hearth alone."
                 )
@@ -213,6 +226,21 @@ class DatabaseClaim:
         return row[1]
 
 
+def _fence_leaders(raw: RawConnection) -> None:
+    """Shut out a stopped cluster's leaders, and record that its clients will miss events."""
+    if _has_table(raw, "hearth_notes"):
+        raw.execute("DELETE FROM hearth_notes WHERE name = %s", (SESSIONS_NOTE,))
+    if _has_table(raw, "hearth_leaders"):
+        with raw.transaction():
+            raw.execute("UPDATE hearth_leaders SET state = %s", (LeaseState.REVOKED.value,))
+            raw.execute("DELETE FROM hearth_writers")
+            raw.execute("UPDATE hearth_partitions SET is_clean = false WHERE is_clean")
+
+
+def _has_table(raw: RawConnection, name: str) -> bool:
+    return _scalar(raw, f"SELECT to_regclass('{name}') IS NOT NULL")
+
+
 def _scalar(raw: RawConnection, statement: str) -> Any:
     row = raw.execute(statement.encode()).fetchone()
     return None if row is None else row[0]
@@ -224,7 +252,7 @@ def _describe_holder(raw: RawConnection) -> str:
         address = _scalar(
             raw,
             "SELECT host(a.client_addr) FROM pg_locks l JOIN pg_stat_activity a USING (pid)"  # noqa: S608
-            f" WHERE {_HOLDS_LOCK}",
+            f" WHERE {holds_lock(ADVISORY_LOCK)}",
         )
     except psycopg.Error:
         return ""

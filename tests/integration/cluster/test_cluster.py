@@ -18,9 +18,10 @@ import pytest
 
 from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.config import load
+from hearth.core.cluster.leases import Generation
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.net.workers.follower import STATUS_TIMEOUT_S
-from hearth.store.sql.postgres_slots import PostgresSlotStore
+from hearth.store.sql.postgres_cluster import PostgresClusterStore
 from tests.integration.bots.test_interactions import EPHEMERAL, callback, hook
 from tests.integration.imports.test_uploads import in_console
 from tests.integration.support.maintenance import change_settings, run_task
@@ -513,16 +514,15 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
         second.start()
     assert second.stop() == 1
 
-    places = await PostgresSlotStore.open(first.env["HEARTH_STORAGE_METADATA"], 1)
-    voters, [place] = await places.read()
-    assert await places.take(place, 1, NodeAddress(*first.place), voters.n)
-    await places.close()
+    store = await PostgresClusterStore.open(first.env["HEARTH_STORAGE_METADATA"])
+    assert await store.leases.register("node1", NodeAddress(*first.place), Generation(1, True))
+    await store.close()
     nodes = [second, third, first]
     try:
         for node in nodes:
             await asyncio.to_thread(node.start)
         await wait_connected(nodes)
-        assert await wait_for_leader(nodes) is first
+        assert "waiting for the node that has the server" in second.log.read_text()
     finally:
         for node in nodes:
             if node.process is not None:

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from hearth.core.cluster.health import AWAY_S
-from hearth.server.cluster.health import DATABASE_TIMEOUT_S
+from hearth.core.cluster.health import REMOTE_GRACE_S
+from hearth.core.cluster.leases import LEASE_S
 from tests.support.cluster import namespaces
 from tests.support.cluster.nodes import (
     Node,
@@ -26,7 +26,7 @@ from tests.support.services.s3 import S3Server
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-OUTAGE_S = DATABASE_TIMEOUT_S + AWAY_S + 3.0
+OUTAGE_S = LEASE_S + REMOTE_GRACE_S + 3.0
 """Duration of an outage. A leader that was cut off alone would be replaced in this time."""
 
 

@@ -27,7 +27,7 @@ def used(
     """Return a server or a node that has run with all three storage servers."""
     folder = tmp_path_factory.mktemp("addresses")
     if request.param == "node":
-        [created] = asyncio.run(cluster(folder, s3, count=1, voters=1))
+        [created] = asyncio.run(cluster(folder, s3, count=1))
         created.env["HEARTH_CLUSTER_NODES"] = created.env["HEARTH_CLUSTER_ADDRESS"]
         asyncio.run(wait_connected([created.start()]))
     else:

@@ -1,14 +1,18 @@
 """A test cluster: three nodes at 127.0.0.1 to 127.0.0.3, with real storage servers."""
 
 import asyncio
+import atexit
 import json
 import os
+import shutil
 import signal
 import socket
 import sys
+import tempfile
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -16,14 +20,12 @@ from urllib.parse import urlsplit
 
 import aiohttp
 
-from hearth.core.cluster.leases import Voters
-from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.cluster.status import STATUS_SOCKET
-from hearth.store.sql.postgres_slots import PostgresSlotStore
 from tests.support import hang_injection
 from tests.support.cluster.namespaces import NamespaceBridge, NetworkNamespace
 from tests.support.harness import Client, Server, is_running, reserve_port
-from tests.support.services import cassandra, postgres
+from tests.support.services import cassandra, postgres, valkey
 from tests.support.services.s3 import S3Server, settings
 
 REQUEST_TIMEOUT_S = 10.0
@@ -67,8 +69,13 @@ class Node(Server):
 
     async def metric(self, name: str) -> float | None:
         """Return one of the node's metrics, or None if it is unavailable."""
+        return (await self.metrics()).get(name)
+
+    async def metrics(self) -> dict[str, float]:
+        """Return all of the node's metrics, or nothing if they are unavailable."""
         lines = (await self._get("/metrics"))[1].splitlines()
-        return next((float(line.split()[1]) for line in lines if line.split()[0] == name), None)
+        pairs = (line.rsplit(" ", 1) for line in lines if line.startswith("hearth_"))
+        return {name: float(value) for name, value in pairs}
 
     async def _get(self, path: str, within_s: float = POLL_TIMEOUT_S) -> tuple[int, str]:
         try:
@@ -86,7 +93,7 @@ class Node(Server):
         os.kill(self.member(), hang_injection.SIGNAL)
 
     def member(self) -> int:
-        """Return the ID of the process that can become the leader."""
+        """Return the ID of the process that runs the agent and the leader."""
         assert self.process is not None
         with socket.socket(socket.AF_UNIX) as status:
             status.connect(str(self.data / STATUS_SOCKET))
@@ -117,22 +124,34 @@ def _descendants(pid: int) -> list[int]:
     return [*children, *(item for child in children for item in _descendants(child))]
 
 
+@cache
+def shared_valkey() -> valkey.Valkey:
+    """Return the server that all clusters of this process share. Each has its own key prefix."""
+    folder = Path(tempfile.mkdtemp(prefix="hearth-valkey-"))
+    atexit.register(shutil.rmtree, folder)
+    server = valkey.Valkey(folder)
+    server.start()
+    atexit.register(server.kill)
+    return server
+
+
 async def cluster(
-    folder: Path, s3: S3Server, database: str | None = None, count: int = 4, voters: int = 3
+    folder: Path,
+    s3: S3Server,
+    database: str | None = None,
+    count: int = 4,
+    counters: str | None = None,
 ) -> list[Node]:
-    """Return the nodes of a new cluster. They are not started yet, and the first ones vote."""
-    port, database = reserve_port(), database or postgres.server().create()
-    addresses = [NodeAddress(f"127.0.0.{number}", port) for number in (1, 2, 3, 4)]
-    # All of them vote from the beginning, so that tests need not wait until they do.
-    places = await PostgresSlotStore.open(database, 1, addresses[0])
-    assert await places.change(Voters(2, tuple(addresses[:voters])))
-    await places.close()
+    """Return the nodes of a new cluster, not yet started. `counters=""` leaves Valkey out."""
+    port = reserve_port()
     env = {
-        "HEARTH_CLUSTER_NODES": ",".join(f"{item.host}:{port}" for item in addresses[:3]),
-        "HEARTH_STORAGE_METADATA": database,
+        "HEARTH_CLUSTER_NODES": ",".join(f"127.0.0.{n}:{port}" for n in (1, 2, 3)[:count]),
+        "HEARTH_STORAGE_METADATA": database or postgres.server().create(),
         "HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace(),
         **settings(s3.place()),
     }
+    if counters != "":
+        env["HEARTH_STORAGE_COUNTERS"] = counters or valkey.address(shared_valkey().port)
     return [Node(folder, number, port, env) for number in range(1, count + 1)]
 
 
@@ -143,10 +162,9 @@ def isolate_nodes(nodes: Sequence[Node]) -> NamespaceBridge:
         node.machine = cables.machine()
         node.prefix = *node.machine.prefix(node.host, node.port), *node.prefix
         cables.expose(node.machine, (node.host, node.port))
-        for name in ("METADATA", "MESSAGES", "S3_ENDPOINT"):
-            port = urlsplit(node.env[f"HEARTH_STORAGE_{name}"]).port
-            assert port is not None
-            cables.serve(node.machine, port)
+        for name in ("METADATA", "MESSAGES", "S3_ENDPOINT", "COUNTERS"):
+            if port := urlsplit(node.env.get(f"HEARTH_STORAGE_{name}", "")).port:
+                cables.serve(node.machine, port)
     for one, two in combinations(nodes, 2):
         assert one.machine is not None
         assert two.machine is not None
@@ -154,32 +172,77 @@ def isolate_nodes(nodes: Sequence[Node]) -> NamespaceBridge:
     return cables
 
 
-async def wait_for_leader(nodes: Sequence[Node]) -> Node:
-    """Return the leader, as soon as one of these nodes is."""
+def assignment(node: Node) -> list[tuple[str | None, int]]:
+    """Return the name of each partition's leader and its epoch, as the database has them."""
+    import psycopg
+
+    with psycopg.connect(node.env["HEARTH_STORAGE_METADATA"]) as connection:
+        return connection.execute(
+            "SELECT name, epoch FROM hearth_partitions LEFT JOIN hearth_leaders ON holder = id"
+            " ORDER BY partition"
+        ).fetchall()
+
+
+async def leader_of(nodes: Sequence[Node], aggregate_id: int) -> Node:
+    """Return the leader of a guild, DM or user, as soon as one of these nodes is."""
     while True:
+        name, _ = (await asyncio.to_thread(assignment, nodes[0]))[partition_of(aggregate_id)]
         for node in nodes:
-            # Only the leader has this metric. A worker fetches it over RPC.
-            if await node.metric("hearth_ready") is not None:
+            if node.process is not None and node.env["HEARTH_CLUSTER_NAME"] == name:
                 return node
         await asyncio.sleep(POLL_INTERVAL_S)
 
 
-async def wait_connected(nodes: Sequence[Node]) -> None:
-    """Wait until all these nodes reach the same leader."""
+async def coordinator(nodes: Sequence[Node]) -> Node:
+    """Return the coordinator, as soon as one of these nodes is. Old versions have one leader."""
     while True:
-        epochs = {await node.metric("hearth_cluster_epoch") for node in nodes}
-        if {await node.metric("hearth_cluster_linked") for node in nodes} == {1} == {len(epochs)}:
+        for node in nodes:
+            metrics = await node.metrics()
+            is_leading = "hearth_ready" in metrics and metrics.get("hearth_cluster_partitions", 1)
+            if is_leading and metrics.get("hearth_cluster_owner"):
+                return node
+        await asyncio.sleep(POLL_INTERVAL_S)
+
+
+wait_for_leader = coordinator
+
+
+async def wait_connected(nodes: Sequence[Node]) -> None:
+    """Wait until all these nodes serve, and agree on the coordinator."""
+    while True:
+        metrics = [await node.metrics() for node in nodes]
+        epochs = {found.get("hearth_cluster_epoch") for found in metrics}
+        if len(epochs) == 1 and all(found.get("hearth_cluster_linked") for found in metrics):
             return
         await asyncio.sleep(POLL_INTERVAL_S)
+
+
+async def wait_balanced(nodes: Sequence[Node]) -> None:
+    """Wait until these nodes lead all partitions, and none is about to move."""
+    leaders = [node for node in nodes if "jobs" in node.env.get("HEARTH_CLUSTER_ROLES", "jobs")]
+    spread = 1 if nodes[0].env.get("HEARTH_STORAGE_COUNTERS") else PARTITIONS
+    while True:
+        counts = [await node.metric("hearth_cluster_partitions") or 0 for node in leaders]
+        if sum(counts) == PARTITIONS and max(counts) - min(counts) <= spread:
+            return await wait_connected(nodes)
+        await asyncio.sleep(2 * POLL_INTERVAL_S)
+
+
+async def guild_led_by(nodes: Sequence[Node], leader: Node, owner: str) -> tuple[int, int]:
+    """Create guilds until `leader` leads one. Return its ID and that of its channel."""
+    while True:
+        guild, channel = await asyncio.to_thread(leader.guild, "Den", owner)
+        if await leader_of(nodes, guild) is leader:
+            return guild, channel
 
 
 async def retry_at_leader(
     who: Client, nodes: Sequence[Node], method: str, path: str, **more: Any
 ) -> Any:
-    """Repeat a request at the leader until it succeeds. Return the body."""
+    """Repeat a request at the coordinator until it succeeds. Return the body."""
     timeout = aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_S)
     while True:
-        who.server = await wait_for_leader(nodes)
+        who.server = await coordinator(nodes)
         try:
             response = await who.call(method, path, timeout=timeout, **more)
         except (aiohttp.ClientError, TimeoutError):

@@ -12,15 +12,14 @@ from typing import Any, Literal
 
 import pytest
 
-from hearth.core.cluster.leases import RENEW_S, SILENT_S
 from tests.integration.conftest import GuildEnv
 from tests.support.cluster.nodes import (
     Node,
     cluster,
     isolate_nodes,
+    leader_of,
     retry_at_leader,
-    wait_connected,
-    wait_for_leader,
+    wait_balanced,
 )
 from tests.support.cluster.text_traffic import Traffic
 from tests.support.cluster.voice_traffic import Caller, ReconnectingCaller, run_call, wait_for_audio
@@ -57,10 +56,12 @@ def three_nodes(
 ) -> Generator[list[Node]]:
     """Run a cluster during the block. With `apart`, its nodes can be cut off.
 
-    `front` is the index of the node whose address is the public one.
+    `front` is the index of the node whose address is the public one. An empty
+    `HEARTH_STORAGE_COUNTERS` leaves Valkey out.
     """
     with ExitStack() as stack, ThreadPoolExecutor() as threads:
-        nodes = threads.submit(asyncio.run, cluster(folder, s3, database)).result()[:3]
+        counters = env.pop("HEARTH_STORAGE_COUNTERS", None)
+        nodes = threads.submit(asyncio.run, cluster(folder, s3, database, 3, counters)).result()
         if apart:
             stack.callback(isolate_nodes(nodes).close)
         for node, its in zip(nodes, roles, strict=False):
@@ -73,7 +74,8 @@ def three_nodes(
             node.env |= env
             stack.callback(kill, node)
         nodes[0].start()
-        threads.submit(asyncio.run, asyncio.wait_for(start_all(nodes), START_TIMEOUT_S)).result()
+        for step in (start_all, wait_balanced):
+            threads.submit(asyncio.run, asyncio.wait_for(step(nodes), START_TIMEOUT_S)).result()
         yield nodes
 
 
@@ -123,6 +125,7 @@ async def retry_on_lease_loss(
 
     for left in reversed(range(ATTEMPTS)):
         await start_all(nodes)
+        await wait_balanced(nodes)
         before = upsets()
         try:
             await attempt()
@@ -140,24 +143,21 @@ class ClusterGuild:
         self.people: list[Client] = []
         self.guild = 0
         self._voice_channel = 0
-        self._calm_at = 0.0
 
     async def at(self, place: int) -> Node:
-        """Return a node by its offset from the leader."""
-        return self.nodes[self.nodes.index(await wait_for_leader(self.nodes)) - place]
+        """Return a node by its offset from the guild's leader."""
+        return self.nodes[self.nodes.index(await leader_of(self.nodes, self.guild)) - place]
 
     @asynccontextmanager
     async def failure(
         self, outage: Outage, place: int | Node, after_s: float = 0.0
     ) -> AsyncGenerator[Node]:
         """Keep a node, or the one at an offset, down during the block."""
-        # Until the node of the last failure votes again, this would be a failure of two nodes.
-        await asyncio.sleep(max(0.0, self._calm_at - time.monotonic()) + after_s)
+        await asyncio.sleep(after_s)
         node = place if isinstance(place, Node) else await self.at(place)
         async with take_down(node, outage):
             yield node
-        await wait_connected(self.nodes)
-        self._calm_at = time.monotonic() + SILENT_S + 2 * RENEW_S
+        await wait_balanced(self.nodes)
 
     async def traffic(self) -> Traffic:
         """Return the traffic for a new channel."""

@@ -8,13 +8,15 @@ from msgspec.structs import replace
 from hearth.commands.doctor.cluster import evaluate_cluster
 from hearth.core.cluster.status import ClusterStatus, NodeLoad, NodeStatus
 from hearth.core.ports.errors import StorageOpenError
-from hearth.server.cluster.agent import MAX_DATABASE_SKEW_S, check_clock
+from hearth.server.cluster.join import MAX_DATABASE_SKEW_S, check_clock
 
 ADDRESSES = ("10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
-WORK = NodeLoad(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, 0.1, counters=True)
+WORK = NodeLoad(("gateway", "rest", "voice", "jobs"), None, 12, 0.001, counters=True)
 NODES = [
-    NodeStatus(f"node{number}", at, votes=True, work=WORK) for number, at in enumerate(ADDRESSES, 1)
+    NodeStatus(f"node{number}", at, has_lease=True, work=WORK)
+    for number, at in enumerate(ADDRESSES, 1)
 ]
+LEADER = replace(NODES[0], partitions=341)
 WELL = ClusterStatus("node1", ADDRESSES[0], NODES, [], ADDRESSES[1], 4, 1_790_000_000, 0.1, "")
 
 
@@ -52,14 +54,17 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
     ("change", "subject", "state", "todo"),
     [
         ({"owner": None}, "owner", "trouble", "within 5 seconds"),
-        (
-            {"owner": None, "nodes": NODES[:1], "lost_voters": [*ADDRESSES[1:]]},
-            "owner",
-            "trouble",
-            "Start Hearth at 10.0.0.2:7000 and 10.0.0.3:7000",
-        ),
+        ({"leaderless": 340}, "partitions", "trouble", "within 5 seconds"),
         ({"nodes": NODES[:2]}, "nodes", "warning", "Start Hearth there"),
-        ({"nodes": NODES[:2], "lost_voters": [ADDRESSES[2]]}, "votes", "warning", "three nodes"),
+        ({"nodes": NODES[:1]}, "partitions", "warning", "another node with the role jobs"),
+        ({"lost_leaders": ["10.0.0.4:7000"]}, "nodes", "warning", "Start Hearth there"),
+        ({"nodes": last_with(counters=False)[2:]}, "counters", "warning", "on all nodes"),
+        (
+            {"nodes": [replace(LEADER, work=replace(WORK, leader_cpu=0.9))]},
+            "load",
+            "warning",
+            "add a node",
+        ),
         ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "Allow TCP"),
         ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
         ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
@@ -67,9 +72,8 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
         ({"nodes": last_with(counters=False)}, "counters", "warning", "Set counters"),
         ({"database": "It is away."}, "database", "trouble", "hearth doctor database"),
         ({"ahead_s": -5.0}, "clock", "warning", "Set both clocks"),
-        ({"copy": "It is not complete yet."}, "messages", "warning", "hearth doctor messages"),
         ({"fault": "disk full"}, "health", "warning", "Free space"),
-        ({"fault": "disk full", "owner": ADDRESSES[0]}, "health", "trouble", "Free space"),
+        ({"fault": "disk full", "nodes": [LEADER]}, "health", "trouble", "Free space"),
         (
             {"nodes": [*NODES[:2], replace(NODES[2], able=False)]},
             "nodes",

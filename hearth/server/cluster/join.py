@@ -1,0 +1,75 @@
+"""The checks that a node must pass before it joins the cluster."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+
+from hearth.config import Config
+from hearth.core.ports.errors import StorageOpenError
+from hearth.net.cluster.encryption import MAX_CLOCK_SKEW_S
+from hearth.server.cluster.health import HealthMonitor
+from hearth.server.cluster.identity import SharedIdentity
+from hearth.server.cluster.storage_check import check_storage
+from hearth.server.storage.retry import connect_with_retry
+from hearth.store.data_directory import has_data
+from hearth.store.known_addresses import KnownAddresses
+from hearth.store.sql.postgres_cluster import PostgresClusterStore
+
+MAX_DATABASE_SKEW_S = MAX_CLOCK_SKEW_S / 3
+"""Maximum clock skew between a node and the database."""
+
+
+async def open_cluster_store(config: Config) -> PostgresClusterStore:
+    """Connect to the database, waiting for it if this address has worked before."""
+    data, storage = config.server.data, config.storage
+
+    async def connect() -> PostgresClusterStore:
+        assert storage.metadata is not None
+        with KnownAddresses(data, storage).fail_if_changed():
+            return await PostgresClusterStore.open(storage.metadata)
+
+    return await (connect_with_retry(connect) if has_data(data) else connect())
+
+
+async def check_node(
+    config: Config,
+    store: PostgresClusterStore,
+    identity: SharedIdentity,
+    health: HealthMonitor,
+    *,
+    rejoining: bool,
+) -> None:
+    """Raise `StorageOpenError` naming what to fix, or `DatabaseUnavailableError`."""
+    check_clock(await measure_clock_skew(store))
+    await health.compare_version(store)
+    if not rejoining:  # Running workers keep their clients until this node is updated.
+        check_version(health.newer_migrations)
+        await check_storage(config, await identity.load())
+    await identity.check_directory()
+    await asyncio.to_thread(KnownAddresses(config.server.data, config.storage).record, "metadata")
+
+
+async def measure_clock_skew(store: PostgresClusterStore) -> float:
+    """Return how far this machine's clock is ahead of the database's, in seconds."""
+    started_at = time.time()
+    database_time = await store.wall()
+    return (started_at + time.time()) / 2 - database_time  # Account for the round trip.
+
+
+def check_version(newer: Sequence[str]) -> None:
+    """Raise `StorageOpenError` if the database has migrations that this version lacks."""
+    if newer:
+        raise StorageOpenError(
+            f"The database was changed by a newer version of Hearth ({', '.join(newer)})."
+            " Install the version of the other nodes on this machine."
+        )
+
+
+def check_clock(ahead_s: float) -> None:
+    """Raise `StorageOpenError` on clock skew. Peers ignore nodes with old timestamps."""
+    if abs(ahead_s) > MAX_DATABASE_SKEW_S:
+        side = "ahead of" if ahead_s > 0 else "behind"
+        raise StorageOpenError(
+            f"The clock of this machine is {abs(ahead_s):.0f} s {side} the clock of the database."
+            " Set both clocks, for example with `timedatectl set-ntp true`."
+        )

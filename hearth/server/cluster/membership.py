@@ -1,0 +1,214 @@
+"""A node's gossip, lease and health checks, and the cluster view that follows from them.
+
+All of this runs on the cluster thread, so a busy leader keeps its lease and a hung one is noticed.
+"""
+
+import asyncio
+import logging
+import os
+from collections.abc import Callable
+from contextlib import suppress
+from typing import NoReturn
+
+from hearth.config import Config
+from hearth.core.cluster.health import CHECK_INTERVAL_S, is_in_minority
+from hearth.core.cluster.leases import LEASE_S, Generation, Lease, LeaseState
+from hearth.core.cluster.nodes import PARTITIONED_VERSION
+from hearth.core.cluster.partitions import PartitionMap
+from hearth.core.cluster.ports import PartitionHost
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
+from hearth.net.cluster.leader_discovery import ClusterView
+from hearth.net.cluster.leadership import Leadership
+from hearth.net.cluster.node import LocalNode, now
+from hearth.server.cluster.health import HealthMonitor
+from hearth.server.cluster.identity import SharedIdentity
+from hearth.server.jobs import run_periodically
+from hearth.store.sql.migrate import load_migrations
+from hearth.store.sql.postgres_cluster import PostgresClusterStore
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+EXIT_LEASE_LOST = 75
+"""Exit code of an agent that must restart, because other nodes may lead its partitions now."""
+
+POLL_INTERVAL_S = 0.2
+
+IN_DOUBT_AFTER_S = LEASE_S / 3
+"""Silence from the database after which a node suspects its own network."""
+
+RESIGN_TIMEOUT_S = 2.0
+"""Time to give up the lease. Otherwise it expires."""
+
+QUIET_WAIT_S = 5.0
+"""A node that has to wait longer than this to become a leader logs why."""
+
+
+class Membership:
+    """The membership of a `node` that has joined gossip. `on_view` receives each new view."""
+
+    def __init__(
+        self,
+        config: Config,
+        node: LocalNode,
+        store: PostgresClusterStore,
+        identity: SharedIdentity,
+        health: HealthMonitor,
+        on_view: Callable[[ClusterView], None],
+    ) -> None:
+        assert node.gossip is not None
+        self._node, self._on_view = node, on_view
+        self.gossip, self.store, self.identity, self.health = node.gossip, store, identity, health
+        self.leadership = Leadership(
+            store.leases,
+            self.gossip.me.name,
+            node.address,
+            Generation(len(load_migrations()), has_broker=config.storage.counters is not None),
+            on_lost=restart_agent,
+            on_map=self._publish_view,
+            responsive=lambda: self.gossip.responsive_addresses,
+            is_healthy=lambda: not health.reason,
+        )
+        self._view: ClusterView | None = None
+        self._old_quorum_at = now()
+        """When nodes of a version with a single leader were last able to elect one."""
+        self._tasks = BackgroundTasks()
+
+    async def open(self) -> None:
+        """Start following the cluster. Raises `DatabaseUnavailableError`."""
+        await self.leadership.open()
+        self._tasks.start(self._step_down_if_unhealthy(), name="health")
+        self._tasks.start(self._adopt_identity(), name="identity")
+        self._tasks.start(run_periodically(POLL_INTERVAL_S, self._publish_view), name="view")
+
+    async def acquire_lease(self) -> Lease:
+        """Wait until this process may open the stores. Raises `StorageOpenError`."""
+        quiet_until, logged = now() + QUIET_WAIT_S, ""
+        lease: Lease | None = None
+        obstacle = ""
+        while True:
+            with suppress(DatabaseUnavailableError):
+                if lease is None and not (obstacle := await self._find_obstacle()):
+                    lease = await self.leadership.register()
+                    obstacle = "a command or a migration is using the database"
+                if lease is not None:
+                    await self.identity.adopt()  # The first leader may have just shared it.
+                    return lease
+                if obstacle != logged and now() > quiet_until:
+                    logged = obstacle
+                    logger.info("waiting to become a leader reason=%s", obstacle)
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+    async def admit_others(self) -> None:
+        """Let further leaders open the stores. Raises `DatabaseUnavailableError`."""
+        if self.leadership.state is LeaseState.PREPARING:
+            await self.identity.share()
+            self.leadership.advance(LeaseState.STARTING)
+
+    async def lead(self, host: PartitionHost) -> None:
+        """Start taking partitions, as soon as this node is no worse off than the others."""
+        self._check_health()
+        while self._is_worse_off():  # noqa: ASYNC110
+            await asyncio.sleep(POLL_INTERVAL_S)
+        self.leadership.lead(host)
+
+    async def leave(self) -> None:
+        """Give up the lease, and tell the peers."""
+        await self._tasks.close()
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self.leadership.resign(), RESIGN_TIMEOUT_S)
+        self._node.leave()
+
+    async def _find_obstacle(self) -> str:
+        """Return why this node cannot become a leader now, or an empty string."""
+        await self.health.compare_version(self.store)
+        self._check_health()
+        if self.health.newer_migrations or self._is_worse_off():
+            return self.health.reason
+        if not await self.identity.can_open_stores():
+            return "another node is creating the server"
+        if await self._may_have_elected_leader():
+            return "most voters still run an earlier version"
+        own = self.leadership.generation
+        for lease in self.leadership.table.leases.values():
+            if lease.state is not LeaseState.REVOKED and lease.generation != own:
+                return f"{lease.holder.name} has another version, or another setting for counters"
+        return ""
+
+    async def _may_have_elected_leader(self) -> bool:
+        """Return whether a version with a single leader may be serving. It needs no database."""
+        voters = await self.store.voters()
+        old = {peer.address for peer in self.gossip.running if peer.newest < PARTITIONED_VERSION}
+        if 2 * len(old.intersection(voters)) > len(voters):
+            self._old_quorum_at = now()
+        return bool(voters) and now() < self._old_quorum_at + LEASE_S
+
+    async def _adopt_identity(self) -> None:
+        while not self.identity.is_adopted:
+            await asyncio.sleep(POLL_INTERVAL_S)
+            try:
+                await self.identity.adopt()
+            except DatabaseUnavailableError:
+                continue
+            except StorageOpenError as error:
+                exit_agent(str(error))
+
+    def _is_worse_off(self) -> bool:
+        return bool(self.health.reason) and self.gossip.has_eligible_peer
+
+    def _check_health(self) -> None:
+        leadership = self.leadership
+        self.health.check(
+            leadership.silent_s,
+            is_leader=leadership.state >= LeaseState.READY,
+            has_healthy_peer=self.gossip.has_eligible_peer,
+        )
+        self.gossip.set_eligible(leadership.state is LeaseState.READY and not self.health.reason)
+
+    async def _step_down_if_unhealthy(self) -> None:
+        while not (self.health.should_step_down and self.leadership.state >= LeaseState.READY):
+            await asyncio.sleep(CHECK_INTERVAL_S)
+            self._check_health()
+        self._publish_view()
+        await self.leave()
+        restart_agent(self.health.reason)
+
+    def _publish_view(self) -> None:
+        gossip, silent_s = self.gossip, self.leadership.silent_s
+        # Without the database, the map goes stale, unless all other nodes have lost it too.
+        in_doubt = silent_s > IN_DOUBT_AFTER_S and (
+            self.health.should_step_down or self._is_alone()
+        )
+        view = ClusterView(
+            self.leadership.map if self.identity.is_adopted else PartitionMap(),
+            tuple(
+                peer
+                for peer in gossip.running
+                if peer is not gossip.me and peer.newest >= PARTITIONED_VERSION
+            ),
+            cut_off=in_doubt and silent_s > LEASE_S,
+            in_doubt=in_doubt,
+        )
+        if view != self._view:
+            self._view = view
+            self._on_view(view)
+
+    def _is_alone(self) -> bool:
+        leaders = {lease.holder.address for lease in self.leadership.table.leases.values()}
+        responsive = self.gossip.responsive_addresses
+        # Gossip suspects one peer at a time, which takes too long in a large cluster.
+        if now() - self._node.received_at > IN_DOUBT_AFTER_S:
+            responsive.clear()
+        return is_in_minority(self._node.address, leaders, responsive)
+
+
+def restart_agent(reason: str) -> NoReturn:
+    """Exit at once, from any thread. The supervisor starts a new agent for the same workers."""
+    logger.error("this node is restarting reason=%s", reason)
+    os._exit(EXIT_LEASE_LOST)
+
+
+def exit_agent(reason: str) -> NoReturn:
+    """Exit because of a problem that only the operator can fix."""
+    logger.error("this node is exiting reason=%s", reason)
+    os._exit(1)

@@ -1,0 +1,158 @@
+"""The services that run on top of a leader's runtime, on one machine and in a cluster alike."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+from hearth.actions.users.auth.registration import create_one_time_link
+from hearth.core.cluster.status import ClusterStatus
+from hearth.core.errors import ApiError
+from hearth.net.admin_server import AdminCallRunner
+from hearth.net.gateway.connection import Gateway
+from hearth.runtime.rate_limits import GlobalRateLimiter
+from hearth.runtime.runtime import Runtime
+from hearth.server.backups.schedule import BackupScheduler, start_backups
+from hearth.server.gifs import start_gifs
+from hearth.server.http import ServerHooks, create_http_server, make_async
+from hearth.server.interactions import configure_interactions
+from hearth.server.jobs import start_consumers, start_file_transfer, start_jobs
+from hearth.server.metrics import register_store_metrics, register_worker_metrics
+from hearth.server.notifications.email import configure_email, start_email_jobs
+from hearth.server.notifications.push import configure_push
+from hearth.server.operator.maintenance import MaintenanceService
+from hearth.server.operator.service_alerts import watch_services
+from hearth.server.operator.stored_settings import get_live_settings
+from hearth.server.previews import start_previews
+from hearth.server.sso import create_sso_providers
+from hearth.server.storage.compaction import run_compaction_schedule
+from hearth.server.tls.https import HttpsManager
+from hearth.server.workers.supervisor import Worker
+from hearth.store.health import StoreHealth
+from hearth.store.network_share import detect_network_share
+from hearth.store.transfer.file_state import DISK
+from hearth.util.metrics import Metrics
+
+logger = logging.getLogger(__name__)
+
+COMMIT_TIMEOUT_S = 2.0
+"""How long shutdown waits for pending commits, so that a hung database cannot stall workers."""
+
+
+class LeaderServices:
+    """Call the methods in the order in which they are defined."""
+
+    def __init__(self, runtime: Runtime, metrics: Metrics, worker: Worker | None) -> None:
+        self._runtime, self._metrics = runtime, metrics
+        self._settings = get_live_settings(runtime)
+        config = self.config = self._settings.config  # Includes the values saved in the console.
+        configure_email(config, runtime)
+        runtime.auth.sso_providers.update(create_sso_providers(config, runtime.clock))
+        gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
+        self._settings.hooks.append(lambda before, after: gateway.rescale(after.limits.scale))
+        self.rate_limiter = GlobalRateLimiter(runtime)
+        self.collect_metrics: Callable[[], Awaitable[str]] = make_async(metrics.render)
+        """Returns the metrics of this machine. A leader with workers replaces it."""
+        hooks = ServerHooks(
+            self.rate_limiter.count, make_async(self.unready_reason), self._render_metrics
+        )
+        self.app, self.http = create_http_server(config, runtime, gateway, metrics, hooks, worker)
+        register_worker_metrics(metrics, runtime, gateway, self.http, worker)
+        register_store_metrics(metrics, runtime, self.app)
+        self.admin_calls = AdminCallRunner(runtime)
+        self._maintenance: MaintenanceService | None = None
+
+    def unready_reason(self) -> str | None:
+        """Return why the message log rejects messages, if it does."""
+        return self._runtime.log.rejection_reason()
+
+    def start_jobs(
+        self, stack: AsyncExitStack, cache_health: StoreHealth, is_in_use: Callable[[int], bool]
+    ) -> None:
+        """Start the jobs of every leader. `is_in_use` keeps an aggregate in memory."""
+        config, runtime, settings = self.config, self._runtime, self._settings
+        self._push_sender = configure_push(config, runtime)
+        assert runtime.messages.compactor is not None
+        compaction = run_compaction_schedule(config, runtime.messages.compactor.run)
+        checks = watch_services(runtime, cache_health, has_bucket=config.storage.files != DISK)
+        # These use the message log, and so must stop before it closes.
+        self._consumers = [
+            *start_consumers(runtime),
+            runtime.tasks.start(compaction, name="compaction"),
+            runtime.tasks.start(checks, name="services"),
+        ]
+        start_jobs(runtime, self.gateway, self.http, is_in_use)
+        start_email_jobs(settings, runtime)
+        start_file_transfer(config, runtime)  # Before backups, which wait for it.
+        start_previews(settings, runtime)
+        start_gifs(runtime)
+        configure_interactions(config, runtime, stack)
+
+    def start_maintenance(
+        self, cluster_status: Callable[[], Awaitable[ClusterStatus]] | None = None
+    ) -> None:
+        """Start backups and the console's back end. In a cluster, only the coordinator does."""
+        runtime, settings = self._runtime, self._settings
+        self._maintenance = runtime.operator.machine = MaintenanceService(
+            settings, runtime, self._render_metrics, cluster_status
+        )
+        if runtime.backups.schedule is None and settings.config.backups.place is not None:
+            runtime.backups.schedule = BackupScheduler(settings.config, runtime)
+        start_backups(settings, runtime, self._metrics)
+
+    def manage_https(self, https: HttpsManager) -> None:
+        """Let the console show and configure the certificate of an open `HttpsManager`."""
+        assert self._maintenance is not None
+        self._maintenance.https = https
+        if (renewer := https.renewer) is not None:
+            self._settings.hooks.append(lambda before, after: renewer.reconfigure(after))
+
+    async def create_first_claim_link(self) -> str | None:
+        """Return a new claim link, unless an account or an unexpired link exists."""
+        runtime = self._runtime
+        if await runtime.metadata.has_accounts():
+            return None
+        links = await runtime.metadata.one_time_links("claim")
+        if any(link.expires_at_ms > runtime.wall_ms() for link in links):
+            return None
+        try:
+            return await create_one_time_link(runtime, "claim")
+        except ApiError:
+            return None  # A full disk must not prevent startup, and raises its own alert.
+
+    async def stop_maintenance(self) -> None:
+        """Stop backups and the operator's calls."""
+        if self._maintenance is not None:
+            await self._maintenance.close()
+        backups = self._runtime.backups
+        if backups.schedule is not None:
+            await backups.schedule.close()
+        if backups.creator is not None:
+            await backups.creator.close()
+        await self.admin_calls.close()
+
+    async def stop_writing(self) -> None:
+        """Stop the consumers, and publish the last events."""
+        # Canceling loses nothing: consumers resume from their cursors at the next start.
+        for consumer in self._consumers:
+            consumer.cancel()
+        await asyncio.wait(self._consumers)
+        await self._push_sender.close()
+        await self._runtime.log.close()
+        await self._runtime.end_commits(COMMIT_TIMEOUT_S)
+
+    async def _render_metrics(self) -> str:
+        return await self.collect_metrics()
+
+
+def warn_if_network_share(data_dir: Path) -> None:
+    """Log a warning if the data directory is not on a local disk."""
+    filesystem = detect_network_share(data_dir)
+    if filesystem is not None:
+        logger.warning(
+            "data directory is on a network share, where data can be lost; move it to a local disk"
+            " type=%s path=%s",
+            filesystem,
+            data_dir,
+        )
