@@ -404,7 +404,7 @@ async def test_an_ephemeral_message_reaches_its_reader_only(play: InteractionEnv
     (name, to, event), _ = await play.events()
     assert (name, to, event["flags"], event["id"]) == ("MESSAGE_CREATE", BOB, 64, shown["id"])
     assert schema_errors("MessageResponse", event, "event") == []
-    assert await app.leader.log.journal(0, 10) == []
+    assert await app.journal() == []
     at = {"channel_id": TEXT, "message_id": int(shown["id"])}
     await expect_error(UNKNOWN_MESSAGE, app.call("get_message", BOB, **at))
     urls = {"attachment_urls": [shown["attachments"][0]["url"]]}

@@ -87,7 +87,7 @@ async def test_users_learn_of_password_links(app: AppHarness, box: Mailbox) -> N
     console = await ConsoleClient.open(app)
     assert await names(console, query=ADDRESS.upper()) == ["eve"]
     created = await console.call("recover_user", user="eve", remove={"password": True})
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     assert "operator dan" in text_of(await box.next("password link"))
     body = {"token": created["link"].partition("#reset=")[2], "password": "another one"}
     token = (await call_with_token(app, None, "reset_password", body))["token"]
@@ -157,7 +157,7 @@ async def test_unclaimed_authors_have_the_number_of_their_messages(app: AppHarne
 
     async def counts(**more: bool) -> list[int | None]:
         await old.read()
-        await indexer.catch_up(app.leader)
+        await app.run_job(indexer.catch_up)
         listed = await console.call("list_authors_as_operator", guild="Den", **more)
         return [author["message_count"] for author in listed["authors"]]
 

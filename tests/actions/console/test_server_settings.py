@@ -9,11 +9,11 @@ from tests.actions.support.console import ConsoleClient
 
 
 async def test_the_log_names_changed_settings_but_no_secret(app: AppHarness) -> None:
-    app.leader.operator.settings = await LiveSettings.open(Config(), app.leader)
+    app.coordinator.operator.settings = await LiveSettings.open(Config(), app.coordinator)
     console = await ConsoleClient.open(app)
     values = {"server.name": "Club", "mail.password": "the secret"}
     assert "the secret" not in str(await console.call("change_server_settings", values=values))
-    assert app.leader.settings.name == "Club"
+    assert app.coordinator.settings.name == "Club"
     newest = (await console.call("read_operator_log"))["entries"][0]
     assert newest["summary"] == 'Change the settings server.name to "Club", mail.password'
 

@@ -217,7 +217,7 @@ async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHa
     await old.write(GUS, "hello {}", EVE)
     await app.call("delete_message", CAT, channel_id=TEXT, message_id=kept)
     await old.steer("assign", BOB)
-    await sweep_all(app.leader)
+    await app.run_job(sweep_all)
     assert [item.id for item in await directory.list_retained_messages_by_author(BOB, 0, 9)] == [
         kept
     ]
@@ -308,7 +308,7 @@ async def test_an_undo_of_a_moderator_brings_no_erased_author_back(app: AppHarne
         await old.write(GUS, channel_id=place)
     await app.call("delete_channel", ANN, channel_id=HIDDEN)
     await old.steer("erase")
-    await sweep_all(app.leader)
+    await app.run_job(sweep_all)
     await undo(app, user_id=str(ANN))
     assert await old.writers(thread) == ["gus"]
     assert (await old.writers(HIDDEN))[1:] == ["gus"]  # After the notice of the thread.

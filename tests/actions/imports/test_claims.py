@@ -44,7 +44,8 @@ def discord(_discord: FakeDiscord) -> FakeDiscord:
 @pytest.fixture
 async def old(app: AppHarness, discord: FakeDiscord) -> AsyncIterator[ImportedGuild]:
     """Return a guild with a bot, in which dan from the fake has written one message."""
-    app.leader.imports.discord = discord.service
+    for leader in app.leaders:
+        leader.imports.discord = discord.service
     app.principals[NOBODY] = ANONYMOUS
     created = await ImportedGuild.open(app, foreign_id=discord.guild_id, token=discord.token)
     await created.write(ForeignUser(id=discord.community.id("dan"), username="dan"))

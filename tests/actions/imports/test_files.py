@@ -32,7 +32,7 @@ from tests.actions.support.console import ConsoleClient
 @pytest.fixture
 async def console(app: AppHarness, tmp_path: Path) -> ConsoleClient:
     files = DiskImportFolder(tmp_path, wall=time.time)
-    app.leader.imports.files = app.entry.imports.files = files
+    app.coordinator.imports.files = app.entry.imports.files = files
     return await ConsoleClient.open(app)
 
 
@@ -103,9 +103,9 @@ async def test_an_export_is_deleted_unless_an_import_reads_it(
     begun = await console.call("begin_import_upload", name="new", size=5)
     assert await listed(console) == {"old": (5, True), "new": (0, False)}
     run = ImportRun(id=1, kind="dce", path="old/in", state=ImportStatus.PAUSED.value)
-    await console.app.leader.write([run])
+    await console.app.coordinator.write([run])
     await console.expect_error(IMPORT_FILE_IN_USE, "delete_import_file", name="old")
-    await console.app.leader.write([], [run])
+    await console.app.coordinator.write([], [run])
     for name in "old", "new":
         await console.call("delete_import_file", name=name)
     assert (await listed(console), (tmp_path / "kept").exists()) == ({}, True)

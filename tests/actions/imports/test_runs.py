@@ -30,6 +30,7 @@ from hearth.core.messages.record import decode_record
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import check_stores
+from hearth.runtime.state.imports import ImportsRuntime
 from tests.actions.support.accounts import register
 from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.actions.support.console import ConsoleClient, run_admin
@@ -66,8 +67,9 @@ class ImportEnv:
 
     async def rested(self) -> Any:
         """Return the import once its task has ended."""
-        if task := self.runtime.imports.tasks.get(int(self.id)):
-            await task
+        for leader in self.app.leaders:
+            if task := leader.imports.tasks.get(int(self.id)):
+                await task
         return await self.shown()
 
     async def shown(self) -> Any:
@@ -104,16 +106,20 @@ class ImportEnv:
 async def move(app: AppHarness) -> AsyncIterator[ImportEnv]:
     old = FakeSource()
     old.say(TALK, range(35))
-    app.leader.imports.open_source = old.open
+    for leader in app.leaders:
+        leader.imports.open_source = old.open
     who = await app.entry.tokens.authenticate(await register(app, "dan"))
     assert who is not None
+    if app.cluster:
+        await app.move(OLD, app.leader)
     yield ImportEnv(app, old, who.user_id)
-    await tasks.stop_import_tasks(app.leader)
+    await app.run_job(tasks.stop_import_tasks)
+    await app.entry.tasks.wait("import-source")
     assert old.open_count == 0
 
 
 def single_process(test: Any) -> Any:
-    """Run a test once. Its calls have no aggregate, so a second process adds nothing."""
+    """Run a test once. What it checks happens within the guild's leader."""
     return pytest.mark.parametrize("app", [1], indirect=True)(test)
 
 
@@ -147,7 +153,7 @@ async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Impor
     assert [item.token for item in await runtime.metadata.list_import_runs()] == [None]
     await move.consume()
     assert "MESSAGE_CREATE" not in app.take_events()
-    assert await unread.derive(runtime, await runtime.log.journal(0, 100)) == ([], [])
+    assert await unread.derive(runtime, await app.journal(OLD)) == ([], [])
     (news,) = await app.call("list_messages", move.owner, channel_id=NEWS)
     assert (news["pinned"], news["reactions"][0]["count"]) == (True, 1)
     assert [item.size for item in await runtime.metadata.message_files([old_id(50)])] == [7]
@@ -155,6 +161,33 @@ async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Impor
     assert runtime.search.index is not None
     assert await runtime.search.index.count() == 39
     assert await check_stores(runtime) == []
+
+
+@pytest.mark.parametrize("app", [2], indirect=True, ids=["cluster"])
+async def test_an_import_follows_its_partition_and_reads_the_coordinators_disk(
+    move: ImportEnv,
+) -> None:
+    app, old, successor = move.app, move.old, move.app.leader_of(ANN)
+    for leader in app.leaders:
+        if leader is not app.coordinator:
+            leader.imports.open_source = ImportsRuntime().open_source
+        leader.tasks.start(tasks.supervise_imports(leader), name="imports")
+    old.files["a"], old.pages_left = b"minutes", 2
+    files = [ForeignAttachment(id=old_id(51 + i), filename="a.txt", url="ab"[i]) for i in (0, 1)]
+    old.say(NEWS, [50], content="broken \ud800", attachments=files)
+    await move.check(kind="slack", path="old.zip")
+    await move.step("start", owner="dan")
+    await old.held.wait()
+
+    old.held.clear()
+    await app.move(OLD, successor)
+    await old.held.wait()
+    assert [leader for leader in app.leaders if leader.imports.tasks] == [successor]
+    old.released.set()
+    done = await move.rested()
+    assert (done["state"], done["done"]["messages"], done["done"]["files"]) == ("done", 36, 1)
+    assert losses(done)["file_not_in_source"] == 1
+    assert await move.ids(TALK) == [*map(old_id, range(35))]
 
 
 async def test_running_again_adds_only_what_is_new(move: ImportEnv) -> None:

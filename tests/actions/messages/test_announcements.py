@@ -50,7 +50,7 @@ class AnnouncementEnv:
 
     async def copies(self) -> list[Json]:
         """Follow the journal, and return the copies that Bob reads."""
-        while await crossposts.step(self.app.leader):
+        while await self.app.run_job(crossposts.step):
             pass
         found = await self.app.call("list_messages", BOB, channel_id=self.inbox)
         assert response_errors("list_messages", found) == []

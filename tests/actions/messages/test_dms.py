@@ -193,7 +193,7 @@ async def test_typing_in_a_dm_has_no_guild(app: AppHarness):
     app.commits.clear()
     await app.call("trigger_typing_indicator", ANN, channel_id=channel)
     (commit,) = app.commits
-    aggregate = app.leader.aggregates[channel]
+    aggregate = app.leader_of(channel).aggregates[channel]
     d = commit.events[0].data(aggregate)
     assert d.keys() == {"channel_id", "user_id", "timestamp"}
 
@@ -205,7 +205,7 @@ async def test_every_message_in_a_dm_counts_as_a_mention(app: AppHarness):
     await say(app, ANN, channel, "again")
 
     async def badge(user: int) -> int:
-        await unread.step(app.leader)
+        await app.run_job(unread.step)
         counts = await app.leader.metadata.mention_counts(user, [user, channel])
         return counts.get(channel, 0)
 
@@ -215,7 +215,7 @@ async def test_every_message_in_a_dm_counts_as_a_mention(app: AppHarness):
     where = {"channel_id": channel, "message_id": int(first["id"])}
     await app.call("ack_message", BOB, **where)
     await app.entry.read_states.flush()
-    await app.leader.read_states.flush()
+    await app.flush_read_states()
     assert await badge(BOB) == 1
 
 
@@ -369,7 +369,7 @@ async def test_a_group_gets_a_new_owner_and_ends_with_its_last_member(app: AppHa
     assert await check_stores(app.leader) == []
     await app.call("delete_channel", BOB, channel_id=channel)
     await expect_error(app, UNKNOWN_CHANNEL, "get_channel", BOB, channel_id=channel)
-    await purge_orphans(app.leader)
+    await app.run_job(purge_orphans)
     assert await app.log.channels() == []
     assert await app.leader.metadata.aggregate_id_of(channel) is None
     assert await check_stores(app.leader) == []

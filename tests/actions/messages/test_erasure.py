@@ -137,7 +137,7 @@ class Scene:
         self.threads.append(
             await make("create_thread", BOB, {"name": "zqthread0"}, channel_id=news)
         )
-        await unread.step(self.app.leader)  # A ban finds archived threads by their counters.
+        await self.app.run_job(unread.step)  # A ban finds archived threads by their counters.
 
     async def shown(self) -> set[str]:
         """Return the marked words that Cat reads in messages, lists and searches."""
@@ -342,7 +342,7 @@ async def test_the_purge_of_an_earlier_version_is_finished(app: AppHarness) -> N
     await operate(app, "delete_user", "bob")
     await add_global_objection(app.leader, BOB)
     await app.leader.write([], [Erasure(user_id=BOB, state=ERASED)])
-    await finish_pending(app.leader)
+    await app.run_job(finish_pending)
     assert await app.leader.metadata.erasure_states() == {BOB: ERASED}
 
 

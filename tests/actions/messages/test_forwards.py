@@ -57,9 +57,9 @@ async def test_a_forward_outlasts_its_original(app: AppHarness) -> None:
     ((_, _, told),) = await InteractionEnv(app).events()
     assert schema_errors("MessageResponse", told, "") == []
     assert told["message_snapshots"] == created["message_snapshots"]
-    await attachments.step(app.leader)
+    await app.run_job(attachments.step)
     await app.call("delete_message", ANN, channel_id=HIDDEN, message_id=int(first["id"]))
-    await attachments.step(app.leader)
+    await app.run_job(attachments.step)
     assert await app.call("list_messages", BOB, channel_id=TEXT) == [created]
     own = [
         created[key] for key in ("type", "flags", "content", "mentions", "attachments", "embeds")

@@ -33,7 +33,7 @@ async def say(app: AppHarness, who: int, content: str, channel: int = TEXT) -> i
 
 async def listed(app: AppHarness, who: int, **query: Any) -> list[str]:
     """Return the text of the listed messages, after all sent messages have been counted."""
-    while await unread.step(app.leader):
+    while await app.run_job(unread.step):
         pass
     requested = {name: str(value) for name, value in query.items()}
     found = await app.call("list_recent_mentions", who, query=requested)
@@ -131,7 +131,7 @@ async def test_a_page_of_mentions_continues_after_deleted_messages(
     monkeypatch.setattr(mentions, "PAGE_SIZE", 2)
     for number in range(7):
         sent = await say(app, ANN, f"{number} <@{CAT}>")
-        await unread.step(app.leader)
+        await app.run_job(unread.step)
         if number in (2, 3, 4, 5):
             where = {"channel_id": TEXT, "message_id": sent}
             await app.call("update_message", ANN, {"content": "x"}, **where)
@@ -203,7 +203,7 @@ async def badge(app: AppHarness, who: int, *targets: int) -> dict[int, int]:
 
 async def trimmed(app: AppHarness) -> int:
     """Trim old mentions after counting all sent messages, and return how many were deleted."""
-    while await unread.step(app.leader):
+    while await app.run_job(unread.step):
         pass
     return await mentions.trim_mentions(app.leader)
 
@@ -215,7 +215,7 @@ async def test_read_mentions_are_deleted_after_a_week(app: AppHarness):
     await say(app, ANN, f"<@{BOT}>")
     await say(app, ANN, "@everyone")
     await app.call("ack_message", BOB, channel_id=TEXT, message_id=sent)
-    await app.leader.read_states.flush()
+    await app.flush_read_states()
     assert await trimmed(app) == 0
     app.clock.seconds += 8 * DAY_S
     # These are the mentions of Bob and of the bot, which never reads anything.
@@ -236,11 +236,11 @@ async def test_mentions_in_a_dm_are_kept_until_everyone_has_read_them(app: AppHa
     where = {"channel_id": channel, "message_id": sent}
     await app.call("ack_message", BOB, **where)
     app.clock.seconds += 40 * DAY_S
-    await app.leader.read_states.flush()
+    await app.flush_read_states()
     assert await trimmed(app) == 0
     assert await badge(app, CAT, channel) == {channel: 1}
     await app.call("ack_message", CAT, **where)
-    await app.leader.read_states.flush()
+    await app.flush_read_states()
     assert await trimmed(app) == 1
 
 
@@ -251,7 +251,7 @@ async def test_old_mentions_are_deleted_in_several_batches(
     for number in range(5):
         sent = await say(app, ANN, f"{number} <@{CAT}> <@{BOB}> <@&{MODS}>")
         await app.call("ack_message", BOB, channel_id=TEXT, message_id=sent)
-    await app.leader.read_states.flush()
+    await app.flush_read_states()
     app.clock.seconds += 8 * DAY_S
     assert await trimmed(app) == 5
     assert await badge(app, CAT, MODS) == {TEXT: 5}

@@ -259,7 +259,7 @@ async def test_a_bulk_delete_removes_many_messages(app: AppHarness):
     )
     page = await app.call("list_messages", BOB, channel_id=TEXT)
     assert [item["type"] for item in page] == [6]
-    rows = await app.leader.log.journal(0, 1000)
+    rows = await app.journal()
     assert [id for _, _, id in rows[-1].entries] == ids[:3]
     # All messages are deleted already, so that no event is sent.
     await bulk(app, ids)

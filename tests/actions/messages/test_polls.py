@@ -207,7 +207,7 @@ async def test_polls_end_at_their_time(app: AppHarness) -> None:
     assert await results(app) == [expected]
     assert len(await app.leader.metadata.open_polls(9)) == 1
     # The author was away, and has not read the result.
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     (state,) = await app.leader.metadata.read_states(BOB)
     assert state.last_message_id < (app.log.last_id(TEXT) or 0)
 

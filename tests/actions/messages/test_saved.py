@@ -90,7 +90,7 @@ async def test_a_lost_message_leaves_no_text(app: AppHarness) -> None:
     assert await listed(app) == [(None, later), (None, later)]
     app.clock.seconds += HOUR_S
     app.take_events()
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     for event in reminders(app):
         assert b'"message":null' in event.saved
         assert b"kept" not in event.saved
@@ -101,15 +101,15 @@ async def test_a_reminder_comes_once_at_its_time(app: AppHarness) -> None:
     later = timestamp(app.leader.wall_ms() + HOUR_S * 1000)
     await app.call("save_message", BOB, {"due_at": later}, **place)
     app.take_events()
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     assert app.take_events() == []
     app.clock.seconds += HOUR_S
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     (event,) = reminders(app)
     assert event.user_id == BOB
     assert b"water the plants" in event.saved
     app.take_events()
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     assert app.take_events() == []
     # Saving again changes no reminder. A new time reminds again, and null removes the reminder.
     await app.call("save_message", BOB, {}, **place)
@@ -119,5 +119,5 @@ async def test_a_reminder_comes_once_at_its_time(app: AppHarness) -> None:
     again = timestamp(app.leader.wall_ms())
     await app.call("save_message", BOB, {"due_at": again}, **place)
     app.take_events()
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     assert app.take_events() == ["MESSAGE_REMINDER_DUE"]

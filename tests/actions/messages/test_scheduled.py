@@ -44,13 +44,13 @@ async def test_a_message_is_sent_once_at_its_time(app: AppHarness) -> None:
     first = await app.call("create_message", ANN, {"content": "who?"}, channel_id=TEXT)
     created = await schedule(app, " good morning ", reply_to=first["id"])
     assert (created["content"], created["error"]) == ("good morning", None)
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["who?"]
     app.clock.seconds += HOUR_S
     app.take_events()
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert app.take_events() == ["MESSAGE_CREATE", "SCHEDULED_MESSAGE_DELETE"]
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     newest = (await app.call("list_messages", ANN, channel_id=TEXT))[0]
     assert (newest["author"]["id"], newest["content"]) == (str(BOB), "good morning")
     assert newest["message_reference"]["message_id"] == first["id"]
@@ -62,7 +62,7 @@ async def test_the_silent_prefix_suppresses_notifications(app: AppHarness) -> No
     for content in ("@silent good night", "@silently"):
         await schedule(app, content)
     app.clock.seconds += HOUR_S
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     messages = await app.call("list_messages", ANN, channel_id=TEXT)
     flags = {message["content"]: message["flags"] for message in messages}
     assert flags == {"good night": 1 << 12, "@silently": 0}
@@ -80,10 +80,10 @@ async def test_a_repeated_request_schedules_nothing_more(app: AppHarness) -> Non
     # The message that is scheduled now is sent before its author asks again.
     now = timestamp(app.leader.wall_ms())
     soon = await schedule(app, "soon", scheduled_at=now, **once)
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["soon", "once"]
     assert await schedule(app, "soon", scheduled_at=now, **once) == soon
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["soon", "once"]
     # A nonce that is not enforced changes nothing.
     for _ in range(2):
@@ -103,7 +103,7 @@ async def test_changes_before_the_time(app: AppHarness) -> None:
     # A time in the past sends a message now.
     change = {"content": "2", "scheduled_at": timestamp(app.leader.wall_ms())}
     await app.call("update_scheduled_message", BOB, change, scheduled_id=int(two["id"]))
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["2"]
 
 
@@ -119,16 +119,16 @@ async def test_permissions_are_checked_again(app: AppHarness) -> None:
     await app.call("set_channel_permission_overwrite", ANN, mute, **place)
     app.clock.seconds += HOUR_S
     app.take_events()
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert app.take_events() == ["SCHEDULED_MESSAGE_REFUSED"]
     (kept,) = await app.call("list_scheduled_messages", BOB)
     rejection = {"code": MISSING_PERMISSIONS.code, "message": MISSING_PERMISSIONS.text}
     assert kept == {**created, "error": rejection}
     await app.call("delete_channel_permission_overwrite", ANN, **place)
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == []
     await app.call("update_scheduled_message", BOB, {}, scheduled_id=int(created["id"]))
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["hello"]
 
 
@@ -148,7 +148,7 @@ async def test_a_crash_sends_nothing_twice(app: AppHarness) -> None:
     await directory.commit([replace(row, tried_at_ms=begun) for row in rows], [])
     await app.call("create_message", BOB, {"content": "once"}, channel_id=TEXT)
     app.clock.seconds += HOUR_S
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["not yet", "once"]
     assert await directory.scheduled_messages(BOB) == []
 
@@ -160,16 +160,16 @@ async def test_slow_mode_and_closed_accounts_delay(
     await schedule(app, "one")
     await schedule(app, "two")
     app.clock.seconds += HOUR_S
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["one"]
     account = Account(user_id=BOB, disabled=SUSPENDED)
     await app.leader.metadata.commit([account], [])
     app.clock.seconds += 61
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["one"]
     await app.leader.metadata.commit([replace(account, disabled=0)], [])
     app.clock.seconds += HOUR_S
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["two", "one"]
     monkeypatch.setattr(scheduled, "MAX_SCHEDULED_MESSAGES", 0)
     app.take_events()
@@ -205,7 +205,7 @@ async def test_files_and_stickers_wait_with_their_message(app: AppHarness) -> No
     app.clock.seconds += 3 * 24 * HOUR_S
     assert await collect_files(app.leader) == 0
 
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     (sent,) = await app.call("list_messages", ANN, channel_id=TEXT)
     assert sent["attachments"][0]["id"] == file["id"]
     assert sent["sticker_items"] == created["sticker_items"]
@@ -223,7 +223,7 @@ async def test_automod_reads_the_descriptions_of_files(app: AppHarness) -> None:
     await app.call("create_auto_moderation_rule", ANN, rule, guild_id=GUILD)
     await with_file(app, "look")
     app.clock.seconds += HOUR_S
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == []
     assert len(await app.call("list_scheduled_messages", BOB)) == 1
 
@@ -253,9 +253,9 @@ async def test_a_crash_sends_no_file_twice(app: AppHarness) -> None:
     (row,) = await directory.scheduled_messages(BOB)
     await app.call("create_message", BOB, {"content": "look"}, channel_id=TEXT)
     await directory.commit([replace(row, tried_at_ms=begun)], [])
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     await directory.commit([replace(row, tried_at_ms=begun)], [])
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["look", "look"]
     (newest, _) = await app.call("list_messages", ANN, channel_id=TEXT)
     assert newest["attachments"][0]["id"] == created["attachments"][0]["id"]
@@ -270,6 +270,6 @@ async def test_an_error_after_sending_sends_nothing_twice(app: AppHarness) -> No
         raise RuntimeError
 
     app.leader.messages.preview_links = fail
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert await posted(app) == ["once"]
     assert await app.call("list_scheduled_messages", BOB) == []

@@ -295,7 +295,7 @@ async def test_a_deleted_account_leaves_only_the_notes_that_it_wrote(app: AppHar
         await app.call(
             "create_moderator_note", who, {"content": "x"}, guild_id=GUILD, user_id=about
         )
-    await flush_last_seen(app.leader)
+    await app.run_job(flush_last_seen)
     await dispatch(app.leader, OPERATIONS["erase_user"], SYSTEM, {"user_id": CAT})
     left = await person(app, ANN, CAT)
     assert (left["former_names"], left["notes"], left["signals"]) == ([], [], [])
@@ -314,7 +314,7 @@ async def test_a_prune_removes_exactly_the_members_that_it_named(
     low, other = [
         int((await app.call("create_guild_role", ANN, {}, guild_id=GUILD))["id"]) for _ in "ab"
     ]
-    await flush_last_seen(app.leader)
+    await app.run_job(flush_last_seen)
     app.clock.seconds += 40 * DAY_S
     day, now = today(app.leader), app.leader.wall_ms()
     await add(app, 3001, "away")

@@ -198,7 +198,7 @@ async def test_a_new_password_holds_what_other_sessions_scheduled(app: AppHarnes
             )
         )["token"]
     app.clock.seconds += 61
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     assert [message["content"] for message in await history(app)] == ["mine"]
     (held,) = await call_with_token(app, mine, "list_scheduled_messages")
     assert (held["content"], held["error"]["code"]) == ("spam", 50014)

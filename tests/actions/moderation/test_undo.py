@@ -372,7 +372,7 @@ async def test_users_return_into_their_threads(app: AppHarness, name: str) -> No
     await set_mod_permissions(app, MOD_PERMISSIONS | P.MANAGE_GUILD | P.MANAGE_THREADS)
     ids = active, archived, deleted = [await start_thread(app, BOB, PRIVATE) for _ in "123"]
     await archive_and_evict(app, archived)
-    await flush_last_seen(app.leader)
+    await app.run_job(flush_last_seen)
     app.clock.seconds += 3 * 24 * 3600
     await call_in_guild(app, name, CAT, {"days": 1}, user_id=BOB)
     await app.call("delete_channel", ANN, channel_id=deleted)

@@ -297,7 +297,7 @@ async def test_the_cap_reaches_the_channels_that_a_bot_followed(app: AppHarness)
     for text in ("within", "beyond"):
         created = await app.call("create_message", ANN, {"content": text}, **at)
         await app.call("crosspost_message", ANN, message_id=int(created["id"]), **at)
-        await crossposts.step(app.leader)
+        await app.run_job(crossposts.step)
         await let_mods_manage(app)
     assert (await app.call("list_messages", ANN, channel_id=TEXT))[0]["content"] == "within"
 

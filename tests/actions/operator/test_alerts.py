@@ -42,7 +42,8 @@ async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
         account = SmtpSettings(
             server="127.0.0.1", port=created.port, tls="none", sender="hearth@mail.test", name="Den"
         )
-        app.leader.email.mailer = SmtpMailer(account, app.clock.now)
+        for leader in app.leaders:
+            leader.email.mailer = SmtpMailer(account, app.clock.now)
         await register_confirmed(app, created)
         for name in ("dan", "ann"):
             await operate(app, "add_operator", user=name)
@@ -64,8 +65,8 @@ async def shown(app: AppHarness) -> list[tuple[int, list[str]]]:
 async def mailed(app: AppHarness, box: Mailbox, after_s: float = 0.0) -> list[str]:
     """Let time pass, and return the emails about alerts that are sent then."""
     app.clock.seconds += after_s
-    await email_alerts(app.leader)
-    await send_due_emails(app.leader)
+    await email_alerts(app.coordinator)
+    await app.run_job(send_due_emails)
     found = [text_of(email) for email in box.letters if "needs your attention" in email["Subject"]]
     box.letters.clear()
     return found
@@ -73,14 +74,14 @@ async def mailed(app: AppHarness, box: Mailbox, after_s: float = 0.0) -> list[st
 
 async def test_update_checks_are_offered_once(app: AppHarness) -> None:
     url = "https://example.org/SHA256SUMS"
-    await offer_checks(app.leader, None)
-    await offer_checks(app.leader, url)
-    (alert,) = app.leader.alerts.active()
+    await offer_checks(app.coordinator, None)
+    await offer_checks(app.coordinator, url)
+    (alert,) = app.coordinator.alerts.active()
     assert url in alert.remedy
-    await clear_alert(app.leader, OPT_IN_ALERT)
-    app.leader.alerts = AlertState()  # As after a restart.
-    await offer_checks(app.leader, url)
-    assert app.leader.alerts.active() == []
+    await clear_alert(app.coordinator, OPT_IN_ALERT)
+    app.coordinator.alerts = AlertState()  # As after a restart.
+    await offer_checks(app.coordinator, url)
+    assert app.coordinator.alerts.active() == []
 
 
 async def test_an_alert_is_stored_logged_and_shown_once(
@@ -89,21 +90,21 @@ async def test_an_alert_is_stored_logged_and_shown_once(
     await operate(app, "add_operator", user="ann")
     assert await shown(app) == [(ANN, [])]
     await clear_alert(app.entry, "oven")
-    assert await app.leader.metadata.alerts() == []
+    assert await app.coordinator.metadata.alerts() == []
     for _ in range(2):
         await raise_alert(app.entry, *OVEN)
         app.clock.seconds += 5
     assert await shown(app) == [(ANN, ["The oven is cold."])]
     assert caplog.text.count("alert key=oven: The oven is cold. Light it.") == 1
     (first,) = (await operate(app, "list_alerts"))["alerts"]
-    app.leader.alerts = AlertState()  # A restart.
+    app.coordinator.alerts = AlertState()  # A restart.
     await raise_alert(app.entry, "oven", "The oven\nis \0frozen.\udcff", "Light it.")
     assert await shown(app) == [(ANN, ["The oven is frozen."])]
     assert (await operate(app, "list_alerts"))["alerts"][0]["since"] == first["since"]
     for _ in range(2):
         await clear_alert(app.entry, "oven")
     assert await shown(app) == [(ANN, [])]
-    app.leader.alerts = AlertState()
+    app.coordinator.alerts = AlertState()
     assert await operate(app, "list_alerts") == {"alerts": []}
 
 
@@ -111,10 +112,10 @@ async def test_the_end_of_an_alert_from_before_a_restart_is_logged(
     app: AppHarness, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("INFO")
-    await raise_alert(app.leader, *OVEN)
-    app.leader.alerts = AlertState()
+    await raise_alert(app.coordinator, *OVEN)
+    app.coordinator.alerts = AlertState()
     for key in ("oven", "oven", "roof"):
-        await clear_alert(app.leader, key)
+        await clear_alert(app.coordinator, key)
     assert [line for line in caplog.messages if "cleared" in line] == ["alert cleared key=oven"]
 
 
@@ -130,7 +131,7 @@ async def test_only_operators_get_alerts(app: AppHarness) -> None:
     assert await shown(app) == [(BOB, [])]
     await raise_alert(app.entry, "roof", "The roof leaks.", "Fix it.")
     assert await shown(app) == []
-    await app.leader.save([User(id=77, username="robot", bot=True)])
+    await app.coordinator.save([User(id=77, username="robot", bot=True)])
     await is_refused(app, INVALID_ACCOUNT_TYPE, "add_operator", user="robot")
     await operate(app, "add_operator", user="bob")
     await operate(app, "delete_user", user="bob")
@@ -145,7 +146,7 @@ async def test_an_alert_is_mailed_once_and_then_weekly(app: AppHarness, box: Mai
     assert "The {roof} leaks." in letter
     assert set(box.recipients) == {ADDRESS}
     await clear_alert(app.entry, "roof")
-    app.leader.alerts = AlertState()
+    app.coordinator.alerts = AlertState()
     await raise_alert(app.entry, "oven", "The oven is frozen.", "Light it.")
     assert await mailed(app, box, 7 * DAY_S - 1) == []
     (letter,) = await mailed(app, box, 1)
@@ -179,8 +180,8 @@ async def test_an_alert_works_while_the_disk_is_full(
             )
         connection.execute("PRAGMA max_page_count = 1")
 
-    write = app.leader.metadata._database.write  # type: ignore[attr-defined]
-    await send_due_emails(app.leader)
+    write = app.coordinator.metadata._database.write  # type: ignore[attr-defined]
+    await app.run_job(send_due_emails)
     await write(fill)
     app.commits.clear()
     await raise_alert(app.entry, *OVEN)
@@ -191,21 +192,21 @@ async def test_an_alert_works_while_the_disk_is_full(
     box.answer = ""
     assert len(await mailed(app, box)) == 1
     assert await mailed(app, box) == []
-    assert await app.leader.metadata.alerts() == []
+    assert await app.coordinator.metadata.alerts() == []
     await write(lambda connection: connection.execute("PRAGMA max_page_count = 100000"))
-    await flush_alerts(app.leader)
-    (stored,) = await app.leader.metadata.alerts()
-    assert stored.mailed_at_ms == app.leader.wall_ms()
+    await flush_alerts(app.coordinator)
+    (stored,) = await app.coordinator.metadata.alerts()
+    assert stored.mailed_at_ms == app.coordinator.wall_ms()
 
 
 async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path) -> None:
-    settings = app.leader.settings
+    settings = app.coordinator.settings
     settings.data = tmp_path
 
     async def keys(reserve_bytes: int) -> list[str]:
         settings.reserve_bytes = reserve_bytes
-        await check_disk_space(app.leader)
-        return [thread.key for thread in app.leader.alerts.active()]
+        await check_disk_space(app.coordinator)
+        return [thread.key for thread in app.coordinator.alerts.active()]
 
     assert await keys(1 << 60) == ["disk-full"]
     # After an alert, the disk must have a tenth more space than the limit.
@@ -214,14 +215,14 @@ async def test_the_disk_raises_and_clears_alerts(app: AppHarness, tmp_path: Path
 
 
 def keys(app: AppHarness) -> set[str]:
-    return {thread.key for thread in app.leader.alerts.active()}
+    return {thread.key for thread in app.coordinator.alerts.active()}
 
 
 async def test_a_dismissed_alert_returns_while_the_service_fails(app: AppHarness) -> None:
     valkey = StoreHealth()
     valkey.failed(StorageOpenError("Wrong password."))
     for _ in range(2):
-        check_services(app.leader, valkey, has_bucket=False)
+        check_services(app.coordinator, valkey, has_bucket=False)
         await wait_until(lambda: keys(app) == {"valkey"})
         await operate(app, "delete_alert", key="valkey")
         assert not keys(app)
@@ -229,19 +230,19 @@ async def test_a_dismissed_alert_returns_while_the_service_fails(app: AppHarness
 
 async def test_the_alert_of_a_former_bucket_ends(app: AppHarness) -> None:
     for key in ("bucket-write", "valkey"):
-        await raise_alert(app.leader, key, "It is full.", "Free space.")
-    check_services(app.leader, StoreHealth(), has_bucket=True)
+        await raise_alert(app.coordinator, key, "It is full.", "Free space.")
+    check_services(app.coordinator, StoreHealth(), has_bucket=True)
     await wait_until(lambda: "valkey" not in keys(app))
     assert keys(app) == {"bucket-write"}
-    check_services(app.leader, StoreHealth(), has_bucket=False)
+    check_services(app.coordinator, StoreHealth(), has_bucket=False)
     await wait_until(lambda: not keys(app))
 
 
 async def test_a_repaired_firebase_account_ends_its_alert(app: AppHarness, tmp_path: Path) -> None:
     file = tmp_path / "firebase.json"
     config = Config(push=PushConfig(fcm_account=file))
-    await configure_push(config, app.leader).close()
+    await configure_push(config, app.coordinator).close()
     await wait_until(lambda: keys(app) == {"push-firebase"})
     file.write_text(json.dumps(FakeFcm(set()).account("http://127.0.0.1")))
-    await configure_push(config, app.leader).close()
+    await configure_push(config, app.coordinator).close()
     await wait_until(lambda: not keys(app))

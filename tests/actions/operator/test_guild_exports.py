@@ -69,7 +69,7 @@ async def lively(app: AppHarness) -> int:
     at = {"guild_id": guild}
     await app.leader.write([Member(guild_id=guild, user_id=BOB, joined_at_ms=5)])
     await run("ban_user_from_guild", {}, user_id=CAT, reason="Spam", **at)
-    del app.leader.aggregates[guild]
+    del app.leader_of(guild).aggregates[guild]
     colors = {"primary_color": 1, "secondary_color": 2}
     role = {"name": "potters", "colors": colors, "hoist": True, "icon": data_uri(still(width=8))}
     potters = await make("create_guild_role", role, **at)
@@ -163,7 +163,7 @@ async def seen(app: AppHarness, guild: int, owner: int) -> dict[str, Any]:
         app.clock.seconds += 5
         return await app.call(name, owner, **at)
 
-    while await unread.step(app.leader):  # This consumer counts the messages of threads.
+    while await app.run_job(unread.step):  # This consumer counts the messages of threads.
         pass
     channels = await get("list_guild_channels", guild_id=guild)
     channels += (await get("get_active_guild_threads", guild_id=guild))["threads"]

@@ -117,7 +117,7 @@ async def test_the_operator_bans_and_unbans(app: AppHarness) -> None:
 async def test_the_operator_transfers_and_deletes_a_guild(app: AppHarness) -> None:
     await app.call("create_message", ANN, {"content": "hello"}, channel_id=TEXT)
     usage = await operate(app, "measure_guild", guild="Den")
-    record = app.log.get(TEXT, app.leader.log.last_id(TEXT) or 0)
+    record = app.log.get(TEXT, app.log.last_id(TEXT) or 0)
     assert record is not None
     assert (usage["messages"], usage["message_bytes"]) == (1, len(record))
     await operate(app, "transfer_guild", guild="Den", user="bob")

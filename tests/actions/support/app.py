@@ -19,7 +19,7 @@ from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.files.attachments import Upload
-from hearth.core.messages.log import MessageLog
+from hearth.core.messages.log import JournalRow, MessageLog
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.ports.workers import LocalPlacement, RpcClient
@@ -243,6 +243,16 @@ class AppHarness:
         results = [await job(leader, *args) for leader in self.leaders]
         await asyncio.sleep(0)
         return sum(result for result in results if isinstance(result, int))
+
+    async def flush_read_states(self) -> None:
+        """Store all buffered read states."""
+        for leader in self.leaders:
+            await leader.read_states.flush()
+
+    async def journal(self, aggregate_id: int = GUILD) -> list[JournalRow]:
+        """Return the journal that has an aggregate's changes."""
+        log = self.leader_of(aggregate_id).log
+        return await log.journal(0, 1000, partition=log.journal_of(aggregate_id))
 
     async def move(self, aggregate_id: int, to: Runtime) -> None:
         """Hand an aggregate's partition over to another leader of the cluster."""

@@ -19,6 +19,8 @@ from hearth.runtime.bus import MemoryBus
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.shared_counters import AtomicCounters
+from hearth.store.broker.memory import MemoryBroker
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 
 LEADERS = 3
@@ -99,9 +101,12 @@ class MemoryCluster:
         )
 
     def add_follower(self, **options: Any) -> None:
-        """Start the worker at which calls enter."""
+        """Start the worker at which calls enter, and let the leaders share their counters."""
         node = _Node(self, None)
         self.follower = Runtime(**options, bus=node, placement=node)
+        broker = MemoryBroker(self.follower.clock)
+        for leader in self.leaders:
+            leader.counters.shared = AtomicCounters(leader.counters, broker, leader.clock)
 
     def stored_messages(self) -> MemoryLog:
         """Return a view of all leaders' messages that needs no preloading."""

@@ -34,7 +34,7 @@ class ImportedGuild:
     def __init__(
         self, app: AppHarness, authors: AuthorImporter, guild_id: int, channel_id: int
     ) -> None:
-        self.app, self.runtime, self.authors = app, app.leader, authors
+        self.app, self.runtime, self.authors = app, app.leader_of(guild_id), authors
         self.guild_id, self.channel_id = guild_id, channel_id
 
     @classmethod
@@ -49,7 +49,7 @@ class ImportedGuild:
     ) -> "ImportedGuild":
         """Begin an import into a guild that exists."""
         authors = await AuthorImporter.open(
-            app.leader, guild_id, "discord", foreign_id, _file, token
+            app.leader_of(guild_id), guild_id, "discord", foreign_id, _file, token
         )
         await authors.import_members([ForeignMember(user=EVE, nick="Evie", roles=[MODS])])
         app.leader.settings.scale = 100
@@ -77,7 +77,7 @@ class ImportedGuild:
 
     async def read(self, channel_id: int = 0) -> list[Any]:
         """Return the messages after all sweeps, the oldest first."""
-        await sweep_all(self.runtime)
+        await self.app.run_job(sweep_all)
         at = channel_id or self.channel_id
         return (await self.app.call("list_messages", ANN, channel_id=at))[::-1]
 

@@ -81,7 +81,7 @@ async def test_a_post_is_a_thread_with_a_first_message(app: AppHarness, forum: F
     assert await member_ids(app, post) == [BOB, CAT]
     assert await app.call("list_messages", CAT, channel_id=post) == [created["message"]]
     await send_message(app, CAT, post)
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     assert (await app.call("get_channel", CAT, channel_id=post))["message_count"] == 1
 
 
@@ -256,7 +256,7 @@ async def test_a_webhook_creates_a_post_and_answers_in_it(app: AppHarness, forum
     inside = {"thread_id": first["id"]}
     await refused(errors.THREAD_NAME_AND_ID, inside, thread_name="a")
     await app.call("execute_webhook", 0, {"content": "Passed"}, query=inside, **at)
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     (post,) = (await forum.search(tag=forum.bug))["threads"]
     assert (post["name"], post["owner_id"], post["message_count"]) == ("Build 7", hook["id"], 1)
     await app.call("list_guild_audit_log_entries", ANN, guild_id=GUILD)

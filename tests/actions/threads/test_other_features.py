@@ -67,7 +67,7 @@ async def test_a_mention_reveals_no_private_thread(app: AppHarness, phones: Devi
     await app.call("update_guild_role", ANN, {"mentionable": True}, guild_id=GUILD, role_id=MODS)
     reported = await send_message(app, BOB, thread, f"<@{ANN}> <@{CAT}> <@&{MODS}>")
     assert [to for to, _ in await phones.new(600)] == [ANN]
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     await archive_and_evict(app, thread)
     assert await app.call("list_recent_mentions", CAT) == []
     assert [item["id"] for item in await app.call("list_recent_mentions", ANN)] == [str(reported)]
@@ -124,7 +124,7 @@ async def test_a_scheduled_message_wakes_its_thread(app: AppHarness) -> None:
     await app.call("schedule_message", BOB, body)
     await archive_and_evict(app, thread)
     app.clock.seconds += 3600
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     (message,) = await app.call("list_messages", CAT, channel_id=thread)
     assert (message["content"], thread in (await app.snapshot()).threads) == ("later", True)
 

@@ -267,7 +267,7 @@ async def test_a_login_reads_no_markers_of_archived_threads(app: AppHarness) -> 
     for thread in threads:
         await send_message(app, BOB, thread)
     await archive_and_evict(app, threads[1])
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     found = await app.leader.metadata.ready_data(BOB)
     assert [state.channel_id for state in found.personal.read_states] == [TEXT, threads[0]]
 

@@ -37,7 +37,7 @@ async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
         account = SmtpSettings(
             server="127.0.0.1", port=created.port, tls="none", sender="hearth@mail.test", name="Den"
         )
-        for runtime in (app.leader, app.entry):
+        for runtime in (*app.leaders, app.entry):
             runtime.email.mailer = SmtpMailer(account, runtime.clock.now)
         yield created
 
@@ -48,7 +48,7 @@ async def register_confirmed(
     """Register a user with a confirmed address, and return the token."""
     token = await register(app, name)
     await call_with_token(app, token, "update_my_user", {"email": address, "password": PASSWORD})
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     link = link_in(await box.next("Confirm"))
     await call_with_token(app, None, "verify_email", {"token": link.partition("#verify=")[2]})
     return token
@@ -57,7 +57,7 @@ async def register_confirmed(
 async def forgotten(app: AppHarness, box: Mailbox, login: str) -> str:
     """Ask for a new password, and return the code in the email."""
     await call_with_token(app, None, "forgot_password", {"login": login})
-    await poll_until(lambda: send_due_emails(app.leader))
+    await poll_until(lambda: app.run_job(send_due_emails))
     return link_in(await box.next("Set a new password")).partition("#reset=")[2]
 
 
@@ -66,7 +66,7 @@ async def test_an_address_is_confirmed_by_its_link(app: AppHarness, box: Mailbox
     body = {"email": f" {ADDRESS} ", "password": PASSWORD}
     shown = await call_with_token(app, token, "update_my_user", body)
     assert (shown["email"], shown["verified"]) == (ADDRESS, False)
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     email = await box.next("Confirm")
     assert email["To"] == ADDRESS
     assert email["From"] == "Den <hearth@mail.test>"
@@ -84,11 +84,11 @@ async def test_an_address_is_confirmed_by_its_link(app: AppHarness, box: Mailbox
 
 async def test_a_new_passkey_and_its_log_in_are_reported(app: AppHarness, box: Mailbox) -> None:
     device, _ = await add_passkey(app, await register_confirmed(app, box))
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     assert link_in(await box.next("new login method")).endswith("/settings/security")
     body = device.get(await call_with_token(app, None, "start_passkey_login"))
     await call_with_token(app, None, "login_with_passkey", body, **FIREFOX)
-    await poll_until(lambda: send_due_emails(app.leader))
+    await poll_until(lambda: app.run_job(send_due_emails))
     assert "Firefox" in text_of(await box.next("New login"))
 
 
@@ -123,7 +123,7 @@ async def test_a_new_address_needs_the_password(app: AppHarness, box: Mailbox) -
         assert error.extra["errors"]["email"]["_errors"][0]["code"] == "EMAIL_TYPE_INVALID_EMAIL"
     # Clients that send the whole account with another change need no password.
     await call_with_token(app, token, "update_my_user", {"email": None, "global_name": "Dan"})
-    assert await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == 0
 
 
 async def test_the_old_address_hears_of_a_change(app: AppHarness, box: Mailbox) -> None:
@@ -132,7 +132,7 @@ async def test_the_old_address_hears_of_a_change(app: AppHarness, box: Mailbox) 
     await call_with_token(
         app, token, "update_my_user", {"email": "new@mail.test", "password": PASSWORD}
     )
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     assert (await box.next("was changed"))["To"] == ADDRESS
     newer = await box.next("Confirm")
     assert newer["To"] == "new@mail.test"
@@ -151,17 +151,17 @@ async def test_confirmation_links_expire_and_can_be_sent_again(
     token = await register(app, "dan")
     await expect_error(app, INVALID_FORM, token, "resend_verification", None)
     await call_with_token(app, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     first = link_in(await box.next("Confirm")).partition("#verify=")[2]
     app.clock.seconds += CONFIRMATION_TTL_HOURS * 3600
     await expect_error(app, INVALID_LINK, None, "verify_email", {"token": first})
     await expect_error(app, INVALID_LINK, None, "verify_email", {"token": "x"})
     await call_with_token(app, token, "resend_verification")
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     again = link_in(await box.next("Confirm")).partition("#verify=")[2]
     await call_with_token(app, None, "verify_email", {"token": again})
     await call_with_token(app, token, "resend_verification")
-    assert await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == 0
 
 
 async def test_a_password_is_reset_by_mail(app: AppHarness, box: Mailbox) -> None:
@@ -173,7 +173,7 @@ async def test_a_password_is_reset_by_mail(app: AppHarness, box: Mailbox) -> Non
     assert await app.entry.tokens.authenticate(token) is None
     assert await app.entry.tokens.authenticate(fresh) is not None
     await expect_error(app, INVALID_LINK, None, "reset_password", body)
-    await send_due_emails(app.leader)
+    await app.run_job(send_due_emails)
     assert (await box.next("password was changed"))["To"] == ADDRESS
     # A link of the operator sets a password too, and voids the links in emails.
     mailed = await forgotten(app, box, "dan")
@@ -190,7 +190,7 @@ async def test_unknown_names_get_the_same_answer(app: AppHarness, box: Mailbox) 
     for login in ("eve", "nobody", "nobody@mail.test", "a\nb", "\0"):
         assert await call_with_token(app, None, "forgot_password", {"login": login}) is None
     await wait_until(lambda: not len(app.entry.tasks))
-    assert await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == 0
 
 
 async def test_a_mailed_link_does_not_replace_the_second_factor(
@@ -226,7 +226,7 @@ async def test_a_log_in_from_a_new_device_is_reported_once(app: AppHarness, box:
     for _ in range(2):
         await log_in(app, "dan", **FIREFOX)
         await wait_until(lambda: not len(app.entry.tasks))
-    assert await send_due_emails(app.leader) == 1
+    assert await app.run_job(send_due_emails) == 1
     text = text_of(await box.next("New login"))
     assert "Firefox on Linux, from the address 203.0.113.9" in text
 
@@ -236,12 +236,12 @@ async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Ma
     token = await register_confirmed(app, box)
     # The browser decides until the account has a language.
     await call_with_token(app, None, "forgot_password", {"login": "dan"}, **german)
-    await poll_until(lambda: send_due_emails(app.leader))
+    await poll_until(lambda: app.run_job(send_due_emails))
     email = await box.next("Neues Passwort festlegen")
     assert "Du kannst ein neues Passwort für dein Konto dan auf Hearth festlegen." in text_of(email)
     assert '<html lang="de">' in text_of(email, "html")
     await log_in(app, "dan", **FIREFOX, **german)
-    await poll_until(lambda: send_due_emails(app.leader))
+    await poll_until(lambda: app.run_job(send_due_emails))
     assert "Firefox auf Linux, von der Adresse" in text_of(await box.next("Neue Anmeldung"))
     assert (await call_with_token(app, token, "get_my_user"))["locale"] == "de"
     app.take_events()
@@ -249,7 +249,7 @@ async def test_mails_are_in_the_language_of_the_account(app: AppHarness, box: Ma
     assert app.take_events() == ["USER_SETTINGS_UPDATE", "USER_UPDATE"]
     await log_in(app, "dan", **FIREFOX, **german)
     await call_with_token(app, None, "forgot_password", {"login": "dan"}, **german)
-    await poll_until(lambda: send_due_emails(app.leader))
+    await poll_until(lambda: app.run_job(send_due_emails))
     assert text_of(await box.next("Set a new password")).startswith("You can set")
 
 
@@ -276,7 +276,7 @@ async def test_a_device_stays_known_at_another_address(app: AppHarness, box: Mai
     for login_details, expected_emails in facts:
         await log_in(app, "dan", **{**FIREFOX, **login_details})
         await wait_until(lambda: not len(app.entry.tasks))
-        assert await send_due_emails(app.leader) == expected_emails, login_details
+        assert await app.run_job(send_due_emails) == expected_emails, login_details
 
 
 async def test_nobody_can_flood_an_address(app: AppHarness, box: Mailbox) -> None:
@@ -284,7 +284,7 @@ async def test_nobody_can_flood_an_address(app: AppHarness, box: Mailbox) -> Non
     for _ in range(MAX_HOURLY_PER_ADDRESS + 3):
         await call_with_token(app, None, "forgot_password", {"login": "dan"})
         await wait_until(lambda: not len(app.entry.tasks))
-    assert await send_due_emails(app.leader) == MAX_HOURLY_PER_ADDRESS
+    assert await app.run_job(send_due_emails) == MAX_HOURLY_PER_ADDRESS
 
 
 async def test_without_a_mail_server_addresses_are_ignored(app: AppHarness) -> None:
@@ -305,11 +305,11 @@ async def test_emails_wait_for_a_server_that_is_away(app: AppHarness, box: Mailb
     token = await register(app, "dan")
     box.answer = "451 Try again later"
     await call_with_token(app, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
-    assert await send_due_emails(app.leader) == await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == await app.run_job(send_due_emails) == 0
     assert box.tries == 1, "the second attempt waits"
     box.answer = ""
     app.clock.seconds += 30
-    assert await send_due_emails(app.leader) == 1
+    assert await app.run_job(send_due_emails) == 1
     assert await app.leader.metadata.list_due_emails(1 << 60, 10) == []
 
 
@@ -317,10 +317,10 @@ async def test_a_sending_limit_keeps_the_email_and_its_id(app: AppHarness, box: 
     token = await register(app, "dan")
     box.data_answer = "550 5.4.5 Daily limit"
     await call_with_token(app, token, "update_my_user", {"email": ADDRESS, "password": PASSWORD})
-    assert await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == 0
     box.data_answer = ""
     app.clock.seconds += 30
-    assert await send_due_emails(app.leader) == 1
+    assert await app.run_job(send_due_emails) == 1
     first, second = box.letters
     assert first["Message-ID"] == second["Message-ID"]
 
@@ -331,9 +331,9 @@ async def test_rejected_and_expired_emails_leave_the_queue(app: AppHarness, box:
         box.answer = answer
         body = {"email": f"{len(answer)}@mail.test", "password": PASSWORD}
         await call_with_token(app, token, "update_my_user", body)
-        assert await send_due_emails(app.leader) == 0
+        assert await app.run_job(send_due_emails) == 0
         app.clock.seconds += wait_s
-        await send_due_emails(app.leader)
+        await app.run_job(send_due_emails)
         assert await app.leader.metadata.list_due_emails(1 << 60, 10) == []
 
 
@@ -348,9 +348,9 @@ async def test_an_email_that_stays_in_the_queue_is_sent_once(app: AppHarness, bo
     await run("CREATE TRIGGER stay BEFORE DELETE ON letters BEGIN SELECT RAISE(ABORT, ''); END")
     for _ in range(2):
         with pytest.raises(IntegrityError):
-            await send_due_emails(app.leader)
+            await app.run_job(send_due_emails)
     await run("DROP TRIGGER stay")
-    assert await send_due_emails(app.leader) == 0
+    assert await app.run_job(send_due_emails) == 0
     assert await app.leader.metadata.list_due_emails(1 << 60, 10) == []
     assert len(box.letters) == 1
 

@@ -266,10 +266,10 @@ async def test_one_export_a_day_is_allowed_and_kept_for_a_week(
         ROUTE_NOT_FOUND, "download_harvest", BOB, harvest_id=int(first["harvest_id"])
     )
     app.clock.seconds += EXPORT_TTL_MS / 1000 - 1
-    await prune_exports(app.leader)
+    await app.run_job(prune_exports)
     assert files(folder)
     app.clock.seconds += 1
-    await prune_exports(app.leader)
+    await app.run_job(prune_exports)
     assert files(folder) == []
     assert await app.call("get_harvest", BOB) is None
 
@@ -306,7 +306,7 @@ async def test_an_interrupted_export_restarts_with_the_server(
     for name in (f"{waiting.id}.zip.new", "12.zip", f"{gone.id}.zip"):
         (folder / name).write_bytes(b"half")
     app.clock.seconds += 1
-    await resume_exports(app.leader)
+    await app.run_job(resume_exports)
     assert files(folder) == sorted([f"{waiting.id}.zip", f"{gone.id}.zip"])
     assert read(folder / f"{waiting.id}.zip")["account"]["user"]["username"] == "bob"
     result = await app.call("get_harvest", BOB)
@@ -373,10 +373,10 @@ async def test_exports_by_the_operator_are_logged(app: AppHarness, folder: Path)
     assert (entry.uid, entry.action, entry.target_id) == (7, "export_user", BOB)
     # An export that nobody downloads is deleted after a day.
     app.clock.seconds += EXPORT_INTERVAL_MS / 1000 - 1
-    await prune_exports(app.leader)
+    await app.run_job(prune_exports)
     assert files(folder) == [path.name]
     app.clock.seconds += 2
-    await prune_exports(app.leader)
+    await app.run_job(prune_exports)
     assert files(folder) == []
 
 

@@ -322,7 +322,7 @@ async def test_its_messages_work_like_all_others(app: AppHarness, hook: Hook) ->
     await app.call("create_pin", CAT, **at)
     pins = await app.call("list_pins", BOB, channel_id=TEXT)
     assert pins["items"][0]["message"]["author"] == author
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     assert (await app.call("list_recent_mentions", BOB))[0]["author"] == author
     for query in ({"author_type": "webhook"}, {"author_id": hook.id}, {"content": "hot"}):
         assert await result_ids(app, **query) == [id]

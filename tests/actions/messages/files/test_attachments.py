@@ -67,7 +67,7 @@ async def stored(app: AppHarness, shown: Any) -> list[Any]:
 
 
 async def follow(app: AppHarness) -> None:
-    while await attachments.step(app.leader):
+    while await app.run_job(attachments.step):
         pass
 
 

@@ -426,7 +426,7 @@ async def test_an_interrupted_deletion_continues_after_a_restart(app: AppHarness
     store = app.leader.metadata
     await store.commit([Account(user_id=item, disabled=DELETED) for item in (me, 4001)], [])
     assert await store.pending_deletions() == [4001, me]
-    await finish_deletions(app.leader)
+    await app.run_job(finish_deletions)
     assert await store.pending_deletions() == []
     assert await store.user_guild_ids(me) == await store.user_guild_ids(4001) == []
     assert await store.credential(me) is None

@@ -58,7 +58,8 @@ def idp(running: OidcProvider) -> OidcProvider:
 def use(app: AppHarness, idp: OidcProvider, mode: str = "open") -> None:
     """Give the server its provider, which has the real time."""
     config = load(None, idp.settings(new_accounts=mode))
-    app.leader.auth.sso_providers = {**create_sso_providers(config, SystemClock())}
+    for leader in app.leaders:
+        leader.auth.sso_providers = {**create_sso_providers(config, SystemClock())}
 
 
 async def back(app: AppHarness, idp: OidcProvider, subject: str) -> dict[str, Any]:
@@ -270,7 +271,8 @@ async def test_the_last_login_method_stays(app: AppHarness, idp: OidcProvider) -
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(app.leader.settings, "origin", "https://chat.example.org")
         assert await field_error(app, token, "unlink_identity", body, **linked) == "LAST_WAY_IN"
-    app.leader.auth.sso_providers = {}
+    for leader in app.leaders:
+        leader.auth.sso_providers = {}
     assert await field_error(app, token, "delete_passkey", body, passkey_id=id) == "LAST_WAY_IN"
     await call_with_token(app, token, "unlink_identity", body, **linked)
     assert await field_error(app, token, "delete_passkey", body, passkey_id=id) == "LAST_WAY_IN"
