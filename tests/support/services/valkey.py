@@ -4,6 +4,8 @@ import os
 import shutil
 import subprocess
 import time
+from collections.abc import Generator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Self
 
@@ -63,6 +65,26 @@ class Valkey:
     def keys(self, group: str) -> list[bytes]:
         """Return the keys of all values of a group."""
         return self.ask("KEYS", f"hearth:*:{group}:*")
+
+
+@contextmanager
+def three_shards(folder: Path) -> Generator[list[Valkey]]:
+    """Run three primaries in cluster mode, each with a third of the slots."""
+    with ExitStack() as stack:
+        shards: list[Valkey] = []
+        for number in range(3):
+            bus_port = reserve_port()
+            options = "--cluster-enabled", "yes", "--cluster-port", bus_port
+            shard = stack.enter_context(Valkey(folder, *options))
+            first, end = 16384 * number // 3, 16384 * (number + 1) // 3
+            shard.ask("CLUSTER", "SET-CONFIG-EPOCH", number + 1)
+            shard.ask("CLUSTER", "ADDSLOTSRANGE", first, end - 1)
+            for other in shards:
+                other.ask("CLUSTER", "MEET", "127.0.0.1", shard.port, bus_port)
+            shards.append(shard)
+        while not all("cluster_state:ok" in str(each.ask("CLUSTER", "INFO")) for each in shards):
+            time.sleep(0.2)
+        yield shards
 
 
 def address(*ports: int, scheme: str = "valkey") -> str:
