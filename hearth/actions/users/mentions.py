@@ -136,7 +136,7 @@ async def _render_mentions(
                 scope.runtime, OPERATIONS["show_mentions"], scope.caller, params, lookup
             )
         except ApiError as exc:
-            if exc.error.status == 429:
+            if exc.error.status in (429, 503):
                 raise
             continue  # The caller cannot read this channel anymore.
         rendered += response.value

@@ -35,7 +35,8 @@ async def site() -> AsyncIterator[GifSite]:
 def configure(app: AppHarness, site: GifSite, **settings: Any) -> PreviewEnv:
     outside = OutboundConfig(allowed_hosts=(site.host,))
     config = Config(outside=outside, gifs=GifsConfig(api_url=site.url, **settings))
-    configure_gifs(config, app.leader)
+    for leader in app.leaders:
+        configure_gifs(config, leader)
     previews = LinkUnfurler(app.leader, create_page_reader(config, app.leader))
     app.leader.messages.preview_links = previews.enqueue
     return PreviewEnv(app, previews)
@@ -183,8 +184,11 @@ async def test_a_key_from_the_console_applies_at_once(app: AppHarness, site: Gif
     config = Config(
         outside=OutboundConfig(allowed_hosts=(site.host,)), gifs=GifsConfig(api_url=site.url)
     )
-    app.leader.operator.settings = live = await LiveSettings.open(config, app.leader)
-    start_gifs(app.leader)
+    for leader in app.leaders:
+        leader.operator.settings = await LiveSettings.open(config, leader)
+        start_gifs(leader)
+    live = app.coordinator.operator.settings
+    assert live is not None
     await live.change({"gifs.api_key": API_KEY})
     assert (await app.call("list_my_gifs", BOB))["provider"] == "KLIPY"
     assert API_KEY not in str(live.show())

@@ -1,0 +1,205 @@
+"""What only a cluster can get wrong: foreign writes, handovers, stale caches and races."""
+
+import asyncio
+from collections.abc import Iterable
+from typing import Any
+
+import pytest
+from msgspec import Struct
+
+from hearth.actions.users.auth import tickets
+from hearth.core.cluster.invalidations import TokenRotation
+from hearth.core.commits import broadcast_part
+from hearth.core.errors import ApiError
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
+from hearth.core.users.models import Token
+from hearth.runtime import handover
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.partitions import NotLeaderError
+from hearth.runtime.scopes import PublicScope
+from tests.actions.support.accounts import PASSWORD, register
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.actions.support.console import run_admin
+
+pytestmark = pytest.mark.parametrize("app", [2], indirect=True, ids=["cluster"])
+
+
+def stall_writes(app: AppHarness, patch: pytest.MonkeyPatch) -> tuple[asyncio.Event, asyncio.Event]:
+    """Make SQL writes set the first event and wait for the second."""
+    reached, proceed, commit = asyncio.Event(), asyncio.Event(), app.leader.metadata.commit
+
+    async def stalled(save: Iterable[Struct], delete: Iterable[Struct]) -> None:
+        reached.set()
+        await proceed.wait()
+        await commit(save, delete)
+
+    patch.setattr(app.leader.metadata, "commit", stalled)
+    return reached, proceed
+
+
+async def test_only_the_current_aggregate_of_its_leader_can_change(app: AppHarness) -> None:
+    first, other = app.leader, app.coordinator
+    outdated, copy = first.aggregates[GUILD], await other.load_aggregate(GUILD, members=[BOB])
+    assert copy.snapshot is not None
+    assert (BOB in copy.snapshot.members, CAT in copy.snapshot.members) == (True, False)
+    await app.move(GUILD, other)
+    await app.move(GUILD, first)
+    for runtime, aggregate in (other, copy), (first, outdated), (first, first.user_aggregate(ANN)):
+        with pytest.raises(NotLeaderError):
+            runtime.publish(aggregate)
+        with pytest.raises(NotLeaderError):
+            await runtime.append(aggregate, LogEntry(EntryKind.DELETE, TEXT, 1))
+        async with aggregate.call_state.lock:
+            with pytest.raises(NotLeaderError) as caught:
+                await runtime.commit(aggregate, [], [], [])
+        assert (caught.value.error.status, caught.value.headers) == (503, {"Retry-After": "1"})
+        runtime.partitions.rejected_writes = 0
+
+
+async def test_a_handover_finishes_writes_and_rejects_calls_that_outlast_it(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(handover, "DRAIN_TIMEOUT_S", 0.0)
+    old = app.leader
+    reached, proceed = stall_writes(app, monkeypatch)
+    writing, queued = (
+        asyncio.create_task(app.call("update_guild", ANN, {"name": name}, guild_id=GUILD))
+        for name in ("Stored", "Too late")
+    )
+    await reached.wait()
+    old.read_states.set(BOB, TEXT, 7)
+    moving = asyncio.create_task(app.move(GUILD, app.coordinator))
+    while old.leads(GUILD):  # noqa: ASYNC110
+        await asyncio.sleep(0)
+    assert not moving.done()
+    proceed.set()
+    await asyncio.gather(moving, writing)
+    with pytest.raises(ApiError, match="503"):
+        await queued
+    old.partitions.rejected_writes = 0
+
+    assert (await app.snapshot()).required_guild.name == "Stored"
+    assert [s.last_message_id for s in (await old.metadata.user_state(BOB)).read_states] == [7]
+    await app.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
+    assert [commit.epoch for commit in app.commits if commit.aggregate_id == GUILD] == [0, 1]
+
+
+async def test_a_load_that_outlasts_a_handover_is_not_kept(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    old = app.leader
+    old.evict([GUILD])
+
+    async def move_away(*_: object) -> None:
+        await app.move(GUILD, app.coordinator)
+        await app.call("update_guild", ANN, {"name": "Newer"}, guild_id=GUILD)
+
+    monkeypatch.setattr(old.log, "open_aggregate", move_away)
+    snapshot = (await old.load_aggregate(GUILD)).snapshot
+    assert snapshot is not None
+    assert (snapshot.required_guild.name, old.aggregates) == ("Newer", {})
+
+
+async def test_posts_reactions_and_logins_involve_one_leader(app: AppHarness) -> None:
+    assert app.cluster is not None
+    await app.leader.write([Emoji(id=77, guild_id=GUILD, name="wave", user_id=ANN)])
+    dm = int((await app.call("create_dm", ANN, {"recipient_id": BOB}))["id"])
+    await register(app, "dan")
+    dan = await app.entry.metadata.user_by_name("dan")
+    assert dan is not None
+    await app.move(dan.id, app.leader)
+    app.principals[0] = ANONYMOUS
+    app.cluster.peer_requests.clear()
+    app.commits.clear()
+
+    for channel_id, emoji in (TEXT, "👍"), (dm, "wave:77"):
+        post = await app.call(
+            "create_message", ANN, {"content": f"<@{BOB}>"}, channel_id=channel_id
+        )
+        at: dict[str, Any] = {"channel_id": channel_id, "message_id": int(post["id"])}
+        await app.call("ack_message", BOB, **at)
+        await app.call("add_my_message_reaction", BOB, emoji_name=emoji, **at)
+    assert (await app.call("login", 0, {"login": "dan", "password": PASSWORD}))["token"]
+    assert app.cluster.peer_requests == []
+    assert not any(map(broadcast_part, app.commits))
+
+
+async def test_public_operations_spread_over_the_leaders(app: AppHarness) -> None:
+    public = [op for op in OPERATIONS.values() if op.scope is PublicScope]
+    assert {op.name for op in public if not op.any_leader} <= {
+        "download_guild_export",
+        "check_voice",
+    }
+    for number in range(10):
+        params = {"address": f"192.0.2.{number}"}
+        await dispatch(app.entry, OPERATIONS["get_registration"], ANONYMOUS, params)
+    assert all(leader.null_aggregate.call_state.buckets for leader in app.leaders[:2])
+
+
+async def test_caches_follow_what_other_leaders_write(app: AppHarness) -> None:
+    first, other = app.leader, app.coordinator
+
+    async def standing() -> tuple[bool, bool, bool]:
+        return (
+            await first.sanctions.is_suspended(CAT),
+            await first.relationships.is_blocked(ANN, CAT),
+            await first.sanctions.departure(GUILD, CAT) is not None,
+        )
+
+    assert await standing() == (False, False, False)
+    await app.move(GUILD, other)
+    await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=CAT)
+    await app.move(GUILD, first)
+    await run_admin(app, "suspend_user", user="cat")
+    await app.call("create_relationship", ANN, {"type": 2}, user_id=CAT)
+    assert await standing() == (True, True, True)
+
+
+async def test_a_lagging_leaders_copy_of_a_user_replaces_nothing(app: AppHarness) -> None:
+    stale = app.leader.user(BOB)
+    await app.call("update_my_user", BOB, {"global_name": "Robert"})
+    app.leader.users.loaded[BOB] = stale
+    app.leader.publish(app.leader.aggregates[GUILD], [stale])
+    await app.coordinator.load_aggregate(GUILD)
+    await asyncio.sleep(0)
+    assert [runtime.user(BOB).global_name for runtime in (app.entry, app.coordinator)] == [
+        "Robert"
+    ] * 2
+
+
+async def test_a_broadcast_revocation_names_the_tokens_successor(app: AppHarness) -> None:
+    token = await register(app, "dan")
+    dan = await app.entry.tokens.authenticate(token)
+    assert dan is not None
+    app.principals[dan.user_id] = dan
+    app.commits.clear()
+    body = {"password": PASSWORD, "new_password": PASSWORD + " again"}
+    await app.call("update_my_user", dan.user_id, body)
+    (part,) = filter(None, map(broadcast_part, app.commits))
+    assert [*map(type, (*part.save, *part.delete))] == [TokenRotation, Token]
+    assert all(dan.token in leader.tokens.revoked for leader in app.leaders)
+    assert await app.entry.tokens.authenticate(token) is None
+
+
+async def test_leaders_that_race_spend_a_ticket_once_and_agree_on_a_key(app: AppHarness) -> None:
+    spending = (tickets.spend(leader, "state", 60) for leader in app.leaders)
+    outcomes = await asyncio.gather(*spending, return_exceptions=True)
+    assert sorted(type(outcome) is ApiError for outcome in outcomes) == [False, True, True]
+
+    get_keys = OPERATIONS["get_public_keys"]
+    one, other = await asyncio.gather(
+        *(dispatch(r, get_keys, ANONYMOUS, {}) for r in app.leaders[:2])
+    )
+    assert one.value == other.value
+
+
+async def test_remote_results_have_the_handlers_type(app: AppHarness) -> None:
+    ann = Principal(kind="user", user_id=ANN)
+    thread = await app.call("create_thread", ANN, {"name": "side", "type": 11}, channel_id=TEXT)
+    dm = await app.call("create_dm", ANN, {"recipient_id": BOB})
+    for channel_id in TEXT, int(thread["id"]), int(dm["id"]):
+        params = {"channel_id": channel_id}
+        results = [await dispatch(r, OPERATIONS["get_channel"], ann, params) for r in app.leaders]
+        assert len({type(result.value) for result in results}) == 1
