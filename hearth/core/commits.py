@@ -30,6 +30,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.invites import Invite
 from hearth.core.guilds.members import Departure, Member
 from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.partial import CommitMembers, keep_rows, next_summary
 from hearth.core.guilds.roles import Role
 from hearth.core.imports.claims.models import (
     AuthorClaim,
@@ -258,6 +259,8 @@ class Commit(Struct, gc=False):
     """
     unknown_types: Sequence[str] = ()
     """Wire names of parts that only a newer version can decode. The receiver must reload."""
+    members: CommitMembers | None = None
+    """For the partial replicas of a huge guild. Its leader sets this after applying the commit."""
 
     def __post_init__(self) -> None:
         save, delete = self.save, self.delete
@@ -377,6 +380,12 @@ def apply_commit(before: Snapshot, commit: Commit) -> Snapshot:
         before.n = commit.version
         return before
     after: dict[str, Any] = {"n": commit.version}
+    if (carried := commit.members) is not None:
+        keep_rows(before, carried.required)
+        after["summary"] = carried.summary
+        after["is_partial"] = before.is_partial and carried.summary is not None
+    elif before.summary is not None:
+        after["summary"] = next_summary(before.summary, before.members, commit.save, commit.delete)
 
     def table(name: str) -> dict[int, Any]:
         if name not in after:
@@ -433,15 +442,16 @@ _TYPES: dict[str, Any] = {
 
 _encode = msgspec.msgpack.Encoder().encode
 _decode = msgspec.msgpack.Decoder().decode
+_decode_members = msgspec.msgpack.Decoder(CommitMembers).decode
 
 
 def encode_commit(commit: Commit) -> bytes:
     """Encode a commit for other processes."""
     save, delete = commit.save, commit.delete
     parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.events)]
-    return _encode(
-        (commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts)
-    )
+    fields = commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts
+    # Older workers on the same machine expect six fields. Only clusters have the seventh.
+    return _encode(fields if commit.members is None else (*fields, _encode(commit.members)))
 
 
 @cache
@@ -451,7 +461,7 @@ def _decoder(name: str) -> Callable[[bytes], Any]:
 
 def decode_commit(data: bytes) -> Commit:
     """Decode the output of `encode_commit`."""
-    aggregate_id, epoch, version, saved, deleted, parts = _decode(data)
+    aggregate_id, epoch, version, saved, deleted, parts, *extra = _decode(data)
     events_start = saved + deleted
     return Commit(
         aggregate_id,
@@ -461,6 +471,7 @@ def decode_commit(data: bytes) -> Commit:
         _decode_parts(parts[saved:events_start]) if deleted else [],
         _decode_parts(parts[events_start:]),
         unknown_types=[name for name, _ in parts if name not in _TYPES],
+        members=_decode_members(extra[0]) if extra else None,
     )
 
 

@@ -30,8 +30,14 @@ def stored_parts(snapshot: Snapshot) -> list[object]:
     return [
         snapshot.guild,
         _sorted_by_id(threads),
-        *(_sorted_by_id(getattr(snapshot, table)) for table in STORED_TABLES),
+        *(_stored_table(snapshot, table) for table in STORED_TABLES),
     ]
+
+
+def _stored_table(snapshot: Snapshot, name: str) -> object:
+    if name == "members" and snapshot.summary is not None:
+        return snapshot.summary  # It is the same in a partial replica.
+    return _sorted_by_id(getattr(snapshot, name))
 
 
 def _sorted_by_id(table: Mapping[int, object]) -> list[object]:

@@ -188,6 +188,10 @@ class Aggregate:
         self._member_json[member.user_id] = _MemberJson(member, user, rendered)
         return rendered
 
+    def clear_member_json(self) -> None:
+        """Free the cache of `member_json`."""
+        self._member_json = None
+
     # Event rendering context (see `core.events.base`)
 
     def user(self, user_id: int) -> User:

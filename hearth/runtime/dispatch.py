@@ -25,6 +25,7 @@ from msgspec import Raw, Struct
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import MISSING_SCOPE, UNAUTHORIZED, ApiError
+from hearth.core.guilds.partial import PARTIAL_READS
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import (
     ANY_SCOPE,
@@ -265,6 +266,9 @@ async def _dispatch_in_worker(
 async def _check_upload_on_replica(call: _Call, permissions: int) -> None:
     """Avoid storing the files of a doomed call. The leader still makes the binding decision."""
     aggregate = await _load_aggregate(call)
+    load_member = call.runtime.huge_guilds.load_member
+    if load_member is not None and aggregate.snapshot is not None:
+        aggregate = await load_member(aggregate.id, call.caller.user_id)
     snapshot = aggregate.snapshot
     thread_id = _target_thread_id(call, aggregate)
     if thread_id and snapshot is not None and snapshot.thread(thread_id) is None:
@@ -316,6 +320,10 @@ def _usable_replica(call: _Call, leader: RpcClient) -> Aggregate | None:
     replica = runtime.aggregates.get(call.aggregate_id)
     if replica is None or replica.snapshot is None:
         return None
+    if replica.snapshot.summary is not None and not (
+        call.operation.name in PARTIAL_READS and call.caller.user_id in replica.snapshot.members
+    ):
+        return None  # The replica is partial, or can become so during the read.
     channel_id = scope_type.target_channel_id(call.params)
     if channel_id and replica.snapshot.channel(channel_id) is None:
         return None  # Possibly an archived thread, which only the leader can load.

@@ -31,6 +31,7 @@ from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, 
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Guild, Snapshot
+from hearth.core.guilds.partial import borrow_members
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.events import MessageAck
 from hearth.core.messages.files.attachments import (
@@ -82,6 +83,7 @@ from hearth.runtime.state.claims import ClaimsRuntime
 from hearth.runtime.state.email import EmailState
 from hearth.runtime.state.exports import ExportState
 from hearth.runtime.state.files import FileState
+from hearth.runtime.state.huge_guilds import HugeGuildServices
 from hearth.runtime.state.imports import ImportsRuntime
 from hearth.runtime.state.interactions import InteractionState
 from hearth.runtime.state.mentions import MentionState
@@ -183,6 +185,7 @@ class Runtime:
         self.email = EmailState()
         self.exports = ExportState()
         self.files = FileState()
+        self.huge_guilds = HugeGuildServices()
         self.imports = ImportsRuntime()
         self.interactions = InteractionState(metadata, tasks)
         self.mentions = MentionState()
@@ -204,6 +207,8 @@ class Runtime:
         """Called with each message log batch, before its events are published."""
         self.after_batch_hooks: list[Callable[[], None]] = []
         """Called after each message log batch."""
+        self.cache_hooks: list[Callable[[], None]] = []
+        """Called by `clear_caches`."""
         self.load_hooks: list[Callable[[Aggregate], None]] = []
         """Called before `on_loaded`, to add derived state to the snapshot."""
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
@@ -682,6 +687,8 @@ class Runtime:
         self.applications.clear()
         self.relationships.clear()
         self.sanctions.clear()
+        for hook in self.cache_hooks:
+            hook()
 
     def _apply_to_replica(self, replica: Aggregate, commit: Commit) -> None:
         expected = replica.version + 1
@@ -718,7 +725,11 @@ class Runtime:
         elif aggregate.snapshot is not None and (commit.save or commit.delete):
             rebuild = not commit.is_presence and commit.changes_visibility
             aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=rebuild)
-        self._notify_receivers(aggregate, old_visibility, commit)
+        if commit.members is None:
+            self._notify_receivers(aggregate, old_visibility, commit)
+        else:
+            with borrow_members(aggregate.snapshot, commit.members):
+                self._notify_receivers(aggregate, old_visibility, commit)
 
     def _notify_receivers(
         self, aggregate: Aggregate | None, old_visibility: VisibilityIndex | None, commit: Commit

@@ -6,7 +6,7 @@ from operator import attrgetter
 
 from hearth.actions.guilds.members import SEARCH_BATCH_SIZE, require_members_intent
 from hearth.actions.moderation.scopes import MemberSignals, ModeratorScope, load_signals
-from hearth.actions.users.last_seen import is_recently_active, today
+from hearth.actions.users.last_seen import is_recently_active, today, unsaved_visitors
 from hearth.core.errors import UNKNOWN_ROLE
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.moderation.member_records import (
@@ -102,7 +102,7 @@ async def inactivity_filter(scope: GuildScope, days: int) -> MemberFilter:
     runtime = scope.runtime
     since_day = today(runtime) - days
     # Copy first, because users leave this set when it is flushed, possibly during the await.
-    unsaved = set(runtime.activity.visitors)
+    unsaved = await unsaved_visitors(runtime)
     saved = await runtime.metadata.get_active_member_ids(scope.guild.id, since_day)
     since_ms = since_day * DAY_MS
     return lambda batch: [

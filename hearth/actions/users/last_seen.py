@@ -1,10 +1,15 @@
 """The last day on which each account used the server. The members page and prune read it."""
 
+import asyncio
 import logging
+from itertools import islice
 
 from hearth.core.moderation.member_records import DAY_MS, LastSeen
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import SystemScope
 
 logger = logging.getLogger(__name__)
 
@@ -18,20 +23,31 @@ def today(runtime: Runtime) -> int:
 
 def is_recently_active(runtime: Runtime, user_id: int) -> bool:
     """Return whether a user is connected or has been active since the last flush."""
-    if user_id in runtime.activity.visitors:
-        return True
-    aggregate = runtime.aggregates.get(user_id)
-    return aggregate is not None and bool(aggregate.presences)
+    return user_id in runtime.activity.visitors or runtime.presence.was_just_here(user_id)
+
+
+async def unsaved_visitors(runtime: Runtime) -> set[int]:
+    """Return the users whose last visit may not be stored yet. Other leaders store theirs first."""
+    if runtime.has_peers:
+        await dispatch_to_all(runtime, OPERATIONS["save_last_seen"], SYSTEM, {})
+    return set(runtime.activity.visitors)
+
+
+@operation(name="save_last_seen", any_leader=True)
+async def save_last_seen(scope: SystemScope) -> None:
+    """Store this leader's visitors now."""
+    await flush_last_seen(scope.runtime)
 
 
 async def flush_last_seen(runtime: Runtime) -> None:
     """Record users who were active since the last flush and, once a day, all connected users."""
     activity, day = runtime.activity, today(runtime)
-    if activity.day != day:
+    if activity.day != day and runtime.presence.is_complete:
         activity.day = day
-        activity.visitors.update(
-            key for key, aggregate in runtime.aggregates.items() if aggregate.presences
-        )
+        connected = runtime.presence.user_ids()
+        while batch := [*islice(connected, BATCH_SIZE)]:
+            activity.visitors.update(filter(runtime.leads, batch))
+            await asyncio.sleep(0)
     pending = list(activity.visitors)
     for start in range(0, len(pending), BATCH_SIZE):
         batch = pending[start : start + BATCH_SIZE]

@@ -1,7 +1,7 @@
 """Merges session presences and fans them out to guilds and friends.
 
 A change applies to the user's aggregate immediately. It then goes through a single queue, so all
-guilds see changes in the same order.
+guilds see changes in the same order. In a cluster, gossip does this (`runtime/presence`).
 """
 
 import asyncio
@@ -77,6 +77,8 @@ async def set_session_presences(scope: SystemScope, body: SessionPresences) -> N
 @operation(name="show_presence")
 async def show_presence(scope: SystemUserScope) -> None:
     """Show a user's presence to a guild that the user has just joined."""
+    if scope.runtime.presence.is_gossiped:
+        return
     user_id, guild_id = int(scope.params["user_id"]), int(scope.params["guild_id"])
     presence = merge_presences(user_id, scope.aggregate.presences)
     await _enqueue(scope.runtime, [PresenceChange(user_id, presence, only_in=guild_id)])
@@ -90,6 +92,10 @@ def _session_from_params(scope: Scope, user_id: int, put: PresencePut | None) ->
 
 
 async def _update_sessions(runtime: Runtime, sessions: Iterable[SessionPresence]) -> None:
+    if runtime.presence.is_gossiped:
+        for session in sessions:
+            runtime.presence.report(session)
+        return
     changes = [_apply_session(runtime, session) for session in sessions]
     await _enqueue(runtime, [change for change in changes if change is not None])
 
@@ -245,21 +251,20 @@ async def announce_presence(scope: GuildScope, body: PresenceBatch) -> None:
 @operation(name="find_presence")
 async def find_presence(scope: SystemUserScope) -> Presence | None:
     """Return a user's presence as others see it."""
-    return merge_presences(int(scope.params["user_id"]), scope.aggregate.presences)
+    return scope.runtime.presence.get(int(scope.params["user_id"]))
 
 
 async def get_presence(runtime: Runtime, user_id: int) -> Presence | None:
-    """Return a user's presence, from the process that has the user's aggregate."""
-    if runtime.placement.leader_for(user_id) is None:
-        aggregate = runtime.aggregates.get(user_id)
-        return None if aggregate is None else merge_presences(user_id, aggregate.presences)
+    """Return a user's presence. Outside a cluster, a worker has to ask the leader."""
+    if runtime.is_leader or runtime.presence.is_gossiped:
+        return runtime.presence.get(user_id)
     operation = OPERATIONS["find_presence"]
     return (await dispatch(runtime, operation, SYSTEM, {"user_id": user_id})).value
 
 
 async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, Presence | None]:
     """Return presences by user ID. RPCs to another process are batched."""
-    if runtime.is_leader or len(user_ids) < 2:
+    if runtime.is_leader or runtime.presence.is_gossiped or len(user_ids) < 2:
         return {user_id: await get_presence(runtime, user_id) for user_id in user_ids}
     presences = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))
     return dict(zip(user_ids, presences, strict=True))
@@ -267,8 +272,23 @@ async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, 
 
 @operation(name="is_connected")
 async def is_connected(scope: SystemUserScope) -> bool:
-    """Return whether a user has a session, with or without a connection."""
-    return bool(scope.aggregate.presences)
+    """Return whether a user may have a session, with or without a connection."""
+    presence = scope.runtime.presence
+    return not presence.is_complete or bool(presence.sessions(int(scope.params["user_id"])))
+
+
+def on_session_ended(runtime: Runtime, user_id: int, session_id: str) -> None:
+    """In a cluster, let a user's leader end their temporary memberships with the last session."""
+    if runtime.leads(user_id) and not runtime.presence.sessions(user_id):
+        runtime.presence_fanout.departures.add(user_id, partial(_end_temporary_stays, runtime))
+
+
+async def _end_temporary_stays(runtime: Runtime, user_ids: list[int]) -> None:
+    with suppress(DatabaseUnavailableError):
+        for member in await runtime.metadata.temporary_memberships(user_ids):
+            params = {"guild_id": member.guild_id, "user_id": member.user_id}
+            with suppress(ApiError):  # The guild may be deleted, or the disk full.
+                await dispatch(runtime, OPERATIONS["end_temporary_stay"], SYSTEM, params)
 
 
 async def remove_temporary_members(runtime: Runtime) -> None:

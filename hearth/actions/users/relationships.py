@@ -155,6 +155,8 @@ async def _accept_request(
     theirs = Relationship(user_id=user_id, other_id=caller_id, type=FRIEND, since_ms=now)
     events = [_add_event(runtime, mine), _add_event(runtime, theirs, notify=True)]
     await scope.commit(save=[mine, theirs], events=events)
+    if runtime.presence.is_gossiped:
+        return  # The users' workers send the presences.
     # The presences are read after the commit, because only later changes reach the new friend.
     for viewer_id, friend_id in ((caller_id, user_id), (user_id, caller_id)):
         presence = await get_presence(runtime, friend_id)

@@ -73,6 +73,13 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
     """Joins before this time raise no alarm, because a moderator has dealt with them."""
 
 
+class MemberSummary(Struct, frozen=True, gc=False, array_like=True):
+    """Stands in for a huge guild's members. `digest` is the XOR of their hashes."""
+
+    count: int
+    digest: int
+
+
 class Snapshot(Struct, kw_only=True):
     """One guild or DM in memory, after commit `n`.
 
@@ -110,6 +117,15 @@ class Snapshot(Struct, kw_only=True):
     joined: dict[int, list[int]] | None = None
     """A lazily built index of active thread IDs by member."""
     n: int = 0
+    summary: MemberSummary | None = None
+    """Set for a huge guild in a cluster."""
+    is_partial: bool = False
+    """Whether this replica has only some `members`, and no `presences`. See `partial.py`."""
+
+    @property
+    def member_count(self) -> int:
+        """The number of members, including those that a partial replica lacks."""
+        return len(self.members) if self.summary is None else self.summary.count
 
     @property
     def required_guild(self) -> Guild:

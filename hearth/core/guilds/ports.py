@@ -42,6 +42,10 @@ class GuildStore(Protocol):
         """
         ...
 
+    async def temporary_memberships(self, user_ids: list[int]) -> list[Member]:
+        """Like `temporary_members`, but for up to a few hundred users."""
+        ...
+
     async def emoji(self, emoji_id: int) -> Emoji | None:
         """Return an emoji of any guild."""
         ...

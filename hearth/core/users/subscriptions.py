@@ -78,3 +78,34 @@ class SubscribeGuilds(Struct, frozen=True, kw_only=True):
     def guild_ids(self) -> list[int]:
         """The guilds in the command."""
         return list(self.subscriptions)
+
+
+class RemoteSubscription(Struct, frozen=True, array_like=True):
+    """A session's whole subscription to a huge guild, as its worker tells the leader."""
+
+    user_id: int
+    channels: dict[int, tuple[tuple[int, int], ...]]
+    members: frozenset[int]
+    is_detached: bool
+
+
+class MemberListPoll(Struct, frozen=True, array_like=True):
+    """A worker's request for the events of its subscribers, who are known by their session IDs."""
+
+    poller_id: int
+    sequence: int
+    """Counts the poller's requests from 0."""
+    removed: list[str]
+    changed: dict[str, RemoteSubscription]
+    resend: set[str]
+    """Those of `changed` whose clients have asked for their lists again."""
+
+
+class MemberListEvent(Struct, frozen=True, array_like=True):
+    """An encoded gateway event for some subscribers."""
+
+    session_ids: list[str]
+    name: str
+    json: str
+    list_id: str | None
+    """None for a presence."""

@@ -29,6 +29,9 @@ RETRY_DELAY_S = 1.0
 CONNECT_TIMEOUT_S = 3.0
 """Timeout for connecting, and again for the TLS handshake."""
 
+RELAY_PREFACE = b"P"
+"""Precedes the handshake of a connection for the presence relay. TLS never starts with it."""
+
 _KEEPALIVE_OPTIONS = {
     "TCP_KEEPIDLE": 1,
     "TCP_KEEPINTVL": 1,
@@ -58,10 +61,15 @@ class NodeListener:
     """
 
     def __init__(
-        self, address: NodeAddress, key: ClusterKey, factory: Callable[[], asyncio.Protocol]
+        self,
+        address: NodeAddress,
+        key: ClusterKey,
+        factory: Callable[[], asyncio.Protocol],
+        pass_to_relay: Callable[[socket.socket], None] = lambda sock: None,
     ) -> None:
         """Raises OSError if the address cannot be used."""
         self._factory, self._tls = factory, key.tls_context(ssl.PROTOCOL_TLS_SERVER)
+        self._pass_to_relay = pass_to_relay
         self._loop, self._tasks = asyncio.get_running_loop(), BackgroundTasks()
         self._socket = _create_socket(address)  # Accepted connections inherit its options.
         try:
@@ -95,16 +103,44 @@ class NodeListener:
             self._loop.call_later(RETRY_DELAY_S, self._start_accepting)
 
     async def _handshake(self, sock: socket.socket) -> None:
-        with suppress(OSError):  # The other side lacks the key, or has left.
-            await self._loop.connect_accepted_socket(
-                self._factory, sock, ssl=self._tls, ssl_handshake_timeout=CONNECT_TIMEOUT_S
-            )
+        with sock, suppress(OSError):
+            sock.setblocking(False)
+            if await self._peek(sock) == RELAY_PREFACE:
+                sock.recv(1)
+                self._pass_to_relay(sock)
+            else:
+                await accept_node(socket.socket(fileno=sock.detach()), self._tls, self._factory)
+
+    async def _peek(self, sock: socket.socket) -> bytes:
+        """Return a connection's first byte without consuming it."""
+        with suppress(BlockingIOError):
+            return sock.recv(1, socket.MSG_PEEK)
+        readable = asyncio.Event()
+        self._loop.add_reader(sock.fileno(), readable.set)
+        try:
+            async with asyncio.timeout(CONNECT_TIMEOUT_S):
+                await readable.wait()
+        finally:
+            self._loop.remove_reader(sock.fileno())
+        return sock.recv(1, socket.MSG_PEEK)
 
 
-async def connect_node(address: NodeAddress, key: ClusterKey, factory: Callable[[], P]) -> P:
+async def accept_node(
+    sock: socket.socket, tls: ssl.SSLContext, factory: Callable[[], asyncio.Protocol]
+) -> None:
+    """Complete the handshake of an accepted connection, or close it."""
+    with suppress(OSError):  # The other side lacks the key, or has left.
+        await asyncio.get_running_loop().connect_accepted_socket(
+            factory, sock, ssl=tls, ssl_handshake_timeout=CONNECT_TIMEOUT_S
+        )
+
+
+async def connect_node(
+    address: NodeAddress, key: ClusterKey, factory: Callable[[], P], *, to_relay: bool = False
+) -> P:
     """Connect to a node, and return the protocol of the connection. Raises OSError."""
     # uvloop logs an error if a handshake is canceled, so let it finish.
-    opening = asyncio.ensure_future(_open(address, key, factory))
+    opening = asyncio.ensure_future(_open(address, key, factory, to_relay))
     try:
         return (await asyncio.shield(opening))[1]
     except asyncio.CancelledError:
@@ -123,13 +159,15 @@ def _abandon(opening: asyncio.Future[tuple[asyncio.Transport, P]]) -> None:
 
 
 async def _open(
-    address: NodeAddress, key: ClusterKey, factory: Callable[[], P]
+    address: NodeAddress, key: ClusterKey, factory: Callable[[], P], to_relay: bool
 ) -> tuple[asyncio.Transport, P]:
     loop = asyncio.get_running_loop()
     client = _create_socket(address)
     try:
         async with asyncio.timeout(CONNECT_TIMEOUT_S):
             await loop.sock_connect(client, tuple(address))
+        if to_relay:
+            client.send(RELAY_PREFACE)
         return await loop.create_connection(
             factory,
             sock=client,

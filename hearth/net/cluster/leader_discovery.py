@@ -54,7 +54,7 @@ class Discovery:
     """One process's view of the cluster, on the node `name`."""
 
     def __init__(self, name: str, key: ClusterKey) -> None:
-        self._name, self._key = name, key
+        self._name, self.key = name, key
         self.view = ClusterView()
         self.has_view = asyncio.Event()
         """Set with the first view."""
@@ -70,7 +70,7 @@ class Discovery:
 
     async def connect(self, address: NodeAddress, service: str, factory: Callable[[], P]) -> P:
         """Open a connection to a service of any node; return its protocol. Raises OSError."""
-        return await connect_service(address, self._key, service, self._name, factory)
+        return await connect_service(address, self.key, service, self._name, factory)
 
 
 class DiscoveryServer:

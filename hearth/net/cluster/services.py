@@ -1,6 +1,7 @@
 """Named services between nodes. Each connection selects one in its first line."""
 
 import asyncio
+import socket
 from collections.abc import Awaitable, Callable
 from typing import TypeVar, cast
 
@@ -26,6 +27,8 @@ class NodeServices:
         self._waiting: dict[str, set[_InboundConnection]] = {}
         """The connections that wait for each expected service."""
         self._server: NodeListener | None = None
+        self.pass_to_relay: Callable[[socket.socket], None] = lambda sock: None
+        """Takes the connections for the presence relay. Set it before `open`."""
 
     def register(self, service: str, factory: Callable[[str], asyncio.Protocol]) -> None:
         """Accept connections for `service`. `factory` gets the name of the other node."""
@@ -74,7 +77,10 @@ class NodeServices:
         Raises OSError if the address is in use.
         """
         self._server = NodeListener(
-            address, self._key, lambda: _InboundConnection(self._factories, self._waiting)
+            address,
+            self._key,
+            lambda: _InboundConnection(self._factories, self._waiting),
+            self.pass_to_relay,
         )
 
     def close(self) -> None:

@@ -34,7 +34,7 @@ def in_shard(guild_id: int, shard: tuple[int, int] | None) -> bool:
 
 def has_presence_listeners(guild: GuildSessions) -> bool:
     """Return whether a session may get all presences of a guild. In a large one, only bots do."""
-    return len(guild.last_snapshot.members) <= LARGE_GUILD_THRESHOLD or any(
+    return guild.last_snapshot.member_count <= LARGE_GUILD_THRESHOLD or any(
         cohort.bots for cohort in guild.cohorts.values()
     )
 
@@ -68,7 +68,7 @@ class EventRouter:
         self, event: Event, aggregate: Aggregate | None, sessions: Sequence[Session] | None = None
     ) -> None:
         """Send to a user's sessions, or only to `sessions`. Bots receive it on one shard."""
-        if isinstance(event, FriendPresence):
+        if isinstance(event, FriendPresence) and not self._runtime.presence.is_gossiped:
             if event.presence is None:
                 self.online_friends.discard(event.id)
                 self.online_in_ready.discard(event.id)
@@ -170,7 +170,7 @@ class EventRouter:
         self, event: Event, aggregate: Aggregate, guild: GuildSessions, snapshot: Snapshot
     ) -> None:
         """Send an event that needs a permission, or that large guilds limit to a few sessions."""
-        large = len(snapshot.members) > LARGE_GUILD_THRESHOLD
+        large = snapshot.member_count > LARGE_GUILD_THRESHOLD
         typing = self._subscriptions.typing(aggregate.id) if isinstance(event, TypingStart) else ()
         cohorts = guild.recipients(event) or self.threads.recipients(event, snapshot, guild)
         if event.needs or not large:

@@ -102,6 +102,12 @@ async def handle_command(
         kind="user" if session.is_user else "bot", user_id=session.user_id, token=session.token
     )
     params: dict[str, int | str] = {"session_id": session.id, "client": session.client}
+    if isinstance(body, PresencePut) and hub.gossip is not None:
+        try:
+            hub.gossip.update(session, caller, body)
+        except ApiError as exc:
+            _report_error(hub, session, operation, params, body, exc)
+        return True
     if isinstance(body, PresencePut):
         if not session.may_appear_online:
             params["unseen"] = 1
@@ -168,16 +174,10 @@ async def _dispatch(
     try:
         value = (await dispatch(hub.runtime, operation, caller, params, body)).value
     except ApiError as exc:
-        if caller.kind == "bot":
-            log_api_error(hub.runtime, caller.user_id, "gateway", operation.name, exc)
-        payload = ready.build_rate_limited(op, body, params.get("guild_id"), exc)
-        if payload is not None:
-            hub.send(session, payload)
+        _report_error(hub, session, operation, params, body, exc)
         return False
     if isinstance(value, MemberRequestResult):
-        aggregate = await hub.runtime.load_aggregate(value.guild_id)
-        for chunk in ready.build_member_chunks(session, aggregate, value):
-            hub.send(session, chunk)
+        await _send_members(hub, session, value)
     elif isinstance(value, GuildSubscription):
         guild_id = int(params["guild_id"])
         hub.subscriptions.subscribe(session, guild_id, value)
@@ -195,3 +195,27 @@ async def _dispatch(
     elif isinstance(value, ChannelInfo):
         hub.send(session, Payload.from_json("CHANNEL_INFO", _encode(value)))
     return True
+
+
+def _report_error(
+    hub: Hub,
+    session: Session,
+    operation: Operation,
+    params: dict[str, int | str],
+    body: Struct,
+    exc: ApiError,
+) -> None:
+    if not session.is_user:
+        log_api_error(hub.runtime, session.user_id, "gateway", operation.name, exc)
+    payload = ready.build_rate_limited(operation.op or 0, body, params.get("guild_id"), exc)
+    if payload is not None:
+        hub.send(session, payload)
+
+
+async def _send_members(hub: Hub, session: Session, request: MemberRequestResult) -> None:
+    aggregate = await hub.runtime.load_aggregate(request.guild_id)
+    if hub.members is not None and aggregate.snapshot and aggregate.snapshot.summary:
+        await hub.members.send_chunks(session, request)
+        return
+    for chunk in ready.build_member_chunks(session, aggregate, request):
+        hub.send(session, chunk)

@@ -73,7 +73,7 @@ class Gateway:
         self.sessions = self.hub.sessions
         self.event_count = self.hub.event_count
         self.is_in_use = self.hub.is_in_use
-        self.announce = PresenceAnnouncer(runtime).announce
+        self._announcer = PresenceAnnouncer(runtime)
         self.max_messages = 0
         """Maximum messages of one connection per window."""
         self.max_connections = 0
@@ -97,6 +97,14 @@ class Gateway:
         """Transfers a session here from another process, given its ID and token hash."""
         self._sweep_queue: list[GatewayConnection | Session] = []
         self._sweep_size = 0
+
+    def announce(
+        self, session: Session, *, gone: bool = False, quiet: bool = False
+    ) -> asyncio.Future[None]:
+        """Publish a session's presence, or that it is `gone`. Never cancel the result."""
+        if self.hub.gossip is not None:
+            return self.hub.gossip.announce(session, gone=gone)
+        return self._announcer.announce(session, gone=gone, quiet=quiet)
 
     # Ending sessions
 
@@ -127,6 +135,8 @@ class Gateway:
         self.hub.voice.forget(session)
         self.hub.end(session)
         self.announce(session, gone=True)
+        if self.hub.gossip is not None:
+            self.hub.gossip.release(session)
 
     def release(self, session: Session) -> list[int]:
         """Release a session to another process. Return the aggregates where it is in voice."""
@@ -136,6 +146,8 @@ class Gateway:
             connection.request_reconnect()
         voice_aggregates = self.hub.voice.forget(session)
         self.hub.end(session)
+        if self.hub.gossip is not None:
+            self.hub.gossip.release(session)
         return voice_aggregates
 
     def detach(self, connection: "GatewayConnection", *, ended: bool) -> None:
@@ -149,6 +161,8 @@ class Gateway:
         if ended:
             self.drop(session)
             return
+        if self.hub.gossip is not None:
+            self.announce(session)  # Leaders notify a disconnected user on other devices.
         excess = self.hub.detach(session, self.runtime.clock.now())
         if not self.closing:
             for other in excess:
@@ -511,11 +525,14 @@ class GatewayConnection(WebSocketConnection):
             if self.transport.is_closing():
                 return
             # No await from here on, so that no commit is missed or delivered twice.
+            if hub.gossip is not None and not bot:
+                pending.presences = hub.gossip.watch(caller.user_id, login_data.watchers)
             aggregates = hub.join(session, aggregates, pending.joined_guilds)
             own_user = render_ready_user(runtime, caller.user_id, login_data)
             dms = [] if bot else render_dms(runtime, caller.user_id, login_data.private)
             if not bot:
                 ready_user.add_live_state(runtime, user_data, session, presence, pending.presences)
+            if hub.gossip is None and not bot:
                 hub.router.online_in_ready.update(user_data.online)
         for event in ready.build_ready(
             runtime, session, own_user, aggregates, request, application, self.url, user_data, dms
@@ -536,7 +553,7 @@ class GatewayConnection(WebSocketConnection):
             await announced
         await ready_user.send_operator_alerts(runtime, login_data)
 
-    def _attach(self, session: Session) -> asyncio.Task[None]:
+    def _attach(self, session: Session) -> asyncio.Future[None]:
         """Attach a session to this connection. Return the task that publishes its presence."""
         gateway = self.gateway
         bot = not session.is_user

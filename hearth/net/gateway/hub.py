@@ -12,7 +12,7 @@ its client resumes or it expires.
 """
 
 import secrets
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 
 from hearth.core.bots.commands.events import CommandIndexUpdate
@@ -40,6 +40,7 @@ from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.net.gateway import ready, scheduled_events
 from hearth.net.gateway.audience import EventRouter, has_presence_listeners, in_shard
+from hearth.net.gateway.cluster_ports import MemberSource, SessionPresenceSource
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.dms import DmReplicas
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
@@ -88,6 +89,10 @@ class Hub:
         )
         self.dms = DmReplicas(runtime, self.pump, self.router, self.by_user, self.pending_sessions)
         self.unverified = self.dms.unverified
+        self.gossip: SessionPresenceSource | None = None
+        """Set in a cluster."""
+        self.members: MemberSource | None = None
+        """Set in a cluster."""
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0
@@ -101,11 +106,16 @@ class Hub:
         """Load the guilds that a pending session can access, preserving their order."""
         aggregates: list[Aggregate] = []
         for guild_id in guild_ids:
-            aggregate = await self.runtime.load_aggregate(guild_id)
+            aggregate = await self._load_guild(session, guild_id)
             snapshot = aggregate.snapshot
             if snapshot is not None and snapshot.can_access(session.user_id):
                 aggregates.append(aggregate)
         return aggregates
+
+    def _load_guild(self, session: Session, guild_id: int) -> Awaitable[Aggregate]:
+        if self.members is None:
+            return self.runtime.load_aggregate(guild_id)
+        return self.members.load_guild(session, guild_id)
 
     def join(
         self, session: Session, aggregates: Iterable[Aggregate], joined: Iterable[int]
@@ -121,7 +131,8 @@ class Hub:
         entered: list[Aggregate] = []
         deferred = dict.fromkeys(joined)
         for aggregate in aggregates:
-            if self.runtime.aggregates.get(aggregate.id) is not aggregate:
+            is_dropped = self.runtime.aggregates.get(aggregate.id) is not aggregate
+            if is_dropped or _lacks_members(aggregate.snapshot, session):
                 deferred[aggregate.id] = None
             elif aggregate.snapshot is not None and aggregate.snapshot.can_access(session.user_id):
                 self._join_guild(session, aggregate)
@@ -411,7 +422,7 @@ class Hub:
 
     async def add_to_guild(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""
-        aggregate = await self.runtime.load_aggregate(guild_id)
+        aggregate = await self._load_guild(session, guild_id)
         snapshot = aggregate.snapshot
         if (
             snapshot is None
@@ -423,9 +434,18 @@ class Hub:
         self._join_guild(session, aggregate)
         if session.intents & ready.GUILDS:
             self.send(session, ready.build_guild_create(session, aggregate, joined=True))
+        if self.gossip is not None:
+            return
         operation = OPERATIONS["show_presence"]
         params: dict[str, int | str] = {"user_id": session.user_id, "guild_id": guild_id}
         await dispatch(self.runtime, operation, SYSTEM, params)
+
+
+def _lacks_members(snapshot: Snapshot | None, session: Session) -> bool:
+    """Return whether a partial replica has evicted members that a session needs."""
+    if snapshot is None or not snapshot.is_partial:
+        return False
+    return session.user_id not in snapshot.members or ready.needs_all_members(session)
 
 
 def _changes_bots(aggregate: Aggregate, commit: Commit) -> bool:

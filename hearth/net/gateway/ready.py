@@ -1,5 +1,7 @@
 """Builds per-session events: READY, GUILD_CREATE, GUILD_MEMBERS_CHUNK and RATE_LIMITED."""
 
+from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -14,7 +16,7 @@ from hearth.core.guilds.members import member_object
 from hearth.core.messages.dms.models import DmChannelObject
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import Application, PrivateUserObject
-from hearth.core.users.presence import presence_object
+from hearth.core.users.presence import Presence, SharedPresence, presence_object
 from hearth.core.voice.models import voice_state_object
 from hearth.net.gateway import ready_user
 from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
@@ -128,10 +130,10 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
         return {"id": str(aggregate.id), "unavailable": True}
     own = snapshot.members[session.user_id]
     bot = not session.is_user
-    large = len(snapshot.members) > max(50, min(session.large_threshold, 250))
+    large = snapshot.member_count > max(50, min(session.large_threshold, 250))
     with_presences = bool(session.intents & PRESENCES)
     if not bot:
-        all_members = len(snapshot.members) <= LARGE_GUILD_THRESHOLD
+        all_members = snapshot.member_count <= LARGE_GUILD_THRESHOLD
         with_presences = all_members
     else:
         all_members = not large and with_presences
@@ -169,7 +171,7 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     return shared_guild_fields(aggregate, visible) | dict[str, Any](
         joined_at=timestamp(own.joined_at_ms),
         large=large,
-        member_count=len(snapshot.members),
+        member_count=snapshot.member_count,
         voice_states=[
             voice_state_object(state, snapshot.members.get(state.user_id))
             for state in snapshot.voice_states.values()
@@ -181,6 +183,11 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     )
 
 
+def needs_all_members(session: Session) -> bool:
+    """Return whether a session gets every member's presence, even in a huge guild."""
+    return not session.is_user and bool(session.intents & PRESENCES)
+
+
 def can_request_members(session: Session, request: RequestGuildMembers) -> bool:
     """Return whether opcode 8 is allowed. Requesting all members needs GUILD_MEMBERS."""
     return not request.wants_all or bool(session.intents & MEMBERS)
@@ -190,41 +197,58 @@ def build_member_chunks(
     session: Session, aggregate: Aggregate, request: MemberRequestResult
 ) -> list[LazyPayload]:
     """Return the GUILD_MEMBERS_CHUNKs that answer opcode 8. Presences need their intent."""
-    count = max(1, -(-len(request.user_ids) // MEMBERS_PER_CHUNK))
-    return [
-        LazyPayload(_chunk(session, aggregate, request, index, count)) for index in range(count)
-    ]
 
-
-def _chunk(
-    session: Session, aggregate: Aggregate, request: MemberRequestResult, index: int, count: int
-) -> Any:
-    def build() -> Payload:
+    def build(index: int) -> Payload:
         snapshot = aggregate.snapshot
         # The user may have left the guild before this is encoded.
-        is_member = snapshot is not None and snapshot.can_access(session.user_id)
-        members = snapshot.members if snapshot is not None and is_member else {}
-        ids = request.user_ids[index * MEMBERS_PER_CHUNK : (index + 1) * MEMBERS_PER_CHUNK]
-        present = [members[user_id] for user_id in ids if user_id in members]
-        d: dict[str, Any] = {
-            "guild_id": str(request.guild_id),
-            "members": [aggregate.member_json(member) for member in present],
-            "chunk_index": index,
-            "chunk_count": count,
+        if snapshot is None or not snapshot.can_access(session.user_id):
+            return build_chunk(session, request, index, {}, {})
+        members = {
+            user_id: aggregate.member_json(member)
+            for user_id in chunk_user_ids(request, index)
+            if (member := snapshot.members.get(user_id)) is not None
         }
-        if request.not_found and index == count - 1:
-            d["not_found"] = [str(user_id) for user_id in request.not_found]
-        if request.presences and session.intents & PRESENCES and snapshot is not None:
-            d["presences"] = [
-                presence_object(member.user_id, snapshot.presences[member.user_id], aggregate.id)
-                for member in present
-                if member.user_id in snapshot.presences
-            ]
-        if request.nonce is not None:
-            d["nonce"] = request.nonce
-        return Payload.from_json("GUILD_MEMBERS_CHUNK", _encode(d))
+        return build_chunk(session, request, index, members, snapshot.presences)
 
-    return build
+    return [LazyPayload(partial(build, index)) for index in range(chunk_count(request))]
+
+
+def chunk_count(request: MemberRequestResult) -> int:
+    """Return the number of chunks that answer opcode 8."""
+    return max(1, -(-len(request.user_ids) // MEMBERS_PER_CHUNK))
+
+
+def chunk_user_ids(request: MemberRequestResult, index: int) -> list[int]:
+    """Return the users of one chunk."""
+    return request.user_ids[index * MEMBERS_PER_CHUNK : (index + 1) * MEMBERS_PER_CHUNK]
+
+
+def build_chunk(
+    session: Session,
+    request: MemberRequestResult,
+    index: int,
+    members: Mapping[int, object],
+    presences: Mapping[int, Presence | SharedPresence],
+) -> Payload:
+    """Return one GUILD_MEMBERS_CHUNK with rendered `members`."""
+    count = chunk_count(request)
+    d: dict[str, Any] = {
+        "guild_id": str(request.guild_id),
+        "members": [*members.values()],
+        "chunk_index": index,
+        "chunk_count": count,
+    }
+    if request.not_found and index == count - 1:
+        d["not_found"] = [str(user_id) for user_id in request.not_found]
+    if request.presences and session.intents & PRESENCES:
+        d["presences"] = [
+            presence_object(user_id, presences[user_id], request.guild_id)
+            for user_id in members
+            if user_id in presences
+        ]
+    if request.nonce is not None:
+        d["nonce"] = request.nonce
+    return Payload.from_json("GUILD_MEMBERS_CHUNK", _encode(d))
 
 
 def build_rate_limited(

@@ -112,12 +112,11 @@ def add_live_state(
 ) -> None:
     """Add the current sessions, and the presences that changed since `load_user_data` began.
 
-    If the user's aggregate is in another process, SESSIONS_REPLACE tells of other sessions later.
+    In a worker outside a cluster, SESSIONS_REPLACE tells of other sessions later.
     """
     user_data.presences.update((i, changed[i]) for i in user_data.presences.keys() & changed.keys())
-    aggregate = runtime.aggregates.get(session.user_id)
     own = ClientPresence(session.id, session.client, presence)
-    others = () if aggregate is None else aggregate.presences
+    others = runtime.presence.sessions(session.user_id)
     user_data.sessions = [session_object(presence) for presence in (*others, own)]
 
 

@@ -43,6 +43,10 @@ class PresenceDirectory:
         """Return whether a session exists in any process."""
         return any(session.session_id == session_id for session in self.sessions(user_id))
 
+    def was_just_here(self, user_id: int) -> bool:
+        """Return whether a user has a session or, in a cluster, had one within the last minute."""
+        return bool(self.sessions(user_id))
+
     def active_at(self, user_id: int) -> float | None:
         """Return when a connected user last did something, in monotonic seconds."""
         if user_id in self._activity.disconnected_at:

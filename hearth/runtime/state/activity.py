@@ -28,10 +28,15 @@ class ActivityTracker:
         """The last day on which everyone with a connection was added to `visitors`."""
         self.hooks: list[Callable[[int, float], None]] = []
         """Called with the user and the last-seen time of a dropped client."""
+        self.on_record: Callable[[int], None] | None = None
+        """In a cluster, gossips a user's activity instead of keeping it in `active_at`."""
 
     def record(self, user_id: int) -> None:
         """Record activity by a user."""
-        self.active_at[user_id] = self._clock.now()
+        if self.on_record is None:
+            self.active_at[user_id] = self._clock.now()
+        else:
+            self.on_record(user_id)
         self.visitors.add(user_id)
 
     def on_disconnect(self, user_id: int) -> None:

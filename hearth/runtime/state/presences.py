@@ -12,6 +12,8 @@ class PresenceFanout:
         self.queue = Batcher[PresenceChange](
             tasks, "presences", MAX_PRESENCE_BATCH, sequential=True
         )
+        self.departures = Batcher[int](tasks, "presences", MAX_PRESENCE_BATCH, sequential=True)
+        """In a cluster, users whose last session has ended."""
         self.waiting: dict[int, list[PresenceChange]] = {}
         """The changes for each guild that must be loaded first, in order."""
         self.loads = Batcher[int](tasks, "presences", MAX_PRESENCE_BATCH, sequential=True)

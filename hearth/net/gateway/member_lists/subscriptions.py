@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 import msgspec
 from msgspec import UNSET
@@ -61,6 +61,8 @@ class SubscriptionManager:
         self.guilds: dict[int, GuildSubscriptions] = {}
         self._by_session: dict[Session, dict[int, None]] = {}
         """Each session's subscribed guilds, most recent last."""
+        self.delegate: Callable[[int, Iterable[Session]], None] = lambda guild_id, resend: None
+        """Called instead of flushing a partial replica, whose lists come from its leader."""
 
     def subscribe(self, session: Session, guild_id: int, request: GuildSubscription) -> None:
         """Update a session's subscription. Hidden lists are sent once they become visible."""
@@ -98,7 +100,18 @@ class SubscriptionManager:
     def on_resume(self, session: Session) -> None:
         """Record that a session has a connection again."""
         for guild_id in self._by_session.get(session, ()):
-            self.guilds[guild_id].tracker.invalidate_access()
+            self.restart(guild_id)
+
+    def restart(self, guild_id: int) -> None:
+        """Recheck a guild's subscriptions, and send the rows that sessions lack."""
+        if guild := self.guilds.get(guild_id):
+            guild.tracker.invalidate_access()
+            self._schedule_flush(guild_id)
+
+    def apply_presences(self, guild_id: int, user_ids: Iterable[int]) -> None:
+        """Record presence changes that came by gossip."""
+        if guild := self.guilds.get(guild_id):
+            guild.tracker.apply_presences(user_ids)
             self._schedule_flush(guild_id)
 
     def apply_commit(self, commit: Commit) -> None:
@@ -111,6 +124,8 @@ class SubscriptionManager:
         guild = self.guilds.get(commit.aggregate_id)
         if guild is not None:
             guild.tracker.apply_commit(commit, self._users)
+            if commit.members is not None and commit.members.summary is None:
+                guild.tracker.invalidate_access()  # The replica is no longer partial.
             self._schedule_flush(commit.aggregate_id)
         for entity in commit.save:
             if isinstance(entity, User):
@@ -181,6 +196,10 @@ class SubscriptionManager:
         if aggregate is None or aggregate.snapshot is None or aggregate.visibility is None:
             guild.steps = None
             return  # Its sessions must re-identify.
+        if aggregate.snapshot.is_partial:
+            guild.steps = None
+            self.delegate(guild_id, guild.tracker.discard_lists())
+            return
         try:
             if guild.steps is None:
                 guild.steps = guild.tracker.prepare(aggregate)

@@ -214,7 +214,21 @@ class MemberListTracker:
         if self.lists or self._is_sorting:
             self._dirty[user_id] = None
 
+    def apply_presences(self, user_ids: Iterable[int]) -> None:
+        """Record presence changes that came by gossip instead of in a commit."""
+        for user_id in user_ids:
+            self.mark_user_changed(user_id)
+            if self.lists or self.members:
+                self._presence_changes[user_id] = None
+
     # Flushing
+
+    def discard_lists(self) -> list[Any]:
+        """Keep only the subscriptions, in place of a flush. Return who asked for lists again."""
+        resend = [*self._resend]
+        self.lists, self._keys, self._prepared = {}, {}, None
+        self._clear_changes()
+        return resend
 
     def prepare(self, guild: GuildAggregate) -> Iterator[None]:
         """Sort incrementally for the next `flush`, which must follow the last step immediately.
@@ -281,12 +295,15 @@ class MemberListTracker:
         if requested is not None:
             updates += self._sync_new_ranges(guild, snapshot, requested, detached, items)
         updates += self._presences(snapshot, listeners)
+        self._clear_changes()
+        return updates
+
+    def _clear_changes(self) -> None:
         self._access_changed = False
         self._resend.clear()
         self._dirty.clear()
         self._presence_changes.clear()
         self._new_members.clear()
-        return updates
 
     def _requested_lists(self, snapshot: Snapshot, visibility: VisibilityIndex) -> "RequestedLists":
         """Return the lists that each session wants and can see."""

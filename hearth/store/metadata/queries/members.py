@@ -66,6 +66,11 @@ class MemberQueries(BaseQueries):
     async def temporary_members(self) -> list[Member]:
         return await self._many(MEMBERS, "WHERE temporary = 1 AND roles = '[]'")
 
+    async def temporary_memberships(self, user_ids: list[int]) -> list[Member]:
+        marks = ", ".join("?" * len(user_ids))
+        clause = f"WHERE user_id IN ({marks}) AND temporary = 1 AND roles = '[]'"
+        return await self._many(MEMBERS, clause, *user_ids) if user_ids else []
+
     async def user_guild_ids(self, user_id: int) -> list[int]:
         return await self._ids(
             "guild_id", "FROM members WHERE user_id = ? ORDER BY guild_id", user_id

@@ -1,0 +1,151 @@
+"""Partial replicas: in a cluster, a worker holds only some members of a huge guild."""
+
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from hashlib import blake2b
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.community.scheduled_events.models import ScheduledEvent
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import MemberSummary, Snapshot
+from hearth.core.oauth.integrations import Integration
+from hearth.core.users.models import User
+from hearth.core.voice.models import VoiceState
+from hearth.core.webhooks.models import Webhook
+
+MAX_REPLICATED_MEMBERS = 1000
+"""A guild with more members is huge. Up to 250, clients get all members, so never go below that."""
+
+PARTIAL_READS = frozenset(
+    {
+        "count_messages",
+        "deprecated_list_pins",
+        "get_guild_role",
+        "get_message",
+        "list_guild_channels",
+        "list_guild_roles",
+        "list_message_reactions_by_emoji",
+        "list_messages",
+        "list_pins",
+    }
+)
+"""The `anywhere` operations that look at no member but the caller. The leader serves the others."""
+
+_encode = msgspec.msgpack.Encoder().encode
+
+
+class MemberRows(Struct, frozen=True, array_like=True):
+    """Some members of a guild, and accounts."""
+
+    members: list[Member] = []
+    users: list[User] = []
+
+
+class CommitMembers(Struct, frozen=True, array_like=True):
+    """What a partial replica needs to apply a commit, as of the end of that commit."""
+
+    summary: MemberSummary | None
+    """None if the guild is no longer huge. `required` then has every member."""
+    required: MemberRows
+    """Rows that the replica must keep."""
+    mentioned: MemberRows
+    """Rows that only the commit's events show."""
+
+
+def is_huge(snapshot: Snapshot) -> bool:
+    """Return whether a guild has too many members for every worker to hold them."""
+    return snapshot.guild is not None and snapshot.member_count > MAX_REPLICATED_MEMBERS
+
+
+def member_rows(snapshot: Snapshot, user_ids: Collection[int]) -> MemberRows:
+    """Return those of some members and accounts that a snapshot has."""
+    members, users = snapshot.members, snapshot.users
+    return MemberRows(
+        [members[i] for i in user_ids if i in members], [users[i] for i in user_ids if i in users]
+    )
+
+
+def members_required_by(entities: Iterable[object]) -> Iterator[int]:
+    """Yield the members that it takes to authorize or render some entities."""
+    for entity in entities:
+        if isinstance(entity, Member | VoiceState):
+            yield entity.user_id
+        elif isinstance(entity, Integration):
+            yield from (entity.bot_id, entity.user_id)
+        elif isinstance(entity, ScheduledEvent) and entity.creator_id:
+            yield entity.creator_id
+        elif isinstance(entity, Webhook) and entity.user_id:
+            yield entity.user_id
+
+
+def required_members(snapshot: Snapshot) -> set[int]:
+    """Return the members that every replica holds, whoever it serves."""
+    tables = (
+        snapshot.voice_states,
+        snapshot.integrations,
+        snapshot.scheduled_events,
+        snapshot.webhooks,
+    )
+    return {user_id for table in tables for user_id in members_required_by(table.values())}
+
+
+def replica_snapshot(snapshot: Snapshot | None) -> Snapshot | None:
+    """Return the part of a leader's snapshot with which a worker's replica begins."""
+    if snapshot is None or snapshot.summary is None:
+        return snapshot
+    members = {i: snapshot.members[i] for i in required_members(snapshot) if i in snapshot.members}
+    return replace(snapshot, members=members, presences={}, is_partial=True)
+
+
+def keep_rows(snapshot: Snapshot, rows: MemberRows) -> None:
+    """Add missing rows to a snapshot. Commits keep the existing ones current."""
+    for member in rows.members:
+        snapshot.members.setdefault(member.user_id, member)
+    for user in rows.users:
+        snapshot.users.setdefault(user.id, user)
+
+
+@contextmanager
+def borrow_members(snapshot: Snapshot | None, carried: CommitMembers | None) -> Generator[None]:
+    """Lend a partial replica the rows that a commit's events show. Never await in the block."""
+    if snapshot is None or carried is None or not snapshot.is_partial:
+        yield
+        return
+    rows, members, users = carried.mentioned, snapshot.members, snapshot.users
+    member_ids = [member.user_id for member in rows.members if member.user_id not in members]
+    user_ids = [user.id for user in rows.users if user.id not in users]
+    keep_rows(snapshot, rows)
+    try:
+        yield
+    finally:
+        for user_id in member_ids:
+            del members[user_id]
+        for user_id in user_ids:
+            del users[user_id]
+
+
+def summarize(members: Collection[Member]) -> MemberSummary:
+    """Return the count and the digest of some members."""
+    digest = 0
+    for member in members:
+        digest ^= int.from_bytes(blake2b(_encode(member), digest_size=8).digest())
+    return MemberSummary(len(members), digest)
+
+
+def next_summary(
+    summary: MemberSummary,
+    members: Mapping[int, Member],
+    save: Sequence[object],
+    delete: Sequence[object],
+) -> MemberSummary:
+    """Return the summary after a commit that was not yet applied to all `members`."""
+    after: dict[int, Member | None] = {row.user_id: row for row in save if isinstance(row, Member)}
+    after |= {row.user_id: None for row in delete if isinstance(row, Member)}
+    old = summarize([members[user_id] for user_id in after if user_id in members])
+    new = summarize([member for member in after.values() if member is not None])
+    return MemberSummary(
+        summary.count - old.count + new.count, summary.digest ^ old.digest ^ new.digest
+    )

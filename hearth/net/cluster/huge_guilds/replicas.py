@@ -1,0 +1,215 @@
+"""In a worker: fetches the members that partial replicas need, and evicts the others."""
+
+import asyncio
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from functools import partial
+
+from hearth.actions.guilds.partial_replicas import MemberFetch
+from hearth.actions.users.gateway import MemberRequestResult
+from hearth.core.commits import Commit
+from hearth.core.errors import UNKNOWN_GUILD, ApiError
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import MemberRows, keep_rows, member_rows, required_members
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.visibility import VisibilityIndex
+from hearth.net.gateway import ready
+from hearth.net.gateway.hub import Hub
+from hearth.net.gateway.session import Session
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.presence.gossiped import GossipDirectory
+from hearth.util.batches import Batcher
+
+PAGE_SIZE = 1000
+"""Maximum members per call to the leader."""
+
+CHUNK_POLL_S = 0.02
+RETRY_DELAY_S = 1.0
+
+
+class _Demand:
+    """Who is using one huge guild's replica, apart from its sessions."""
+
+    def __init__(self, batches: Batcher[int]) -> None:
+        self.batches = batches
+        self.filling = asyncio.Lock()
+        self.recent: set[int] = set()
+        """Users asked for since the last sweep."""
+        self.wants_all = False
+        """Whether all members were asked for since the last sweep."""
+        self.fetches: dict[object, set[int]] = {}
+        """The members who have left during each running fetch."""
+
+
+class PartialReplicas:
+    """Implements `MemberSource` for `hub`.
+
+    A replica applies every commit, so a member that it holds is always current.
+    """
+
+    def __init__(self, hub: Hub, presence: GossipDirectory) -> None:
+        self._hub, self._runtime, self._presence = hub, hub.runtime, presence
+        self._demands: dict[Aggregate, _Demand] = {}
+        hub.members = self
+        hub.runtime.huge_guilds.load_member = self.load_member
+        hub.runtime.receivers.append(self._on_commit)
+
+    async def load_guild(self, session: Session, guild_id: int) -> Aggregate:
+        with_all = ready.needs_all_members(session)
+        return await self.load_member(guild_id, session.user_id, with_all=with_all)
+
+    async def load_member(
+        self, guild_id: int, user_id: int, *, with_all: bool = False
+    ) -> Aggregate:
+        """Return a replica that has a user if they are a member, and then `with_all` others."""
+        while True:
+            replica = await self._runtime.load_aggregate(guild_id)
+            snapshot = replica.snapshot
+            if snapshot is None or snapshot.summary is None:
+                return replica
+            demand = self._demand(replica)
+            if snapshot.is_partial and user_id not in snapshot.members:
+                await asyncio.shield(demand.batches.add(user_id, partial(self._add, replica)))
+            if user_id in snapshot.members:
+                demand.recent.add(user_id)
+                if with_all:
+                    await self._fill(replica)
+            if self._runtime.aggregates.get(guild_id) is replica:
+                return replica
+
+    def _demand(self, replica: Aggregate) -> _Demand:
+        if replica not in self._demands:
+            self._demands[replica] = _Demand(Batcher(self._runtime.tasks, "members", PAGE_SIZE))
+        return self._demands[replica]
+
+    async def _add(self, replica: Aggregate, user_ids: list[int]) -> None:
+        rows = await self._fetch(replica, user_ids)
+        if replica.snapshot is not None:
+            keep_rows(replica.snapshot, rows)
+            self._demand(replica).recent.update(member.user_id for member in rows.members)
+
+    async def _fill(self, replica: Aggregate) -> None:
+        """Make a replica full. Members who join meanwhile arrive in commits."""
+        demand = self._demand(replica)
+        async with demand.filling:
+            if _is_partial(replica):
+                listing, params = OPERATIONS["fetch_member_ids"], {"guild_id": replica.id}
+                user_ids = (await dispatch(self._runtime, listing, SYSTEM, params)).value
+                for start in range(0, len(user_ids), PAGE_SIZE):
+                    await self._add(replica, user_ids[start : start + PAGE_SIZE])
+                self._set_partial(replica, is_partial=False)
+            demand.wants_all = True
+
+    async def _fetch(self, replica: Aggregate, user_ids: Sequence[int]) -> MemberRows:
+        """Return members as of the replica's current version.
+
+        A response never overtakes the commits before it, but later commits can overtake it.
+        """
+        if replica.snapshot is not None and not replica.snapshot.is_partial:
+            return member_rows(replica.snapshot, user_ids)
+        operation, params = OPERATIONS["fetch_members"], {"guild_id": replica.id}
+        with self._track_departures(replica) as departed:
+            try:
+                body = MemberFetch([*user_ids])
+                result = await dispatch(self._runtime, operation, SYSTEM, params, body)
+            except ApiError as exc:
+                if exc.error is UNKNOWN_GUILD:
+                    return MemberRows()
+                raise
+        rows: MemberRows = result.value
+        held = {} if replica.snapshot is None else replica.snapshot.members
+        members = [
+            held.get(member.user_id, member)
+            for member in rows.members
+            if member.user_id in held or member.user_id not in departed
+        ]
+        return MemberRows(members, [self._runtime.cached_user(u.id) or u for u in rows.users])
+
+    @contextmanager
+    def _track_departures(self, replica: Aggregate) -> Generator[set[int]]:
+        fetches, key = self._demand(replica).fetches, object()
+        try:
+            yield fetches.setdefault(key, set())
+        finally:
+            del fetches[key]
+
+    def _on_commit(
+        self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
+    ) -> None:
+        if commit.delete and aggregate is not None and (demand := self._demands.get(aggregate)):
+            for departed in demand.fetches.values():
+                departed.update(row.user_id for row in commit.delete if isinstance(row, Member))
+
+    # Eviction
+
+    def sweep(self) -> None:
+        """Evict the members that have no session here and were not used since the last sweep."""
+        aggregates = self._runtime.aggregates
+        for replica in [r for r in self._demands if aggregates.get(r.id) is not r]:
+            del self._demands[replica]
+        for replica in aggregates.values():
+            if replica.snapshot is not None and replica.snapshot.summary is not None:
+                demand = self._demand(replica)
+                if not (demand.wants_all or demand.filling.locked() or demand.fetches):
+                    self._evict(replica, replica.snapshot, demand.recent)
+                demand.recent, demand.wants_all = set(), False
+
+    def _evict(self, replica: Aggregate, snapshot: Snapshot, recent: set[int]) -> None:
+        hub, guild = self._hub, self._hub.guilds.get(replica.id)
+        cohorts = () if guild is None else guild.cohorts.values()
+        if any(ready.needs_all_members(bot) for cohort in cohorts for bot in cohort.bots):
+            return
+        self._set_partial(replica, is_partial=True)
+        needed = required_members(snapshot) | recent
+        kept = {
+            user_id: member
+            for user_id, member in snapshot.members.items()
+            if user_id in hub.by_user or user_id in needed or user_id in hub.pending_sessions
+        }
+        snapshot.members.clear()  # Unlike deleting keys, this frees the table.
+        snapshot.members.update(kept)
+        replica.clear_member_json()
+
+    def _set_partial(self, replica: Aggregate, *, is_partial: bool) -> None:
+        snapshot, is_loaded = replica.snapshot, self._runtime.aggregates.get(replica.id) is replica
+        if is_loaded and snapshot is not None and snapshot.is_partial != is_partial:
+            snapshot.is_partial = is_partial
+            self._presence.guilds.track(replica)
+            self._hub.subscriptions.restart(replica.id)
+
+    # Opcode 8
+
+    async def send_chunks(self, session: Session, request: MemberRequestResult) -> None:
+        if ready.chunk_count(request) == 1:
+            await self._send_chunks(session, request)
+        else:
+            self._runtime.tasks.start(self._send_chunks(session, request), name="member-chunks")
+
+    async def _send_chunks(self, session: Session, request: MemberRequestResult) -> None:
+        """Fetch each chunk once the previous one is written, so a slow client costs no memory."""
+        index = queued = 0
+        while index < ready.chunk_count(request) and self._hub.sessions.get(session.id) is session:
+            if session.sent < queued:
+                await asyncio.sleep(CHUNK_POLL_S)
+                continue
+            try:
+                await self._send_chunk(session, request, index)
+                index, queued = index + 1, session.last
+            except ApiError:  # The guild is changing leaders.
+                await asyncio.sleep(RETRY_DELAY_S)
+
+    async def _send_chunk(self, session: Session, request: MemberRequestResult, index: int) -> None:
+        replica = await self.load_member(request.guild_id, session.user_id)
+        rows = await self._fetch(replica, ready.chunk_user_ids(request, index))
+        if replica.snapshot is None or not replica.snapshot.can_access(session.user_id):
+            rows = MemberRows()
+        users = {user.id: user for user in rows.users}
+        members = {m.user_id: member_object(m, users[m.user_id]) for m in rows.members}
+        presences = self._presence.get_many(members if request.presences else ())
+        self._hub.send(session, ready.build_chunk(session, request, index, members, presences))
+
+
+def _is_partial(replica: Aggregate) -> bool:
+    return replica.snapshot is not None and replica.snapshot.is_partial

@@ -1,0 +1,18 @@
+"""The entry points of a cluster's services for huge guilds (`net/cluster/huge_guilds`)."""
+
+from collections.abc import Awaitable, Callable
+
+from hearth.core.users.subscriptions import MemberListEvent, MemberListPoll
+from hearth.runtime.aggregate import Aggregate
+
+MemberListPoller = Callable[[Aggregate, MemberListPoll], Awaitable[list[MemberListEvent] | None]]
+
+
+class HugeGuildServices:
+    """Both are None outside a cluster."""
+
+    def __init__(self) -> None:
+        self.load_member: Callable[[int, int], Awaitable[Aggregate]] | None = None
+        """In a worker, returns a guild's replica that has a user if they are a member."""
+        self.poll_member_lists: MemberListPoller | None = None
+        """Set in a leader."""
