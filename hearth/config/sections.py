@@ -337,6 +337,12 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     are refused with status 503. Reading and deleting still work, so that users can free space.
     """
 
+    search_bytes: Annotated[
+        int, Meta(ge=0, le=1 << 46, description="a whole number of bytes, at most 64 TiB")
+    ] = 8 << 30
+    """Disk budget for each node's search index, if messages are in Cassandra. Above it, the least
+    recently searched communities and DMs are evicted, and indexed again at their next search."""
+
     compact_hours: Annotated[
         int, Meta(ge=0, le=8760, description="a whole number of hours from 0 to 8760")
     ] = 24

@@ -3,9 +3,11 @@
 import asyncio
 from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
+from math import inf
 
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
+from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
 
 CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
@@ -16,6 +18,9 @@ BATCH_SIZE = 1000
 
 RETAINED_JOURNAL_ROWS = 100_000
 """How many fully consumed journal rows are retained for `check_stores`."""
+
+MIN_JOURNAL_AGE_S = 1800.0
+"""How long a partition keeps consumed rows, for backups and search indexes that follow it."""
 
 PURGE_TASK = "purge-channels"
 """The task name for channel purges."""
@@ -44,13 +49,19 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
 
 async def purge_orphans(runtime: Runtime) -> None:
     """Finish purges that a crash interrupted: delete messages whose channel is not in SQL."""
-    await _purge_all(runtime, await unknown_channels(runtime, await runtime.log.channels()))
+    async with runtime.messages.consumer_locks[PURGE_TASK]:
+        await _purge_all(runtime, await unknown_channels(runtime, await runtime.log.channels()))
 
 
 async def finish_purges(runtime: Runtime) -> None:
     """Wait until all deleted channels are purged, so their IDs can be reused."""
     await runtime.tasks.wait(PURGE_TASK)
     await purge_orphans(runtime)
+
+
+async def all_channels(runtime: Runtime) -> list[int]:
+    """Return at least the channels with messages, including other leaders', ascending."""
+    return await (runtime.metadata.channel_ids() if runtime.has_peers else runtime.log.channels())
 
 
 async def unknown_channels(runtime: Runtime, channel_ids: Sequence[int]) -> list[int]:
@@ -73,8 +84,22 @@ async def redact(redaction: Awaitable[None]) -> None:
 
 async def trim_journal(runtime: Runtime) -> int:
     """Delete old journal rows that every consumer has read; return how many."""
-    cursors = [await runtime.metadata.cursor(consumer) for consumer in CONSUMERS]
-    return await runtime.log.trim(min(cursors) - RETAINED_JOURNAL_ROWS)
+    log, journals = runtime.log, led_journals(runtime)
+    cursors = [await load_cursors(runtime, consumer, journals) for consumer in CONSUMERS]
+    consumed = {journal: min(rows[journal] for rows in cursors) for journal in journals}
+    if not log.is_partitioned:
+        return await log.trim(consumed[0] - RETAINED_JOURNAL_ROWS)
+    # Rows have no timestamps, so each pass trims up to the cursors that an earlier one saw.
+    marks, now, trimmed = runtime.messages.trim_marks, runtime.clock.now(), 0
+    for journal, row in consumed.items():
+        marked_row, marked_at = marks.get(journal, (0, inf))
+        if now - marked_at >= MIN_JOURNAL_AGE_S and runtime.jobs.covers(journal):
+            trimmed += await log.trim(marked_row, partition=journal)
+            marked_at = inf
+        marks[journal] = (
+            (row, now) if marked_at == inf and row > marked_row else (marked_row, marked_at)
+        )
+    return trimmed
 
 
 async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
@@ -116,8 +141,10 @@ async def _check_consumers(runtime: Runtime) -> list[str]:
     """Report consumers whose journal position no longer exists."""
     problems: list[str] = []
     for consumer in CONSUMERS:
-        cursor = await runtime.metadata.cursor(consumer)
-        rows = await runtime.log.journal(cursor - 1, 1) if cursor else []
-        if cursor and (not rows or rows[0].n != cursor):
-            problems.append(f"consumer {consumer} is at row {cursor}, which the journal lacks")
+        cursors = await load_cursors(runtime, consumer, led_journals(runtime))
+        for journal, cursor in cursors.items():
+            rows = await runtime.log.journal(cursor - 1, 1, partition=journal) if cursor else []
+            if cursor and (not rows or rows[0].n != cursor):
+                name = cursor_name(runtime, consumer, journal)
+                problems.append(f"consumer {name} is at row {cursor}, which the journal lacks")
     return problems

@@ -25,7 +25,6 @@ from contextlib import suppress
 from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
-from hearth.core.cluster.jobs import JobDispatcher
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
@@ -70,6 +69,7 @@ from hearth.runtime.caches.tokens import TokenCache
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
 from hearth.runtime.counters import PersistentCounters
+from hearth.runtime.jobs import PartitionJobs
 from hearth.runtime.load import LoadTracker
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.presence.directory import PresenceDirectory
@@ -161,7 +161,7 @@ class Runtime:
         self.tasks = tasks
         self.settings = settings or RuntimeSettings()
         self.counters = PersistentCounters()
-        self.job_dispatcher = JobDispatcher()
+        self.jobs = PartitionJobs(self.partitions, tasks)
         self.load = LoadTracker()
         self.replica_demand = ReplicaDemand()
 
@@ -193,7 +193,7 @@ class Runtime:
         self.notifications = NotificationState()
         self.operator = OperatorState()
         self.presence_fanout = PresenceFanout(tasks)
-        self.search = SearchState(search)
+        self.search = SearchState(search, is_lazy=search is not None and log.is_partitioned)
         self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}

@@ -39,6 +39,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """Data directory for exports; None if the server keeps no files."""
     reserve_bytes: int = 0
     """Disk space that exports leave free."""
+    search_bytes: int = 8 << 30
+    """The disk budget of a lazy search index."""
     media: MediaLimits = field(default_factory=MediaLimits)
     """Limits for uploaded files."""
     push_contact: str | None = None

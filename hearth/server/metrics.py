@@ -72,6 +72,12 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
         lambda: {'data="messages"': int(log.is_upstream_unavailable()),
                  'data="metadata"': int(metadata.is_unavailable())},
     )  # fmt: skip
+    if runtime.has_peers:
+        metrics.register_labeled(
+            "hearth_cluster_jobs_total", "counter",
+            "Searches, link previews and push notifications that this leader has handled.",
+            lambda: {f'job="{name}"': count for name, count in runtime.jobs.completed.items()},
+        )  # fmt: skip
     gauge("hearth_alerts", "Active operator alerts.",
           lambda: len(runtime.alerts.active()))  # fmt: skip
     gauge("hearth_damaged", "Damaged messages and files that were found.",

@@ -35,11 +35,11 @@ def configure_previews(config: Config, runtime: Runtime) -> None:
         )
 
 
-def create_page_reader(config: Config, runtime: Runtime, *, strict: bool = False) -> PreviewFetcher:
+def create_page_reader(config: Config, runtime: Runtime) -> PreviewFetcher:
     """Return a reader of the pages that these settings allow."""
     outbound = OutboundPolicy(
         config.outside.allowed_hosts,
         blocked=config.previews.refused_domains,
         proxy=config.outside.proxy,
     )
-    return PreviewFetcher(runtime, HttpWebClient(outbound), strict=strict)
+    return PreviewFetcher(runtime, HttpWebClient(outbound))

@@ -21,6 +21,7 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         console=config.console.enabled,
         data=config.server.data,
         reserve_bytes=config.storage.reserve_bytes,
+        search_bytes=config.storage.search_bytes,
         origin=_origin(config),
         media=_media_limits(config),
         push_contact=get_push_contact(config),

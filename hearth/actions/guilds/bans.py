@@ -6,6 +6,7 @@ from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.messages.bulk_delete import channels_active_since, sweep_channel
 from hearth.actions.messages.undo import new_moderator_action
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -243,12 +244,12 @@ def _plan_sweeps(scope: GuildScope, user_ids: list[int], seconds: int) -> list[B
 def _start_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
     """Run sweeps in the background."""
     if sweeps:
-        scope.runtime.tasks.start(_run_sweeps(scope, sweeps), name="ban-sweep")
+        scope.runtime.jobs.start(scope.guild.id, _run_sweeps(scope, sweeps), name="ban-sweep")
 
 
-async def resume_ban_sweeps(runtime: Runtime) -> None:
-    """Continue sweeps that a restart has interrupted."""
-    for guild_id in {sweep.guild_id for sweep in await runtime.metadata.ban_sweeps()}:
+async def resume_ban_sweeps(runtime: Runtime, partitions: PartitionFilter = None) -> None:
+    """Continue sweeps that a restart or a handover has interrupted."""
+    for guild_id in {sweep.guild_id for sweep in await runtime.metadata.ban_sweeps(partitions)}:
         # If the guild is gone or the disk is full, the next start tries again.
         with suppress(ApiError):
             await dispatch(runtime, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
@@ -260,9 +261,8 @@ async def sweep_banned(scope: GuildScope) -> None:
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     pending_sweeps = await scope.runtime.metadata.ban_sweeps()
-    await _run_sweeps(
-        scope, [sweep for sweep in pending_sweeps if sweep.guild_id == scope.guild.id]
-    )
+    if sweeps := [sweep for sweep in pending_sweeps if sweep.guild_id == scope.guild.id]:
+        await scope.runtime.jobs.run(scope.guild.id, _run_sweeps(scope, sweeps))
 
 
 async def _run_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:

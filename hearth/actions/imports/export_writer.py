@@ -90,7 +90,7 @@ class _ExportWriter:
             program=f"Hearth {__version__}",
         )
         await archive.write(export_format.MANIFEST, _pretty_json(manifest))
-        snapshot = await self._get_snapshot()
+        snapshot = await self._get_snapshot(members=None)
         await self._load_images(guild_image_paths(snapshot))
         guild = serialize_guild(snapshot, self._images)
         await archive.write(export_format.GUILD, _pretty_json(to_export_json(guild)))
@@ -107,8 +107,8 @@ class _ExportWriter:
             await self._write_messages(channel_id)
         await self._write_files()
 
-    async def _get_snapshot(self) -> Snapshot:
-        snapshot = (await self._runtime.load_aggregate(self._guild_id)).snapshot
+    async def _get_snapshot(self, members: Sequence[int] | None = ()) -> Snapshot:
+        snapshot = (await self._runtime.load_aggregate(self._guild_id, members=members)).snapshot
         if snapshot is None:
             raise ApiError(UNKNOWN_GUILD)
         return snapshot

@@ -97,7 +97,7 @@ async def create_guild_export(scope: GuildOwnerScope, body: GuildExportCreate) -
             raise rate_limited(max(round(remaining_s, 3), 1.0))
     export = GuildExport(guild_id=scope.guild.id, id=runtime.make_id(), created_at_ms=now)
     await scope.commit(store_only=[export], audit=[_build_audit(export.guild_id, export.id)])
-    runtime.tasks.start(_run_export(runtime, export), name="guild-export")
+    runtime.jobs.start(export.guild_id, _run_export(runtime, export), name="guild-export")
     if last is not None:
         await remove_export(runtime, last.id)
     return guild_export_object(export, ExportProgress(), None, _cooldown_s(runtime, export))
@@ -235,7 +235,7 @@ async def resume_guild_exports(runtime: Runtime) -> None:
     """Rerun the exports that a restart interrupted."""
     for export in await runtime.metadata.guild_exports():
         if export.status == QUEUED and runtime.settings.data is not None:
-            await _run_export(runtime, export)
+            await runtime.jobs.run(export.guild_id, _run_export(runtime, export))
 
 
 async def _run_export(runtime: Runtime, export: GuildExport) -> None:
@@ -244,11 +244,13 @@ async def _run_export(runtime: Runtime, export: GuildExport) -> None:
         if await runtime.metadata.guild_export(export.guild_id) != export:
             return
         progress = runtime.exports.progress[export.id] = ExportProgress()
-        done = await _write_export(runtime, export, progress)
-        # The guild may be deleted, or the disk full. The next startup then retries.
-        with suppress(ConflictError, ApiError):
-            await runtime.write([done])
-        del runtime.exports.progress[export.id]
+        try:
+            done = await _write_export(runtime, export, progress)
+            # The guild may be deleted, or the disk full. The next startup then retries.
+            with suppress(ConflictError, ApiError):
+                await runtime.write([done])
+        finally:
+            del runtime.exports.progress[export.id]
         if done.status == FAILED or await runtime.metadata.guild_export(export.guild_id) != done:
             await remove_export(runtime, export.id)
 

@@ -16,7 +16,12 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import iter_messages, message_keys, throttle_since
 from hearth.actions.messages.copies import copy_files, with_content_of
 from hearth.actions.messages.files.attachments import delete_files
-from hearth.actions.messages.render import decode_messages, load_message_users, try_decode_message
+from hearth.actions.messages.render import (
+    decode_messages,
+    load_message_users,
+    try_decode_message,
+    try_fetch_message,
+)
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel
@@ -30,10 +35,14 @@ from hearth.core.messages.models import Message, MessageFlag, MessageType
 from hearth.core.messages.polls.models import result_embeds
 from hearth.core.messages.record import encode_record
 from hearth.core.moderation.undo.models import DeletedChannel
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.models import User
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.maintenance import all_channels
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Params, SystemScope
 
 logger = logging.getLogger(__name__)
 
@@ -72,6 +81,7 @@ async def run_copy_sync(runtime: Runtime) -> None:
             wakeup.set()
 
     runtime.receivers.append(wake)
+    runtime.partitions.acquired.append(lambda _: wakeup.set())
     while True:
         wakeup.clear()
         delay_s = POLL_INTERVAL_S
@@ -88,7 +98,8 @@ async def run_copy_sync(runtime: Runtime) -> None:
 
 async def sync_stale(runtime: Runtime) -> None:
     """Update all copies whose source channel or account has changed its state."""
-    await _backfill(runtime)
+    if runtime.partitions.coordinating.is_set():
+        await _backfill(runtime)
     while stale := await runtime.metadata.stale_copies(PAGE_SIZE):
         await sync_copies(runtime, stale)
 
@@ -100,7 +111,7 @@ async def _backfill(runtime: Runtime) -> None:
         if (done := await metadata.cursor(BACKFILL_CURSOR)) == MAX_ID:
             return
         unsaved = 0
-        for channel_id in [id for id in await log.channels() if id > done]:
+        for channel_id in [id for id in await all_channels(runtime) if id > done]:
             after = 0
             while page := decode_messages(await log.page(channel_id, PAGE_SIZE, after=after)):
                 started_at = time.monotonic()
@@ -131,9 +142,28 @@ async def _is_imported(runtime: Runtime, row: MessageCopy) -> bool:
 async def sync_copies(runtime: Runtime, rows: Iterable[MessageCopy]) -> None:
     """Sync copies with their sources, both in the log and in the undo store."""
     for row in rows:
-        key = await runtime.aggregate_id_of(row.channel_id) or 0
-        async with runtime.messages.undo_locks.setdefault(key, asyncio.Lock()):
-            await _sync_copy(runtime, await runtime.load_aggregate(key), row)
+        await dispatch(runtime, OPERATIONS["sync_copy"], SYSTEM, {"place_id": row.channel_id}, row)
+
+
+class CopyScope(SystemScope):
+    """For the server itself, in the aggregate of the channel `place_id`, which may be deleted."""
+
+    has_snapshot = True
+
+    @classmethod
+    async def locate(cls, runtime: Runtime, caller: Principal, params: Params) -> int:
+        return await runtime.aggregate_id_of(int(params["place_id"])) or 0
+
+
+@operation(name="sync_copy")
+async def sync_copy(scope: CopyScope, body: MessageCopy) -> None:
+    """Sync one copy. This runs in the copy's leader, which need not lead the source."""
+    runtime, aggregate = scope.runtime, scope.aggregate
+    if aggregate.snapshot is None:
+        await runtime.write([], [body])
+        return
+    async with runtime.messages.undo_locks.setdefault(aggregate.id, asyncio.Lock()):
+        await _sync_copy(runtime, aggregate, body)
 
 
 async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -> None:
@@ -141,7 +171,7 @@ async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -
     exists = bool(await metadata.existing_channels([channel_id]))
     hidden = exists and await metadata.is_channel_deleted(channel_id)
     is_open = exists and not hidden
-    while (copy := try_decode_message(runtime.log.get(row.channel_id, row.id))) is not None:
+    while (copy := await try_fetch_message(runtime, row.channel_id, row.id)) is not None:
         after = await _from_source(runtime, row, copy) if is_open else None
         if await _replace_message(runtime, aggregate, copy, after or redact_copy(copy)):
             break
@@ -167,7 +197,7 @@ async def _from_source(runtime: Runtime, row: MessageCopy, copy: Message) -> Mes
     if copy.type == MessageType.THREAD_CREATED:
         threads = await runtime.metadata.threads(key, [row.source_id])
         return replace(copy, content=threads[0].channel.name) if threads else None
-    source = try_decode_message(runtime.log.get(*source_key))
+    source = await try_fetch_message(runtime, *source_key)
     if source is None or source.flags & _REDACTED_FLAG:
         return copy if source_key in runtime.log.damaged() else None
     # An export can name any message as the source of a copy.
@@ -198,6 +228,7 @@ async def _replace_message(
         return True
     await load_message_users(runtime, [after])
     await runtime.archived_threads.load(aggregate, after.channel_id)
+    await runtime.log.preload(aggregate.id, [(before.channel_id, before.id)])
     if try_decode_message(runtime.log.get(before.channel_id, before.id)) != before:
         return False
     is_shown = (

@@ -110,24 +110,36 @@ async def create_message(scope: MessageScope, body: MessageCreateForm) -> Messag
 
 
 async def write_message(
-    scope: MessageScope, body: MessageCreateForm, files: tuple[Attachment, ...] = ()
+    scope: MessageScope,
+    body: MessageCreateForm,
+    files: tuple[Attachment, ...] = (),
+    *,
+    key: bytes | None = None,
 ) -> MessageObject:
-    """Validate, compose and send a message. A scheduled message passes its stored `files`."""
+    """Validate, compose and send a message.
+
+    A scheduled message passes its stored `files`, and an idempotency `key` that acts as its nonce.
+    """
     _validate_message(scope, body, files)
     if scope.snapshot.guild is None:
         await require_dm_access(scope)
     nonce = body.nonce or None
     if nonce is not None and body.enforce_nonce:
-        return await _write_once(scope, body, files, nonce)
+        key = _nonce_key(scope, nonce)
+    if key is not None:
+        return await _write_once(scope, body, files, nonce, key)
     message, referenced = await _compose(scope, body, files)
     return await send_message(scope, message, referenced, nonce)
 
 
 async def _write_once(
-    scope: MessageScope, body: MessageCreateForm, files: tuple[Attachment, ...], nonce: str | int
+    scope: MessageScope,
+    body: MessageCreateForm,
+    files: tuple[Attachment, ...],
+    nonce: str | int | None,
+    key: bytes,
 ) -> MessageObject:
     """Send a message, or return the one that an earlier request with this nonce created."""
-    key = _nonce_key(scope, nonce)
     # Serialize requests with the same nonce, so that a retry finds the first one's message.
     while (pending := scope.aggregate.call_state.inflight.get(key)) is not None:
         await asyncio.wait([pending])

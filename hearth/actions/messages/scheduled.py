@@ -5,7 +5,6 @@ keeps its text and files, and its author is notified. Files become attachments i
 count toward all quotas.
 """
 
-import asyncio
 import logging
 import re
 from collections.abc import Mapping, Sequence
@@ -19,6 +18,7 @@ from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import attachment_rows, prepare_attachments
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.scheduled_nonces import NonceHistory
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.commits import Entity
 from hearth.core.errors import INVALID_TOKEN, SLOWMODE, UNKNOWN_MESSAGE, ApiError, invalid_form
 from hearth.core.events.base import Event
@@ -79,6 +79,8 @@ class SendOutcome(Struct):
     again_at_ms: int | None = None
     error_code: int | None = None
     error: str | None = None
+    is_in_doubt: bool = False
+    """Whether the channel's leader may have posted the message without confirming it."""
 
 
 class FailureNotified(Struct):
@@ -240,40 +242,30 @@ async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> Schedule
 # Sending
 
 
-async def run_message_scheduler(runtime: Runtime) -> None:
-    """Send due messages until canceled, including those that came due during downtime."""
-    recovered = False
-    while True:
-        delay_s = RETRY_DELAY_MS / 1000
-        try:
-            if not recovered:
-                await resend_failure_notices(runtime)
-                recovered = True
-            delay_s = 0 if await send_due_messages(runtime) else POLL_INTERVAL_S
-        except ApiError as exc:  # The disk is full.
-            logger.warning("scheduled messages delayed reason=%s", exc.error.text)
-        except Exception:
-            logger.exception("scheduled messages delayed")
-        await asyncio.sleep(delay_s)
-
-
-async def resend_failure_notices(runtime: Runtime) -> None:
-    """At startup, resend the failure notifications that a crash interrupted."""
-    for user_id in await runtime.metadata.unpushed_send_failures():
+async def resend_failure_notices(runtime: Runtime, partitions: PartitionFilter = None) -> None:
+    """Resend the failure notifications that a crash interrupted."""
+    for user_id in await runtime.metadata.unpushed_send_failures(partitions):
         await dispatch(runtime, OPERATIONS["repeat_refusals"], SYSTEM, {"user_id": user_id})
 
 
 async def send_due_messages(runtime: Runtime) -> bool:
     """Send the messages that are due; return whether there may be more."""
-    due = await runtime.metadata.due_messages(runtime.wall_ms(), BATCH_SIZE)
+    due = await runtime.metadata.due_messages(
+        runtime.wall_ms(), BATCH_SIZE, runtime.jobs.partitions
+    )
     for user_id in dict.fromkeys(message.user_id for message in due):
-        params = {"user_id": user_id}
-        # Do not hold the user's lock while sending, because sending may need it.
-        claimed = await dispatch(runtime, OPERATIONS["claim_scheduled"], SYSTEM, params)
-        for message in claimed.value:
-            outcome = await _try_send(runtime, message)
-            await dispatch(runtime, OPERATIONS["settle_scheduled"], SYSTEM, params, outcome)
+        await runtime.jobs.run(user_id, _send_for_user(runtime, user_id))
     return len(due) == BATCH_SIZE
+
+
+async def _send_for_user(runtime: Runtime, user_id: int) -> None:
+    params = {"user_id": user_id}
+    # Do not hold the user's lock while sending, because sending may need it.
+    claimed = await dispatch(runtime, OPERATIONS["claim_scheduled"], SYSTEM, params)
+    for message in claimed.value:
+        outcome = await _try_send(runtime, message)
+        outcome.is_in_doubt |= runtime.has_peers and message.tried_at_ms is not None
+        await dispatch(runtime, OPERATIONS["settle_scheduled"], SYSTEM, params, outcome)
 
 
 async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
@@ -291,11 +283,13 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
         wait_ms = int(1000 * float(exc.extra.get("retry_after", 0))) or RETRY_DELAY_MS
         if error is not SLOWMODE:
             logger.warning("scheduled message delayed reason=%s", error.text)
-        return SendOutcome(message.id, again_at_ms=runtime.wall_ms() + wait_ms)
+        is_in_doubt = runtime.has_peers and error.status >= 500
+        return SendOutcome(message.id, runtime.wall_ms() + wait_ms, is_in_doubt=is_in_doubt)
     except Exception:
         # One failure must not block other users' messages.
         logger.exception("scheduled message failed id=%d", message.id)
-        return SendOutcome(message.id, again_at_ms=runtime.wall_ms() + 120 * RETRY_DELAY_MS)
+        again_at_ms = runtime.wall_ms() + 120 * RETRY_DELAY_MS
+        return SendOutcome(message.id, again_at_ms, is_in_doubt=runtime.has_peers)
     return SendOutcome(message.id)
 
 
@@ -340,7 +334,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     )
     started = runtime.make_id()
     try:
-        await write_message(scope, form, body.files)
+        await write_message(scope, form, body.files, key=b"schedule" + body.id.to_bytes(8))
     except ApiError:
         raise
     except Exception:
@@ -384,7 +378,7 @@ async def settle_scheduled(scope: SystemUserScope, body: SendOutcome) -> None:
             return
         pending = replace(
             message,
-            tried_at_ms=None,
+            tried_at_ms=message.tried_at_ms if body.is_in_doubt and body.again_at_ms else None,
             due_at_ms=body.again_at_ms or message.due_at_ms,
             error_code=body.error_code,
             error=body.error,

@@ -8,19 +8,19 @@ from collections.abc import Sequence
 import msgspec
 from msgspec import UNSET
 
+from hearth.actions.messages.consumers.search import prepare_search
 from hearth.actions.messages.render import (
     can_read_content,
-    get_referenced_message,
+    decode_messages,
+    fetch_referenced,
     load_message_users,
     render_message,
-    try_decode_message,
 )
-from hearth.core.cluster.jobs import NoJobWorkerError
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, Channel
 from hearth.core.messages.log import MessageMarks
 from hearth.core.messages.models import Message
-from hearth.core.messages.search.index import build_criteria
+from hearth.core.messages.search.index import SearchIndex, build_criteria
 from hearth.core.messages.search.models import (
     ChannelSearchQuery,
     FoundMessageObject,
@@ -28,24 +28,23 @@ from hearth.core.messages.search.models import (
     SearchHits,
     SearchResultsObject,
 )
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.access import can_view_private_threads, visible_threads
 from hearth.core.threads.events import render_thread
 from hearth.core.threads.models import own_memberships
+from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope
+from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope, SystemScope
 
 RETRY_AFTER_S = 5
-
-MAX_INDEX_LAG_S = 10.0
-"""Searches return 202 while the index lags by more than this."""
 
 
 @operation("GET", "/guilds/{guild_id}/messages/search", rate=Rate(10, per=10))
 async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResultsObject:
     """Search the channels and threads that the caller may read; 202 if the index is not ready."""
+    index = await _require_index(scope)
     channels = [
         channel
         for channel in scope.snapshot.channels.values()
@@ -66,7 +65,7 @@ async def guild_search(scope: GuildScope, query: GuildSearchQuery) -> SearchResu
             if channel.id in requested and channel.type in FORUM_TYPES
         ]:
             ids += [i for i in await _visible_thread_ids(scope, forums) if i not in requested]
-    return await _search(scope, query, ids)
+    return await _search(scope, index, query, ids)
 
 
 async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list[int]:
@@ -97,31 +96,34 @@ async def _visible_thread_ids(scope: GuildScope, parents: list[Channel]) -> list
 )
 async def channel_search(scope: MessageScope, query: ChannelSearchQuery) -> SearchResultsObject:
     """Search one channel; 202 means that the index is not ready."""
-    return await _search(scope, query, [scope.channel.id])
+    index = await _require_index(scope)
+    scope.require(P.READ_MESSAGE_HISTORY)
+    return await _search(scope, index, query, [scope.channel.id])
 
 
-async def _search(
-    scope: GuildScope, query: ChannelSearchQuery, channels: Sequence[int]
-) -> SearchResultsObject:
+async def _require_index(scope: GuildScope) -> SearchIndex:
+    """Return an index that has the aggregate's messages, or raise the 202."""
     # A bot that may not read messages must not learn their words by searching.
     if not can_read_content(scope):
         raise ApiError(MISSING_ACCESS)
+    index = scope.runtime.search.index
+    if index is None or not await prepare_search(scope.runtime, scope.aggregate.id):
+        count = 0 if index is None else await index.count()
+        raise ApiError(INDEX_NOT_READY, {"documents_indexed": count, "retry_after": RETRY_AFTER_S})
+    if scope.version != scope.aggregate.version:
+        scope.authorize()  # The caller may have lost access while the index caught up.
+    return index
+
+
+async def _search(
+    scope: GuildScope, index: SearchIndex, query: ChannelSearchQuery, channels: Sequence[int]
+) -> SearchResultsObject:
     runtime = scope.runtime
-    search, indexing = runtime.search.index, runtime.search
-    if search is None:
-        raise ApiError(INDEX_NOT_READY, {"documents_indexed": 0, "retry_after": RETRY_AFTER_S})
-    if not indexing.ready or indexing.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S:
-        indexed = await search.count()
-        raise ApiError(
-            INDEX_NOT_READY, {"documents_indexed": indexed, "retry_after": RETRY_AFTER_S}
-        )
     requested = build_criteria(query, scope.aggregate.id, channels)
     hits = SearchHits((), 0)
     if requested is not None:
-        try:
-            hits = await runtime.job_dispatcher.find(requested, indexing.row, scope.caller.user_id)
-        except NoJobWorkerError:
-            hits = await search.find(requested)
+        hits = await index.find(requested)
+        runtime.jobs.completed["search"] += 1
     ids = sorted({channel_id for channel_id, _ in hits.found})
     snapshot = await runtime.archived_threads.extend_snapshot(scope.snapshot, ids)
     threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
@@ -130,16 +132,16 @@ async def _search(
         members=own_memberships(threads, scope.caller.user_id),
         messages=await _render_hits(scope, hits),
         total_results=hits.total,
-        doing_deep_historical_index=indexing.reindexing,
+        doing_deep_historical_index=runtime.search.reindexing,
     )
 
 
 async def _render_hits(scope: GuildScope, hits: SearchHits) -> list[tuple[FoundMessageObject]]:
     """Return a page's messages, without those that were deleted in the meantime."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    records = [try_decode_message(runtime.log.get(*key)) for key in hits.found]
-    messages = [message for message in records if message is not None]
-    referenced = {message.id: get_referenced_message(scope, message) for message in messages}
+    messages = decode_messages(await runtime.log.fetch(hits.found))
+    others = await fetch_referenced(runtime, messages)
+    referenced = {message.id: other for message, other in zip(messages, others, strict=True)}
     marks_by_id: dict[int, MessageMarks] = {}
     for channel_id in {message.channel_id for message in messages}:
         ids = _with_referenced(messages, channel_id)
@@ -183,8 +185,14 @@ class IndexRebuildResult(msgspec.Struct):
 @operation(name="rebuild_search")
 async def rebuild_search(scope: OperatorScope) -> IndexRebuildResult:
     """Clear the search index. The server rebuilds it immediately, or at its next start."""
-    await scope.runtime.job_dispatcher.clear_search()
-    return IndexRebuildResult(await clear_search_index(scope.runtime))
+    counts = await dispatch_to_all(scope.runtime, OPERATIONS["clear_leader_search"], SYSTEM, {})
+    return IndexRebuildResult(sum(counts))
+
+
+@operation(name="clear_leader_search", any_leader=True)
+async def clear_leader_search(scope: SystemScope) -> int:
+    """Clear this leader's search index."""
+    return await clear_search_index(scope.runtime)
 
 
 async def clear_search_index(runtime: Runtime) -> int:
@@ -193,8 +201,7 @@ async def clear_search_index(runtime: Runtime) -> int:
         return 0
     async with runtime.search.lock:
         documents = await runtime.search.index.count()
-        runtime.search.ready = False
+        runtime.search.ready, runtime.search.aggregates = runtime.search.is_lazy, None
         await runtime.search.index.clear()
-    for hook in runtime.after_batch_hooks:
-        hook()
+    runtime.search.wakeup.set()
     return documents

@@ -93,7 +93,7 @@ class DecisionLog:
             }
             self._saving = batch
             try:
-                await self._runtime.metadata.add_decisions(batch)
+                await self._runtime.metadata.add_decisions(batch, lock=self._runtime.has_peers)
             except BaseException:
                 for user_id, decisions in batch.items():
                     self._pending[user_id] = [*decisions, *self._pending.get(user_id, ())]

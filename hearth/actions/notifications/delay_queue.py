@@ -1,12 +1,13 @@
 """Queues the recipients of each channel's messages until their notification is due."""
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Set
 from heapq import heappop, heappush
 from itertools import count
 
 from msgspec import Struct, field
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.notifications.rules import NotifiablePost
 
 MAX_MENTION_POSTS = 50
@@ -57,6 +58,7 @@ class ChannelQueue(Struct, eq=False):
     `overflow` holds the numbers and IDs of older messages, which are only counted.
     """
 
+    aggregate_id: int
     posts: dict[int, tuple[int, NotifiablePost]]
     since: dict[int, int]
     batches: list[DelayedBatch]
@@ -89,13 +91,20 @@ class DelayQueue:
         """The due time of the next batch, or None."""
         return self._by_time[0][0] if self._by_time else None
 
-    def oldest_journal_row(self) -> int | None:
-        """Return the journal row of the oldest message that a crash would lose."""
-        batches = (batch for queue in self._channels.values() for batch in queue.batches)
-        return min(
-            (batch.journal_row for batch in batches if batch.journal_row and batch.user_ids),
-            default=None,
-        )
+    def unsent_rows(self) -> Iterator[tuple[int, int]]:
+        """Yield the aggregate ID and journal row of each message that a crash would lose."""
+        for queue in self._channels.values():
+            for batch in queue.batches:
+                if batch.journal_row and batch.user_ids:
+                    yield queue.aggregate_id, batch.journal_row
+
+    def release(self, partitions: Set[int]) -> None:
+        """Dequeue everyone in these partitions. The empty batches go away once they are due."""
+        for queue in self._channels.values():
+            if partition_of(queue.aggregate_id) in partitions:
+                queue.since.clear()
+                for batch in queue.batches:
+                    batch.user_ids.clear()
 
     def waiting_users(self, channel_id: int) -> Iterable[int]:
         """Return the users queued for a channel. New messages reach them automatically."""
@@ -110,7 +119,7 @@ class DelayQueue:
         """
         queue = self._channels.get(post.channel_id)
         if queue is None:
-            queue = self._channels[post.channel_id] = ChannelQueue({}, {}, [])
+            queue = self._channels[post.channel_id] = ChannelQueue(post.aggregate_id, {}, {}, [])
         if post.id in queue.posts:
             return queue.posts[post.id][0]
         queue.number += 1

@@ -2,26 +2,29 @@
 
 The server polls for new mentions and tracks who may have missed them. When a digest is due, it
 rechecks which messages have since been read, muted, deleted or hidden.
+
+In a cluster, the user's leader sends the digest, and asks each channel's leader for its section.
 """
 
 import asyncio
 import logging
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from functools import partial
+from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
-from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.render import decode_messages
 from hearth.actions.notifications.evaluator import NotificationEvaluator
 from hearth.actions.notifications.recipients import RecipientCache
 from hearth.actions.notifications.summaries import get_channel_location, summarize_message
 from hearth.actions.notifications.unsubscribe import unsubscribe_url
 from hearth.actions.users.email_addresses import confirmed_address
-from hearth.core.errors import ApiError
-from hearth.core.guilds.models import Snapshot
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.digests import (
@@ -36,10 +39,14 @@ from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.ports.errors import StorageFullError, failure_reason
 from hearth.core.threads.access import can_read_history
 from hearth.core.users.auth.models import ACTIVE
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import ChannelScope, GuildScope, Params
 
 logger = logging.getLogger(__name__)
 
@@ -76,6 +83,20 @@ class DigestContent(Struct, frozen=True):
     posts: list[tuple[NotifiablePost, NotificationVerdict]]
 
 
+class MissedQuery(Struct):
+    """Messages of one channel that a user may have missed, oldest first."""
+
+    user_id: int
+    message_ids: list[int]
+
+
+class RoleMembersQuery(Struct):
+    """A role, and the partitions of the users to return, or None for all."""
+
+    role_id: int
+    partitions: set[int] | None
+
+
 class DigestSender:
     """Tracks missed messages per user, and sends digests when they are due."""
 
@@ -85,12 +106,23 @@ class DigestSender:
         self.missed: dict[int, MissedMessages] = {}
         self._last: dict[int, Digest] = {}
         """Digests sent by this process, in case a full disk prevented saving them."""
+        self._must_rescan = False
+        runtime.partitions.acquired.append(self._on_acquired)
+
+    def _on_acquired(self, partitions: Set[int]) -> None:
+        self._must_rescan = True
+        # Another leader may have sent digests since this one last had these users.
+        self._last = {
+            id: row for id, row in self._last.items() if partition_of(id) not in partitions
+        }
 
     async def scan_mentions(self) -> None:
         """Find new mentions and the users they affect."""
-        metadata = self._runtime.metadata
-        rows = await metadata.list_mentions_after(self._after, PAGE_SIZE)
-        user_ids = await metadata.get_verified_email_user_ids() if rows else set[int]()
+        metadata, partitions = self._runtime.metadata, self._runtime.jobs.partitions
+        if self._must_rescan:
+            self._must_rescan, self._after = False, first_id(self._runtime.wall_ms() - LOOKBACK_MS)
+        rows = await metadata.list_mentions_after(self._after, PAGE_SIZE, partitions)
+        user_ids = await metadata.get_verified_email_user_ids(partitions) if rows else set[int]()
         last = self._after
         while rows:
             started_at = time.monotonic()
@@ -101,7 +133,7 @@ class DigestSender:
             last = max(rows[-1].message_id - 1, rows[0].message_id)
             await throttle_since(started_at)
             rows = (
-                await metadata.list_mentions_after(last, PAGE_SIZE)
+                await metadata.list_mentions_after(last, PAGE_SIZE, partitions)
                 if len(rows) == PAGE_SIZE
                 else []
             )
@@ -116,17 +148,16 @@ class DigestSender:
             row.target_id == aggregate_id and row.target_id != row.channel_id
         ):
             return ()  # A deleted channel, or @everyone, which would send an email to everyone.
-        snapshot = (await self._runtime.load_aggregate(aggregate_id)).snapshot
-        if snapshot is None:
+        runtime = self._runtime
+        if not user_ids:
             return ()
-        member_ids = user_ids & snapshot.members.keys()
         if row.target_id == row.channel_id:
-            return member_ids
-        return [
-            member_id
-            for member_id in member_ids
-            if row.target_id in snapshot.members[member_id].roles
-        ]
+            snapshot = (await runtime.load_aggregate(aggregate_id)).snapshot
+            return () if snapshot is None else user_ids & snapshot.members.keys()
+        led = runtime.jobs.partitions
+        query = RoleMembersQuery(row.target_id, None if led is None else {*led})
+        members = await _ask(runtime, "list_role_member_ids", {"guild_id": aggregate_id}, query)
+        return user_ids.intersection(members or ())
 
     def _add(self, user_id: int, row: Mention) -> None:
         if user_id == row.author_id:
@@ -145,12 +176,15 @@ class DigestSender:
         due = [user_id for user_id, missed in self.missed.items() if missed.next_check_ms <= now]
         recipients = RecipientCache(self._runtime)
         await recipients.load(due)
-        evaluator = NotificationEvaluator(self._runtime, recipients)
         for user_id in due:
             started_at = time.monotonic()
             missed = self.missed[user_id]
             try:
-                sent += await self._send(user_id, missed, recipients, evaluator)
+                async with self._runtime.jobs.step(user_id):
+                    sent += await self._send(user_id, missed, recipients)
+            except NotLeaderError:
+                if not self._runtime.jobs.covers(user_id):
+                    missed.messages.clear()  # The next leader finds them again.
             except (ApiError, StorageFullError) as error:
                 logger.warning("%s, digest email not recorded user=%d",
                                failure_reason(error), user_id)  # fmt: skip
@@ -162,13 +196,7 @@ class DigestSender:
             await throttle_since(started_at)
         return sent
 
-    async def _send(
-        self,
-        user_id: int,
-        missed: MissedMessages,
-        recipients: RecipientCache,
-        evaluator: NotificationEvaluator,
-    ) -> bool:
+    async def _send(self, user_id: int, missed: MissedMessages, recipients: RecipientCache) -> bool:
         """Send a user's digest if it is due. Return whether an email was sent."""
         runtime, preferences = self._runtime, recipients.get_settings(user_id).preferences
         to = await confirmed_address(runtime, user_id)
@@ -183,7 +211,7 @@ class DigestSender:
         if to is None or runtime.email.mailer is None or not missed.messages:
             return False
         last_ms = 0 if last is None else last.sent_at_ms
-        content = await self._collect_content(user_id, missed, evaluator)
+        content = await self._collect_content(user_id, missed)
         if content is None or not content.sections:
             return False
         times = [post.at_ms for post, _ in content.posts]
@@ -231,85 +259,87 @@ class DigestSender:
             )
             for post, verdict in content.posts
         ]
-        await self._runtime.metadata.add_decisions({user_id: decisions})
+        await self._runtime.metadata.add_decisions(
+            {user_id: decisions}, lock=self._runtime.has_peers
+        )
 
-    async def _collect_content(
-        self, user_id: int, missed: MissedMessages, evaluator: NotificationEvaluator
-    ) -> DigestContent | None:
+    async def _collect_content(self, user_id: int, missed: MissedMessages) -> DigestContent | None:
         """Return what a user actually missed, or None if the digest must be postponed."""
         runtime = self._runtime
-        if runtime.read_states.has_unwritten(user_id):
-            await runtime.read_states.flush()
-        states = await runtime.metadata.read_states(user_id)
-        read = {state.channel_id: state.last_message_id for state in states}
         channels: dict[int, list[int]] = {}
         for message_id, channel_id in sorted(missed.messages.items()):
             channels.setdefault(channel_id, []).append(message_id)
         content = DigestContent([], [])
         for channel_id, message_ids in channels.items():
-            summaries: list[MessageExcerpt] = []
-            for message_id in message_ids:
-                evaluated = await self._evaluate_message(
-                    user_id, channel_id, message_id, read, evaluator
-                )
-                if evaluated is None:
-                    del missed.messages[message_id]
-                    continue
-                post, verdict, summary = evaluated
+            params, query = {"channel_id": channel_id}, MissedQuery(user_id, message_ids)
+            part = await _ask(runtime, "summarize_missed", params, query) or DigestContent([], [])
+            for message_id in {*message_ids} - {post.id for post, _ in part.posts}:
+                del missed.messages[message_id]
+            for _, verdict in part.posts:
                 if verdict.rule in ("active", "quiet_hours"):
                     missed.next_check_ms = verdict.until_ms or runtime.wall_ms() + RECHECK_DELAY_MS
                     return None
-                summaries.append(summary)
-                content.posts.append((post, verdict))
-            location = get_channel_location(
-                await runtime.load_aggregate(await runtime.aggregate_id_of(channel_id) or 0),
-                channel_id,
-            )
-            if summaries and location is not None:
-                content.sections.append(DigestSection(location=location, messages=summaries))
+            content.sections.extend(part.sections)
+            content.posts.extend(part.posts)
         return content
 
-    async def _evaluate_message(
-        self,
-        user_id: int,
-        channel_id: int,
-        message_id: int,
-        read: dict[int, int],
-        evaluator: NotificationEvaluator,
-    ) -> tuple[NotifiablePost, NotificationVerdict, MessageExcerpt] | None:
-        """Return a missed message, or None if the user should not be notified about it."""
-        runtime = self._runtime
-        message = try_decode_message(runtime.log.get(channel_id, message_id))
-        aggregate = await runtime.load_aggregate(await runtime.aggregate_id_of(channel_id) or 0)
-        await runtime.archived_threads.load(aggregate, channel_id)
-        snapshot = aggregate.snapshot
-        if message is None or snapshot is None or not _was_member(snapshot, user_id, message_id):
-            return None
-        channel = snapshot.channel(channel_id)
-        if channel is None or not can_read_history(snapshot, snapshot.members[user_id], channel):
-            return None
-        post = evaluator.build_post(snapshot, message)
-        if post is None:
-            return None
-        verdict = evaluator.evaluate(aggregate, user_id, post, read.get(channel_id, 0))
-        if verdict.when == "never" and verdict.rule != "active":
-            return None
-        await runtime.load_users([message.author_id])
-        can_see = partial(evaluator.can_read, aggregate, user_id)
-        zone = evaluator.recipients.get_settings(user_id).preferences.time_zone
-        return (
-            post,
-            verdict,
-            summarize_message(
-                aggregate, message, can_see, evaluator.recipients.get_translations(user_id), zone
-            ),
-        )
+
+async def _ask(runtime: Runtime, name: str, params: Params, query: Struct) -> Any:
+    """Call the leader of a guild or channel. Return None if that guild or channel is gone."""
+    try:
+        return (await dispatch(runtime, OPERATIONS[name], SYSTEM, params, query)).value
+    except ApiError as exc:
+        if exc.error.status >= 500:
+            raise
+        return None
 
 
-def _was_member(snapshot: Snapshot, user_id: int, message_id: int) -> bool:
-    """Return whether a user was a member when a message was written."""
-    member = snapshot.members.get(user_id)
-    return member is not None and member.joined_at_ms <= created_ms(message_id)
+@operation(name="list_role_member_ids")
+async def list_role_member_ids(scope: GuildScope, body: RoleMembersQuery) -> list[int]:
+    """Return the members whom a role mention applies to."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    if body.role_id not in scope.snapshot.roles:
+        return []
+    ids = [id for id, member in scope.snapshot.members.items() if body.role_id in member.roles]
+    return [id for id in ids if body.partitions is None or partition_of(id) in body.partitions]
+
+
+@operation(name="summarize_missed")
+async def summarize_missed(scope: ChannelScope, body: MissedQuery) -> DigestContent:
+    """Return a channel's part of a digest: the messages that the user should hear about."""
+    if scope.caller.kind != "system":
+        raise ApiError(UNAUTHORIZED)
+    runtime, aggregate, user_id = scope.runtime, scope.aggregate, body.user_id
+    recipients = RecipientCache(runtime)
+    evaluator = NotificationEvaluator(runtime, recipients)
+    await recipients.load([user_id])
+    if runtime.read_states.has_unwritten(user_id):
+        await runtime.read_states.flush()
+    read = await evaluator.load_read_positions([user_id], scope.channel.id, body.message_ids[0])
+    keys = [(scope.channel.id, id) for id in body.message_ids]
+    await runtime.log.preload(aggregate.id, keys)
+    messages = decode_messages(runtime.log.get_many(keys))
+    await runtime.load_users({message.author_id for message in messages})
+    posts = [await evaluator.build_post(scope.snapshot, message) for message in messages]
+    scope.authorize()  # Refreshes the snapshot.
+
+    content, summaries = DigestContent([], []), list[MessageExcerpt]()
+    member = scope.snapshot.members.get(user_id)
+    if member is None or not can_read_history(scope.snapshot, member, scope.channel):
+        return content
+    can_see = partial(evaluator.can_read, aggregate, user_id)
+    texts = recipients.get_translations(user_id)
+    zone = recipients.get_settings(user_id).preferences.time_zone
+    for message, post in zip(messages, posts, strict=True):
+        if post is not None and member.joined_at_ms <= created_ms(message.id):
+            verdict = evaluator.evaluate(aggregate, user_id, post, read.get(user_id, 0))
+            if verdict.when != "never" or verdict.rule == "active":
+                content.posts.append((post, verdict))
+                summaries.append(summarize_message(aggregate, message, can_see, texts, zone))
+    if summaries and (location := get_channel_location(aggregate, scope.channel.id)) is not None:
+        content.sections.append(DigestSection(location=location, messages=summaries))
+    return content
 
 
 async def run_digests(runtime: Runtime) -> None:

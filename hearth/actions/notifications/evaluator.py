@@ -2,7 +2,7 @@
 
 from collections.abc import Hashable, Iterable
 
-from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.notifications.recipients import RecipientCache
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import created_ms
@@ -72,7 +72,7 @@ class NotificationEvaluator:
             self.readable_channels(aggregate, user_id) & visibility.bit(channel_id)
         )
 
-    def build_post(self, snapshot: Snapshot, message: Message) -> NotifiablePost | None:
+    async def build_post(self, snapshot: Snapshot, message: Message) -> NotifiablePost | None:
         """Convert a message to a `NotifiablePost`, or return None if its channel is gone."""
         channel = snapshot.channel(message.channel_id)
         if channel is None:
@@ -94,24 +94,27 @@ class NotificationEvaluator:
             users=frozenset(message.mentions),
             roles=frozenset(message.mention_roles),
             everyone=message.mention_everyone,
-            replied_to=self._replied_to(message),
+            replied_to=await self._replied_to(message),
             text=keyword_text(message),
             silent=bool(message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS),
         )
 
-    def _replied_to(self, message: Message) -> int:
+    async def _replied_to(self, message: Message) -> int:
         reference = message.reference
         if message.type != MessageType.REPLY or reference is None or not message.mentions:
             return 0
-        other = try_decode_message(
-            self._runtime.log.get(reference.channel_id, reference.message_id)
-        )
+        other = await try_fetch_message(self._runtime, reference.channel_id, reference.message_id)
         return 0 if other is None else other.author_id
+
+    async def preload(self, aggregate_id: int, posts: Iterable[NotifiablePost]) -> None:
+        """Load an aggregate's messages among these for `evaluate` and `message_exists`."""
+        keys = [(post.channel_id, post.id) for post in posts if post.aggregate_id == aggregate_id]
+        await self._runtime.log.preload(aggregate_id, keys)
 
     def evaluate(
         self, aggregate: Aggregate, user_id: int, post: NotifiablePost, read_id: int
     ) -> NotificationVerdict:
-        """Reevaluate a message. `read_id` is the user's last read message."""
+        """Reevaluate a preloaded message. `read_id` is the user's last read message."""
         snapshot = aggregate.snapshot
         member = None if snapshot is None else snapshot.members.get(user_id)
         has_access = self.can_read(aggregate, user_id, post.channel_id)

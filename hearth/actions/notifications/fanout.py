@@ -3,12 +3,17 @@
 import asyncio
 import logging
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
-from hearth.actions.messages.consumers.journal import iter_entries, read_journal_batch
-from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.consumers.journal import (
+    JournalBatch,
+    iter_entries,
+    iter_messages,
+    read_journals,
+)
+from hearth.actions.notifications.audiences import Audience, AudienceCache
 from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayQueue
 from hearth.actions.notifications.evaluator import NotificationEvaluator, follows_thread
@@ -27,12 +32,15 @@ from hearth.core.notifications.rules import (
 )
 from hearth.core.visibility import VisibilityIndex
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.cursors import led_journals
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
-RECIPIENT_REFRESH_INTERVAL_S = 5.0
-"""How often the set of reachable users is reloaded."""
+SETTINGS_TTL_S, LARGE_SETTINGS_TTL_S = 1.0, 60.0
+"""How stale settings can be in a cluster, for small and large audiences. Sending reloads them."""
+
+DECISIONS_BATCH_SIZE = 500
 
 MAX_NOTIFY_AGE_MS = 3_600_000
 """Older messages notify no one, for example after long downtime or a backup restore."""
@@ -74,6 +82,9 @@ class FanoutItem(Struct, eq=False):
     journal_row: int
     log_decisions: bool
     default_verdict: NotificationVerdict | None
+    audience: Audience
+    decided: Mapping[int, set[int]] | None
+    """During a replay, each user's messages that the previous leader has handled."""
 
 
 class CandidateSet(Struct, eq=False):
@@ -104,96 +115,103 @@ class NotificationFanout:
         self._evaluator = evaluator
         self._delay_queue = delay_queue
         self._decision_log = decision_log
-        self.cursor = 0
-        """The last journal row processed."""
+        self._audiences = AudienceCache(runtime)
+        self.cursors = dict.fromkeys(led_journals(runtime), 0)
+        """The last row processed in each journal. Removing a journal stops its fanout."""
+        self.replay_until: dict[int, int] = {}
+        """The last row that the previous leader may have processed, by journal."""
         self.is_behind = False
         """Whether the journal had more rows than the last batch could hold."""
         self.suppressed: list[tuple[NotifiablePost, int]] = []
         """Notifications suppressed because the user is active. `Notifier` drains this list."""
-        self.decided: dict[int, set[int]] = {}
-        """Messages that already have a saved decision, used while replaying after a restart."""
-        self.decided_until = 0
-        """The newest message before the restart."""
-        self._push_users: set[int] = set()
-        self._email_users: set[int] = set()
-        self._refreshed_at: float | None = None
+        self._decided: dict[int, set[int]] = {}
+        """Each user's messages that already have a saved decision, loaded while replaying."""
         self._logged_at: dict[int, int] = {}
         self._candidates: dict[int, CandidateSet] = {}
-        self._reachable: dict[int, set[int]] = {}
-        """Users who can be reached, by aggregate."""
 
     @property
     def has_recipients(self) -> bool:
         """Whether anyone can be notified."""
-        return bool(self._push_users or self._email_users)
+        return self._audiences.has_recipients
 
     async def process_journal(self) -> int:
         """Process the next journal rows, and return how many there were."""
-        rows, self.is_behind = await read_journal_batch(self._runtime, self.cursor)
-        if not rows:
+        runtime = self._runtime
+        lagging = {
+            n: row for n, row in self.cursors.items() if row < runtime.log.last_row(partition=n)
+        }
+        batch = await read_journals(runtime, lagging)
+        self.is_behind = batch.has_more
+        if not batch.by_journal:
             return 0
-        await self._refresh_recipients()
-        aggregates: dict[int, list[tuple[Message, int]]] = {}
-        newest = 0
-        for row in rows if self.has_recipients else ():
-            async for kind, channel_id, message_id in iter_entries([row]):
-                newest = max(newest, message_id)
-                if kind != EntryKind.CREATE or self.is_too_old(message_id):
-                    continue
-                message = try_decode_message(self._runtime.log.get(channel_id, message_id))
-                aggregate_id = await self._runtime.aggregate_id_of(channel_id)
-                if (
-                    message is not None
-                    and aggregate_id is not None
-                    and message.type in USER_MESSAGE_TYPES
-                ):
-                    aggregates.setdefault(aggregate_id, []).append((message, row.n))
-        for aggregate_id, messages in aggregates.items():
-            await self._fan_out_with_retry(aggregate_id, messages)
-        self.cursor = rows[-1].n
-        if self.decided and newest > self.decided_until:
-            self.decided.clear()
-        return len(rows)
+        await self._audiences.refresh()
+        by_aggregate = await self._read_messages(batch) if self.has_recipients else {}
+        members: dict[int, Collection[int]] = {}
+        for id in filter(self._is_following, by_aggregate):
+            if (snapshot := (await runtime.load_aggregate(id)).snapshot) is not None:
+                members[id] = snapshot.members
+        audiences = await self._audiences.load(members)
+        for id in members:
+            if audiences[id].user_ids:
+                await self._fan_out_with_retry(id, audiences[id], by_aggregate[id])
+        for journal, row in batch.cursors.items():
+            if self.cursors.get(journal) == lagging[journal]:
+                del self.cursors[journal]  # It goes to the end, so that the others take turns.
+                self.cursors[journal] = row
+        self.replay_until = {
+            n: row for n, row in self.replay_until.items() if self.cursors.get(n, row) < row
+        }
+        if not self.replay_until:
+            self._decided.clear()
+        return len(batch.rows)
 
-    def is_too_old(self, message_id: int) -> bool:
-        """Return whether a message is too old to need a decision."""
-        # Without a cursor, all messages predate the first startup.
-        max_age_ms = MAX_DECISION_AGE_MS if self.cursor else MAX_NOTIFY_AGE_MS
-        return created_ms(message_id) < self._runtime.wall_ms() - max_age_ms
+    def resume(self, cursors: Mapping[int, int]) -> None:
+        """Start following journals from the previous leader's cursors."""
+        self.cursors.update(cursors)
+        self.replay_until |= {n: self._runtime.log.last_row(partition=n) for n in cursors}
+        self._decided = {}
+        self._candidates.clear()
 
-    async def _refresh_recipients(self) -> None:
-        """Reload the users with a device or email address. Everyone else is skipped entirely."""
-        now = self._runtime.clock.now()
-        if (
-            self._refreshed_at is not None
-            and now - self._refreshed_at < RECIPIENT_REFRESH_INTERVAL_S
-        ):
-            return
-        self._refreshed_at = now
-        metadata = self._runtime.metadata
-        self._push_users = (
-            await metadata.get_device_user_ids()
-            if self._runtime.notifications.push_transports
-            else set()
-        )
-        self._email_users = await metadata.get_verified_email_user_ids() - self._push_users
-        self._reachable.clear()
-        self._recipients.retain(self._push_users | self._email_users)
+    def _is_following(self, aggregate_id: int) -> bool:
+        return self._runtime.log.journal_of(aggregate_id) in self.cursors
+
+    async def _read_messages(self, batch: JournalBatch) -> dict[int, list[tuple[Message, int]]]:
+        """Return a batch's new messages with their journal rows, by aggregate."""
+        rows: dict[tuple[int, int], int] = {}
+        for journal, journal_rows in batch.by_journal.items():
+            # Without a cursor, all messages predate the first startup.
+            max_age_ms = MAX_DECISION_AGE_MS if self.cursors.get(journal) else MAX_NOTIFY_AGE_MS
+            oldest_ms = self._runtime.wall_ms() - max_age_ms
+            for row in journal_rows:
+                async for kind, channel_id, message_id in iter_entries([row]):
+                    if kind == EntryKind.CREATE and created_ms(message_id) >= oldest_ms:
+                        rows[channel_id, message_id] = row.n
+        found: dict[int, list[tuple[Message, int]]] = {}
+        async for messages in iter_messages(self._runtime, rows):
+            for message in messages:
+                id = await self._runtime.aggregate_id_of(message.channel_id)
+                if id is not None and message.type in USER_MESSAGE_TYPES:
+                    found.setdefault(id, []).append((message, rows[message.channel_id, message.id]))
+        return found
 
     async def _fan_out_with_retry(
-        self, aggregate_id: int, messages: Sequence[tuple[Message, int]]
+        self, aggregate_id: int, audience: Audience, messages: Sequence[tuple[Message, int]]
     ) -> None:
         """Fan out new messages. A failure does not block other aggregates."""
         for _ in range(MAX_ATTEMPTS):
+            if not self._is_following(aggregate_id):
+                return None
             try:
-                return await self._fan_out(aggregate_id, messages)
+                return await self._fan_out(aggregate_id, audience, messages)
             except Exception:
                 logger.exception(
                     "notification fanout failed home=%d count=%d", aggregate_id, len(messages)
                 )
             await asyncio.sleep(RETRY_DELAY_S)
 
-    async def _fan_out(self, aggregate_id: int, messages: Sequence[tuple[Message, int]]) -> None:
+    async def _fan_out(
+        self, aggregate_id: int, audience: Audience, messages: Sequence[tuple[Message, int]]
+    ) -> None:
         """Schedule the recipients for one aggregate's new messages."""
         aggregate = await self._runtime.load_aggregate(aggregate_id)
         for channel_id in {message.channel_id for message, _ in messages}:
@@ -201,11 +219,13 @@ class NotificationFanout:
         snapshot = aggregate.snapshot
         if snapshot is None:
             return
-        user_ids = self._reachable_members(aggregate_id, snapshot.members)
+        user_ids = audience.user_ids
+        replay_until = self.replay_until.get(self._runtime.log.journal_of(aggregate_id), 0)
+        decided = await self._load_decided(user_ids) if messages[0][1] <= replay_until else None
+        posts = [(await self._evaluator.build_post(snapshot, m), row) for m, row in messages]
         now_ms, is_large = self._runtime.wall_ms(), len(user_ids) > LARGE_AUDIENCE_SIZE
         items: list[FanoutItem] = []
-        for message, journal_row in messages:
-            post = self._evaluator.build_post(snapshot, message)
+        for post, journal_row in posts:
             if post is not None:
                 number = self._delay_queue.add(
                     post, RECHECKED_POSTS_LARGE if is_large else RECHECKED_POSTS
@@ -215,7 +235,11 @@ class NotificationFanout:
                     None if differs else decide(post, NotificationRecipient(user_id=0), now_ms)
                 )
                 log_decisions = not is_large or self._should_log_decisions(post, now_ms)
-                items.append(FanoutItem(post, number, journal_row, log_decisions, default_verdict))
+                items.append(
+                    FanoutItem(
+                        post, number, journal_row, log_decisions, default_verdict, audience, decided
+                    )
+                )
         # Directly mentioned users go first, because they may be notified immediately.
         for item in items:
             await self._evaluate_users(aggregate, item, item.post.users & user_ids)
@@ -225,7 +249,7 @@ class NotificationFanout:
                 others = user_ids.copy()
             elif (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
                 others = user_ids & (thread.members.keys() | self._recipients.keyword_users)
-            elif is_large and not post.roles and not post.everyone and not self.decided:
+            elif is_large and not post.roles and not post.everyone and not decided:
                 candidates = self._get_candidates(aggregate, post.channel_id, user_ids, now_ms)
                 # This message settles nothing for its author or the users it mentions.
                 undecided = user_ids & {post.author_id, *post.users}
@@ -237,15 +261,14 @@ class NotificationFanout:
             await self._evaluate_users(aggregate, item, others)
             self._delay_queue.discard_if_idle(post.channel_id)
 
-    def _reachable_members(self, aggregate_id: int, members: Iterable[int]) -> set[int]:
-        """Return the members who can be notified. The result may be a few seconds stale."""
-        cached = self._reachable.get(aggregate_id)
-        if cached is None:
-            cached = self._push_users.intersection(members)
-            if self._email_users:
-                cached |= self._email_users.intersection(members)
-            self._reachable[aggregate_id] = cached
-        return cached
+    async def _load_decided(self, user_ids: set[int]) -> dict[int, set[int]]:
+        decided = self._decided
+        missing = [*user_ids - decided.keys()]
+        for start in range(0, len(missing), DECISIONS_BATCH_SIZE):
+            batch = missing[start : start + DECISIONS_BATCH_SIZE]
+            stored = await self._runtime.metadata.get_decided_ids(batch)
+            decided |= {user_id: stored.get(user_id, set()) for user_id in batch}
+        return decided
 
     def _should_log_decisions(self, post: NotifiablePost, now_ms: int) -> bool:
         """Return whether to log persistent-rule decisions for this message in a large channel."""
@@ -307,7 +330,8 @@ class NotificationFanout:
     ) -> None:
         """Evaluate a message for these users, in half-millisecond slices."""
         order, end = list(user_ids), 0
-        await self._recipients.load(order)
+        is_large = len(order) > LARGE_AUDIENCE_SIZE
+        await self._recipients.load(order, LARGE_SETTINGS_TTL_S if is_large else SETTINGS_TTL_S)
         while end < len(order):
             # The guild may have changed during the pause.
             end = self._evaluate_slice(aggregate, item, order, end)
@@ -319,7 +343,7 @@ class NotificationFanout:
         self, aggregate: Aggregate, item: FanoutItem, order: list[int], start: int
     ) -> int:
         snapshot, started_at, now_ms = aggregate.snapshot, time.monotonic(), self._runtime.wall_ms()
-        if snapshot is None:
+        if snapshot is None or not self._is_following(aggregate.id):
             return len(order)
         recipients, post, end = self._recipients, item.post, start
         # Channel bits shift when an older channel is deleted.
@@ -339,16 +363,16 @@ class NotificationFanout:
             ):
                 continue
             verdict = item.default_verdict
-            has_device = user_id in self._push_users
+            has_device = user_id in item.audience.push_users
             is_plain = (
                 has_device
-                and not self.decided
+                and not item.decided
                 and user_id not in post.users
                 and recipients.get_settings(user_id) is DEFAULT_SETTINGS
                 and recipients.is_offline(user_id)
             )
             if not is_plain or verdict is None:
-                if self.decided and post.id in self.decided.get(user_id, ()):
+                if item.decided and post.id in item.decided.get(user_id, ()):
                     continue
                 recipient = recipients.get_recipient(
                     user_id, post.guild_id, member.roles, may_read=True

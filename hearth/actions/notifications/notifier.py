@@ -2,24 +2,26 @@
 
 `NotificationFanout` queues the recipients. This module reevaluates them at send time, when it is
 known what has since been read, deleted, muted or hidden.
+
+In a cluster, a channel's leader notifies all of its readers.
 """
 
 import asyncio
 import logging
 import time
 from collections import deque
+from collections.abc import Iterable, Mapping, Set
 
 from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.consumers.journal import throttle_since
-from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.render import try_decode_message, try_fetch_message
 from hearth.actions.messages.scheduled import NOTIFICATION_TAG_PREFIX, FailureNotified
 from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayedBatch, DelayQueue, DueMessages
 from hearth.actions.notifications.evaluator import NotificationEvaluator
 from hearth.actions.notifications.fanout import (
-    MAX_DECISION_AGE_MS,
     MAX_NOTIFY_AGE_MS,
     PAUSE_S,
     PERSIST_THRESHOLD_MS,
@@ -63,12 +65,15 @@ from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.events import CallDelete, CallUpdate
 from hearth.core.voice.models import Call
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.cursors import led_journals, load_cursors, save_cursors
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
 
 CONSUMER_NAME = "notifications"
+
+SETTLE_TASK = "settle-notification"
 
 MAX_SMALL_BATCH = 50
 """Batches up to this size are sent at once. Larger ones are paced user by user."""
@@ -133,10 +138,14 @@ class Notifier:
             runtime, self.recipients, self.evaluator, self.delay_queue, self.decision_log
         )
         self.delay_queue.on_user_removed = self.fanout.add_candidate
-        self.outbox = PushOutbox(
-            runtime, self._record_outcome, self._should_retry, self._refresh_content
-        )
         self.grouper = NotificationGrouper(runtime)
+        self.outbox = PushOutbox(
+            runtime,
+            self._record_outcome,
+            self._should_retry,
+            self._refresh_content,
+            self.grouper.badges,
+        )
         self.has_large_batches = asyncio.Event()
         """Set while a large batch is due."""
         self._large_batches: deque[DelayedBatch] = deque()
@@ -146,6 +155,11 @@ class Notifier:
         self._suppressed: dict[int, list[SuppressedPost]] = {}
         """Suppressed messages by user, oldest first."""
         self._ringing: dict[int, frozenset[int]] = {}
+        self._saved_cursors: dict[int, int] = {}
+        """The stored cursor of each journal that has been recovered."""
+        self._save_lock = asyncio.Lock()
+        runtime.partitions.releasing.append(self.release)
+        runtime.partitions.released.append(lambda _: self.prune())
         runtime.after_batch_hooks.append(self._on_message)
         runtime.receivers.append(self.on_commit)
         runtime.activity.hooks.append(self.on_connection_lost)
@@ -154,58 +168,84 @@ class Notifier:
     # Lifecycle
 
     async def recover(self) -> None:
-        """Restore the journal cursor and pending notifications after a restart."""
-        metadata, last = self.runtime.metadata, 0
-        self.fanout.cursor = await metadata.cursor(CONSUMER_NAME)
-        self.fanout.decided_until = self.runtime.log.max_id()
-        since_ms = self.runtime.wall_ms() - MAX_DECISION_AGE_MS
-        while page := await metadata.scan_decisions(last, 500):
+        """Restore the cursors and pending notifications of newly acquired partitions."""
+        runtime = self.runtime
+        async with runtime.jobs.step():
+            journals = {*led_journals(runtime)} - self._saved_cursors.keys()
+            if not journals:
+                return
+            cursors = await load_cursors(runtime, CONSUMER_NAME, journals)
+            pending = await self._load_pending(journals)
+        # Nothing awaits from here on, so a failed attempt leaves nothing to repeat.
+        for user_id, post, due_ms in pending:
+            number = self.delay_queue.add(post, RECHECKED_POSTS)
+            self.delay_queue.schedule(post, number, 0, due_ms, {user_id})
+        self._saved_cursors |= cursors
+        self.fanout.resume(cursors)
+
+    async def _load_pending(self, journals: Set[int]) -> list[tuple[int, NotifiablePost, int]]:
+        """Return the user, message and due time of each notification saved as waiting."""
+        runtime, last, now_ms = self.runtime, 0, self.runtime.wall_ms()
+        pending: list[tuple[int, NotifiablePost, int]] = []
+        while page := await runtime.metadata.scan_waiting_decisions(last, BATCH_SIZE):
             started_at, last = time.monotonic(), page[-1][0]
             for user_id, decisions in page:
-                recent = {
-                    decision.message_id for decision in decisions if decision.at_ms > since_ms
-                }
-                if recent:
-                    self.fanout.decided[user_id] = recent
                 for decision in decisions:
-                    if decision.result == "waiting":
-                        await self._reschedule(user_id, decision)
+                    journal = runtime.log.journal_of(decision.guild_id or decision.channel_id)
+                    if journal in journals and (post := await self._load_post(decision)):
+                        pending.append((user_id, post, max(decision.until_ms or 0, now_ms)))
             await throttle_since(started_at)
+        return pending
 
-    async def _reschedule(self, user_id: int, decision: Decision) -> None:
-        """Requeue a notification that was still pending before the restart."""
-        message = try_decode_message(self.runtime.log.get(decision.channel_id, decision.message_id))
-        aggregate = await self._get_aggregate(decision.guild_id or decision.channel_id)
-        post = None
-        if message is not None and aggregate.snapshot is not None:
-            post = self.evaluator.build_post(aggregate.snapshot, message)
-        if post is not None:
-            now_ms = self.runtime.wall_ms()
-            number = self.delay_queue.add(post, RECHECKED_POSTS)
-            self.delay_queue.schedule(
-                post, number, 0, max(decision.until_ms or now_ms, now_ms), {user_id}
-            )
+    async def _load_post(self, decision: Decision) -> NotifiablePost | None:
+        message = await try_fetch_message(self.runtime, decision.channel_id, decision.message_id)
+        snapshot = (await self._get_aggregate(decision.guild_id or decision.channel_id)).snapshot
+        if message is None or snapshot is None:
+            return None
+        return await self.evaluator.build_post(snapshot, message)
+
+    async def release(self, partitions: Set[int]) -> None:
+        """Stop notifying in these partitions, and save where their next leader continues."""
+        cursors = {n: self.fanout.cursors.pop(n) for n in partitions if n in self.fanout.cursors}
+        unsent = [*self.delay_queue.unsent_rows()]
+        self.delay_queue.release(partitions)
+        try:
+            await self.outbox.release(partitions)
+            await self._save(cursors, [*unsent, *self.outbox.unsent_rows()])
+            await self.runtime.tasks.wait(SETTLE_TASK)
+        finally:
+            for journal in partitions:
+                self._saved_cursors.pop(journal, None)
 
     async def save(self, *, all_users: bool = True) -> None:
-        """Save new decisions. With `all_users`, also save the journal cursor."""
-        rows = [
-            journal_row
-            for journal_row in (
-                self.delay_queue.oldest_journal_row(),
-                self.outbox.oldest_journal_row(),
-            )
-            if journal_row
-        ]
-        safe = min([self.fanout.cursor, *(journal_row - 1 for journal_row in rows)])
-        await self.decision_log.save(all_users=all_users)
-        if all_users and safe > await self.runtime.metadata.cursor(CONSUMER_NAME):
-            await self.runtime.metadata.consume(CONSUMER_NAME, safe, [], [])
+        """Save new decisions. With `all_users`, also save the journal cursors."""
+        if all_users:
+            unsent = *self.delay_queue.unsent_rows(), *self.outbox.unsent_rows()
+            await self._save(self.fanout.cursors, unsent)
+        else:
+            async with self._save_lock:
+                await self.decision_log.save(all_users=False)
+
+    async def _save(self, cursors: Mapping[int, int], unsent: Iterable[tuple[int, int]]) -> None:
+        """Save all decisions, then move each cursor up to its oldest unsent message."""
+        safe = dict(cursors)
+        for aggregate_id, row in unsent:
+            if (journal := self.runtime.log.journal_of(aggregate_id)) in safe:
+                safe[journal] = min(safe[journal], row - 1)
+        async with self._save_lock:
+            await self.decision_log.save(all_users=True)
+            changed = [n for n, row in safe.items() if row > self._saved_cursors.get(n, 0)]
+            stored = await load_cursors(self.runtime, CONSUMER_NAME, changed)
+            if advanced := {n: safe[n] for n in changed if safe[n] > stored[n]}:
+                await save_cursors(self.runtime, CONSUMER_NAME, advanced)
+            self._saved_cursors |= {n: safe[n] for n in changed}
 
     def prune(self) -> None:
         """Discard expired state."""
         now = self.runtime.clock.now()
         self.runtime.activity.prune(now - MAX_NOTIFY_AGE_MS / 1000)
         self.fanout.prune()
+        self.recipients.prune()
         self.grouper.prune(self.runtime.wall_ms() - UNREAD_TTL_MS)
         for user_id, suppressed in list(self._suppressed.items()):
             self._suppressed[user_id] = [
@@ -232,7 +272,7 @@ class Notifier:
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
         """Requeue messages that were suppressed after the client was last seen alive."""
         for entry in self._suppressed.pop(user_id, ()):
-            if entry.at >= last_seen:
+            if entry.at >= last_seen and self.runtime.jobs.covers(entry.post.aggregate_id):
                 number = self.delay_queue.add(entry.post, RECHECKED_POSTS)
                 self.delay_queue.schedule(entry.post, number, 0, self.runtime.wall_ms(), {user_id})
 
@@ -297,10 +337,12 @@ class Notifier:
         await self.runtime.load_users({post.author_id for post in posts})
         oldest = min((post.id for post in posts), default=0)
         read = await self.evaluator.load_read_positions(user_ids, channel_id, oldest)
-        key = await self.runtime.aggregate_id_of(channel_id) or channel_id
-        aggregate = await self._get_aggregate(key)
+        key = posts[0].aggregate_id
+        aggregate = await self._load_channel(key, batch)
         started_at = time.monotonic()
         for i, user_id in enumerate(user_ids):
+            if aggregate is None:
+                return
             sent = self._notify(aggregate, user_id, batch, read.get(user_id, 0))
             batch.user_ids.discard(user_id)
             if sent and is_large:
@@ -311,8 +353,18 @@ class Notifier:
             else:
                 continue
             # The guild may have been evicted or deleted.
-            aggregate = await self._get_aggregate(key)
+            aggregate = await self._load_channel(key, batch)
             started_at = time.monotonic()
+
+    async def _load_channel(self, key: int, batch: DelayedBatch) -> Aggregate | None:
+        """Return a batch's aggregate with its messages preloaded, or None if no one is left."""
+        while batch.user_ids:
+            aggregate = await self._get_aggregate(key)
+            posts = self.delay_queue.get_posts(batch.channel_id)
+            await self.evaluator.preload(key, posts)
+            if posts == self.delay_queue.get_posts(batch.channel_id):
+                return aggregate
+        return None
 
     def _on_message(self) -> None:
         self._last_message_at = time.monotonic()
@@ -439,7 +491,8 @@ class Notifier:
             user_id=user_id,
             notification=render(self._summarize(aggregate, user_id, message)),
             posts=posts,
-            journal_row=journal_row,
+            journal_rows={aggregate.id: journal_row} if journal_row else {},
+            aggregate_id=aggregate.id,
             render=render,
             edited_ms=message.edited_at_ms,
         )
@@ -457,8 +510,8 @@ class Notifier:
         if not job.posts:
             return False  # Delivery to another device already found the message gone.
         newest = job.posts[-1][0]
-        aggregate = await self._get_aggregate(newest.guild_id or newest.channel_id)
-        message = try_decode_message(self.runtime.log.get(newest.channel_id, newest.id))
+        aggregate = await self._get_aggregate(newest.aggregate_id)
+        message = await try_fetch_message(self.runtime, newest.channel_id, newest.id)
         if message is None:
             self.evaluator.mark_deleted(newest)
         if message is None or not self.evaluator.can_read(
@@ -476,10 +529,13 @@ class Notifier:
     async def _refresh_reminder(self, job: PushJob) -> Notification:
         """Return a reminder with its message's current text, unless text is hidden."""
         notification, user_id = job.notification, job.user_id
-        message = try_decode_message(
-            self.runtime.log.get(notification.channel_id, notification.message_id)
+        message = await try_fetch_message(
+            self.runtime, notification.channel_id, notification.message_id
         )
-        aggregate = await self._get_aggregate(notification.guild_id or notification.channel_id)
+        aggregate = await self.runtime.load_aggregate(
+            notification.guild_id or notification.channel_id,
+            members=[user_id, *(() if message is None else (message.author_id, *message.mentions))],
+        )
         await self.recipients.load([user_id])
         if message is None or not self.evaluator.can_read(
             aggregate, user_id, notification.channel_id
@@ -521,11 +577,12 @@ class Notifier:
         if not job.posts:
             return True
         newest = job.posts[-1][0]
-        aggregate = await self._get_aggregate(newest.guild_id or newest.channel_id)
+        aggregate = await self._get_aggregate(newest.aggregate_id)
         await self.recipients.load([user_id])
         read = await self.evaluator.load_read_positions(
             [user_id], newest.channel_id, job.posts[0][0].id
         )
+        await self.evaluator.preload(aggregate.id, (post for post, _ in job.posts))
         remaining: list[tuple[NotifiablePost, NotificationVerdict]] = []
         for post, _ in job.posts:
             verdict = self.evaluator.evaluate(aggregate, user_id, post, read.get(user_id, 0))
@@ -573,11 +630,11 @@ class Notifier:
                 FailureNotified(int(notification.tag[len(NOTIFICATION_TAG_PREFIX) :])),
             )
             work = dispatch(self.runtime, OPERATIONS["settle_refusal"], SYSTEM, params, failure)
-            self.runtime.tasks.start(work, name="settle-refusal")
+            self.runtime.tasks.start(work, name=SETTLE_TASK)
         if notification.kind == "reminder" and notification.message_id:
             params, body = {"user_id": job.user_id}, DeliveredReminders([notification.message_id])
             work = dispatch(self.runtime, OPERATIONS["settle_reminders"], SYSTEM, params, body)
-            self.runtime.tasks.start(work, name="settle-reminder")
+            self.runtime.tasks.start(work, name=SETTLE_TASK)
 
     def _record_decision(
         self, user_id: int, post: NotifiablePost, verdict: NotificationVerdict
@@ -605,6 +662,8 @@ class Notifier:
             elif isinstance(event, (MessageReminderDue, ScheduledMessageRefused, EventReminder)):
                 notification = replace(event.notice, badge=self.grouper.badge_count(event.user))
                 job = PushJob(user_id=event.user, notification=notification)
+                if not isinstance(event, EventReminder):
+                    job.aggregate_id = event.user
                 if self.recipients.is_active(event.user):
                     self._mark_delivered(job)
                 else:
@@ -676,5 +735,10 @@ class Notifier:
                 text=self._can_show_text(user_id),
             )
             self.outbox.put(
-                PushJob(user_id=user_id, notification=notification, posts=[(post, verdict)])
+                PushJob(
+                    user_id=user_id,
+                    notification=notification,
+                    posts=[(post, verdict)],
+                    aggregate_id=aggregate.id,
+                )
             )

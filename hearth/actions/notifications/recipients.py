@@ -22,6 +22,9 @@ DEFAULT_SETTINGS = RecipientSettings()
 BATCH_SIZE = 1000
 """Users whose settings are loaded in one transaction."""
 
+IDLE_TTL_S = 7200.0
+"""Longer than a notification is retried."""
+
 INVALIDATING_EVENTS = frozenset(
     {
         NotificationPreferencesUpdate,
@@ -46,6 +49,8 @@ class RecipientCache:
         self._changed: set[int] = set()
         """Users whose settings changed during a load."""
         self._loading = 0
+        self._loaded_at: dict[int, float] = {}
+        """When settings were loaded. Only in a cluster, where changes happen in other leaders."""
 
     def invalidate(self, user_id: int) -> None:
         """Drop a user's cached settings."""
@@ -53,9 +58,15 @@ class RecipientCache:
         if self._loading:
             self._changed.add(user_id)
 
-    async def load(self, user_ids: Iterable[int]) -> None:
-        """Load the settings of these users, unless they are cached."""
-        missing = [user_id for user_id in user_ids if user_id not in self._settings]
+    async def load(self, user_ids: Iterable[int], max_age_s: float = 0.0) -> None:
+        """Load these users' settings, unless they are cached. In a cluster, entries also expire."""
+        now, has_peers = self._runtime.clock.now(), self._runtime.has_peers
+        missing = [
+            user_id
+            for user_id in user_ids
+            if user_id not in self._settings
+            or (has_peers and now - self._loaded_at[user_id] >= max_age_s)
+        ]
         while missing:
             batch, missing = missing[:BATCH_SIZE], missing[BATCH_SIZE:]
             self._loading += 1
@@ -66,6 +77,8 @@ class RecipientCache:
             self._settings.update(
                 (user_id, loaded.get(user_id, DEFAULT_SETTINGS)) for user_id in batch
             )
+            if has_peers:
+                self._loaded_at.update(dict.fromkeys(batch, now))
             self.keyword_users.difference_update(batch)
             self.keyword_users.update(
                 i for i, settings in loaded.items() if settings.preferences.keywords
@@ -77,10 +90,13 @@ class RecipientCache:
                 self._changed.clear()
             missing += stale
 
-    def retain(self, user_ids: set[int]) -> None:
-        """Evict all other users."""
-        for user_id in self._settings.keys() - user_ids:
-            del self._settings[user_id]
+    def prune(self) -> None:
+        """In a cluster, evict the users whose channels have gone quiet or moved."""
+        oldest = self._runtime.clock.now() - IDLE_TTL_S
+        for user_id in [id for id, loaded_at in self._loaded_at.items() if loaded_at < oldest]:
+            del self._loaded_at[user_id]
+            self._settings.pop(user_id, None)
+            self.keyword_users.discard(user_id)
 
     def get_settings(self, user_id: int) -> RecipientSettings:
         """Return a user's settings. Call `load` first."""

@@ -3,7 +3,6 @@
 Only IDs are stored. Every read reloads the message and rechecks access.
 """
 
-import asyncio
 import logging
 
 from msgspec import UNSET, Struct
@@ -12,6 +11,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.render import fetch_messages, render_messages
 from hearth.actions.notifications.preferences import load_preferences
 from hearth.actions.notifications.summaries import summarize_message
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, invalid_form
 from hearth.core.i18n.texts import Translations
 from hearth.core.messages.saved.events import (
@@ -182,7 +182,7 @@ async def _serialize_saved(
         try:
             summaries = await _load_summaries(runtime, caller, channel_id, message_ids)
         except ApiError as exc:
-            if exc.error.status == 429:
+            if exc.error.status == 429 or exc.error.status >= 500:
                 raise
             continue  # The channel is gone, or the user cannot read it anymore.
         result |= {summary.id: summary for summary in summaries}
@@ -199,35 +199,17 @@ async def _serialize_saved(
 # Reminders
 
 
-async def run_reminders(runtime: Runtime) -> None:
-    """Send due reminders until canceled, including those that came due before startup."""
-    has_more, checked = False, False
-    while True:
-        # The initial delay lets clients reconnect after a restart.
-        if not has_more:
-            await asyncio.sleep(POLL_INTERVAL_S)
-        try:
-            if not checked:
-                await requeue_lost_reminders(runtime)
-                checked = True
-            has_more = await send_due_reminders(runtime)
-        except ApiError as exc:  # The disk is full.
-            logger.warning("reminders delayed reason=%s", exc.error.text)
-            has_more = False
-        except Exception:
-            logger.exception("reminders delayed")
-            has_more = False
-
-
-async def requeue_lost_reminders(runtime: Runtime) -> None:
-    """Requeue reminders whose notifications were lost in a crash. Call this at startup."""
-    for user_id in await runtime.metadata.unpushed_reminders():
+async def requeue_lost_reminders(runtime: Runtime, partitions: PartitionFilter = None) -> None:
+    """Requeue reminders whose notifications were lost with the previous leader."""
+    for user_id in await runtime.metadata.unpushed_reminders(partitions):
         await dispatch(runtime, OPERATIONS["repeat_reminders"], SYSTEM, {"user_id": user_id})
 
 
 async def send_due_reminders(runtime: Runtime) -> bool:
     """Send due reminders. Return whether there may be more."""
-    due = await runtime.metadata.due_reminders(runtime.wall_ms(), BATCH_SIZE)
+    due = await runtime.metadata.due_reminders(
+        runtime.wall_ms(), BATCH_SIZE, runtime.jobs.partitions
+    )
     failed = False
     for user_id in dict.fromkeys(saved_message.user_id for saved_message in due):
         try:

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 
 from hearth.actions.notifications.notifier import Notifier
 from hearth.core.ports.errors import StorageFullError
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -40,8 +41,15 @@ async def run(runtime: Runtime) -> None:
     new_messages, due = asyncio.Event(), asyncio.Event()
     runtime.after_batch_hooks.append(new_messages.set)
     notifier.delay_queue.on_change = due.set
-    await notifier.recover()
-    new_messages.set()
+    notifier.fanout.cursors.clear()  # A journal is followed only once it has been recovered.
+    acquired = asyncio.Event()
+    runtime.partitions.acquired.append(lambda _: acquired.set())
+
+    async def recover() -> None:
+        acquired.clear()
+        await notifier.recover()
+        new_messages.set()
+        await acquired.wait()
 
     async def follow_journal() -> None:
         new_messages.clear()
@@ -83,6 +91,7 @@ async def run(runtime: Runtime) -> None:
     full_save_at = runtime.clock.now()
     try:
         await asyncio.gather(
+            _run_forever(recover),
             _run_forever(follow_journal),
             _run_forever(send),
             _run_forever(send_large_batches),
@@ -97,6 +106,8 @@ async def _run_forever(work: Callable[[], Awaitable[None]]) -> None:
     while True:
         try:
             await work()
+        except NotLeaderError:
+            pass  # A handover interrupted the work.
         except StorageFullError as error:
             logger.warning("%s, notifications delayed", error.reason)
         except Exception:

@@ -1,6 +1,7 @@
 """Disables and deletes accounts. `docs/operate/accounts.md` lists what remains."""
 
-from contextlib import suppress
+from collections.abc import Generator
+from contextlib import contextmanager
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -171,13 +172,13 @@ async def _set_account_state(
 async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -> None:
     """Delete paused invites and webhooks, which would resume once the account is gone."""
     for invite in await runtime.metadata.list_invites_by_user(user_id):
-        snapshot = (await runtime.load_aggregate(invite.guild_id)).snapshot
+        snapshot = (await runtime.load_aggregate(invite.guild_id, members=[user_id])).snapshot
         if all_invites or (snapshot and await is_invite_paused(runtime, snapshot, invite)):
-            with suppress(ApiError):  # Its channel is deleted, so only the row is left.
+            with _unless_gone():  # Its channel is deleted, so only the row is left.
                 await dispatch(runtime, OPERATIONS["invite_revoke"], SYSTEM, {"code": invite.code})
             await runtime.write([], [invite])
     for webhook in await runtime.metadata.list_webhooks_by_user(user_id):
-        snapshot = (await runtime.load_aggregate(webhook.guild_id)).snapshot
+        snapshot = (await runtime.load_aggregate(webhook.guild_id, members=[user_id])).snapshot
         if snapshot and await is_webhook_paused(runtime, snapshot, webhook):
             await revoke_webhook(runtime, webhook)
 
@@ -221,12 +222,31 @@ async def _delete_account(
     await _anonymize(runtime, aggregate, user_id)
 
 
+async def resume_deletions(runtime: Runtime) -> None:
+    """Finish the interrupted account deletions in this leader's partitions."""
+    await _forget_users(runtime, await runtime.metadata.pending_deletions(runtime.jobs.partitions))
+
+
+async def _forget_users(runtime: Runtime, user_ids: list[int]) -> None:
+    for user_id in user_ids:  # Bots come before their owners.
+        with _unless_gone():
+            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+
+
+@contextmanager
+def _unless_gone() -> Generator[None]:
+    """Ignore a rejected step, but not an outage: the deletion must then be resumed later."""
+    try:
+        yield
+    except ApiError as exc:
+        if exc.error.status >= 500:
+            raise
+
+
 async def finish_deletions(runtime: Runtime) -> None:
     """Resume deletions and purges left unfinished by a crash, a restore or an earlier version."""
     metadata = runtime.metadata
-    for user_id in await metadata.pending_deletions():  # Bots come before their owners.
-        with suppress(ApiError):
-            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+    await _forget_users(runtime, await metadata.pending_deletions())
     states = await metadata.erasure_states()
     legacy = [id for id, state in states.items() if state < ANONYMIZED]
     await adopt_legacy_purges(runtime, legacy)
@@ -243,6 +263,9 @@ async def finish_deletions(runtime: Runtime) -> None:
 async def forget_user(scope: SystemUserScope) -> None:
     """Finish the deletion of a user, under the lock of the user's aggregate."""
     user_id = int(scope.params["user_id"])
+    await scope.runtime.load_users([user_id])
+    if scope.runtime.user(user_id).is_deleted:
+        return
     await _remove_memberships(scope.runtime, user_id)
     await _anonymize(scope.runtime, scope.aggregate, user_id)
 
@@ -252,14 +275,14 @@ async def _remove_memberships(runtime: Runtime, user_id: int) -> None:
     await runtime.load_users([user_id])
     principal = Principal(kind="bot" if runtime.user(user_id).bot else "user", user_id=user_id)
     for guild_id in await runtime.metadata.user_guild_ids(user_id):
-        with suppress(ApiError):  # Removed in the meantime.
+        with _unless_gone():  # Removed in the meantime.
             await dispatch(runtime, OPERATIONS["leave_guild"], principal, {"guild_id": guild_id})
     for integration in await runtime.metadata.list_integrations(user_id):
         params = {"guild_id": integration.guild_id, "integration_id": integration.application_id}
-        with suppress(ApiError):
+        with _unless_gone():
             await dispatch(runtime, OPERATIONS["delete_guild_integration"], SYSTEM, params)
     for dm in await runtime.metadata.open_dms(user_id):
-        with suppress(ApiError):
+        with _unless_gone():
             await dispatch(
                 runtime, OPERATIONS["delete_channel"], principal, {"channel_id": dm.channel.id}
             )

@@ -15,7 +15,7 @@ import msgspec
 from msgspec import to_builtins
 
 from hearth.actions.messages.dms import render_dms
-from hearth.actions.messages.render import try_decode_message
+from hearth.actions.messages.render import try_decode_message, try_fetch_message
 from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
 from hearth.actions.moderation.member_records import export_moderation_data
@@ -237,7 +237,7 @@ async def _collect_membership(
     runtime: Runtime, guild_id: int, user_id: int
 ) -> dict[str, Any] | None:
     """Return a user's membership of a guild."""
-    snapshot = (await runtime.load_aggregate(guild_id)).snapshot
+    snapshot = (await runtime.load_aggregate(guild_id, members=[user_id])).snapshot
     guild = None if snapshot is None else snapshot.guild
     member = None if snapshot is None else snapshot.members.get(user_id)
     if snapshot is None or guild is None or member is None:
@@ -269,6 +269,7 @@ async def _collect_dms(runtime: Runtime, user_id: int) -> list[DmChannelObject]:
         if snapshot is not None:
             channel = snapshot.channels[channel_id]
             dm = DmChannel(channel, tuple(snapshot.recipients.values()))
+            await runtime.log.load_heads([channel_id])
             dms += render_dms(runtime, user_id, [dm])
     return dms
 
@@ -298,7 +299,7 @@ async def _write_messages(
     """
     await archive.write(MESSAGES_FILE, b"")
     by_channel: dict[int, array[int]] = {}
-    for channel_id in await runtime.log.channels():
+    for channel_id in await runtime.log.channels_of_author(user.id):
         if await runtime.aggregate_id_of(
             channel_id
         ) is None or await runtime.metadata.is_channel_deleted(channel_id):
@@ -346,7 +347,7 @@ async def _write_attachments(
     missing: list[str] = []
     for channel_id, message_ids in by_channel.items():
         for message_id in message_ids:
-            message = try_decode_message(runtime.log.get(channel_id, message_id))
+            message = await try_fetch_message(runtime, channel_id, message_id)
             if message is None or message.author_id != user_id:
                 continue  # Deleted in the meantime.
             missing += await _write_files(runtime, archive, message.attachments)
@@ -380,7 +381,9 @@ async def _collect_channels(
     results: list[dict[str, Any]] = []
     for channel_id in ids:
         key = await runtime.aggregate_id_of(channel_id)
-        snapshot = None if key is None else (await runtime.load_aggregate(key)).snapshot
+        snapshot = (
+            None if key is None else (await runtime.load_aggregate(key, members=[user_id])).snapshot
+        )
         if snapshot is not None:
             snapshot = await runtime.archived_threads.extend_snapshot(snapshot, [channel_id])
         channel = None if snapshot is None else snapshot.channel(channel_id)

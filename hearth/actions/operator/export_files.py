@@ -60,6 +60,6 @@ async def sweep_exports(runtime: Runtime, is_unused: Callable[[int], bool]) -> N
                 path.unlink(missing_ok=True)
 
     await asyncio.to_thread(sweep_disk)
-    if runtime.exports.bucket is not None:
+    if runtime.exports.bucket is not None and runtime.partitions.coordinating.is_set():
         for id in filter(is_unused, await runtime.exports.bucket.ids()):
             await runtime.exports.bucket.delete(id)

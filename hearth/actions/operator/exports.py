@@ -20,6 +20,7 @@ from hearth.actions.operator.export_files import (
 )
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.provisioning import UserSelector, find_user
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.errors import ROUTE_NOT_FOUND, STORAGE_FULL, ApiError, rate_limited
 from hearth.core.ids import created_ms
 from hearth.core.operations import FileDownload, operation
@@ -67,7 +68,7 @@ async def create_harvest(scope: HumanScope) -> HarvestObject:
     await runtime.commit(scope.aggregate, [], [], [], [harvest])
     if last is not None:
         await remove_export(runtime, last.id)
-    runtime.tasks.start(_run_export(runtime, harvest), name="export")
+    runtime.jobs.start(user_id, _run_export(runtime, harvest), name="export")
     return harvest_object(harvest)
 
 
@@ -122,14 +123,15 @@ async def delete_user_export(runtime: Runtime, user_id: int) -> None:
         await remove_export(runtime, harvest.id)
 
 
-async def resume_exports(runtime: Runtime) -> None:
+async def resume_exports(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Remove partial and orphaned files, then rerun the exports that a restart interrupted."""
     if runtime.settings.data is None:
         return
-    await _prune(runtime, grace_ms=0)
+    if partitions is None:  # Otherwise, such files may belong to exports that are still running.
+        await _prune(runtime, grace_ms=0)
     for harvest in await runtime.metadata.harvests():
         if harvest.status == QUEUED:
-            await _run_export(runtime, harvest)
+            await runtime.jobs.run(harvest.user_id, _run_export(runtime, harvest))
 
 
 async def prune_exports(runtime: Runtime) -> None:
@@ -151,7 +153,12 @@ async def _prune(runtime: Runtime, grace_ms: int) -> None:
             runtime, lambda id: id not in retained and created_ms(id) <= now - grace_ms
         )
         for export in known:
-            if export.id in retained and not await store_export(runtime, export.id):
+            aggregate_id = export.user_id if isinstance(export, Harvest) else export.guild_id
+            if (
+                export.id in retained
+                and runtime.leads(aggregate_id)
+                and not await store_export(runtime, export.id)
+            ):
                 await _mark_failed(runtime, export)
 
 

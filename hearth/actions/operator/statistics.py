@@ -353,7 +353,7 @@ async def show_stats(scope: OperatorScope) -> ServerStats:
         index = SearchStats(
             documents=await runtime.search.index.count(),
             behind_s=round(runtime.search.lag_s(runtime.clock.now()), 3),
-            built=(await runtime.search.index.progress()).built,
+            built=runtime.search.is_lazy or (await runtime.search.index.progress()).built,
         )
     disk, free = (
         ({}, 0)

@@ -1,7 +1,5 @@
 """Archives inactive threads."""
 
-import asyncio
-import logging
 from contextlib import suppress
 
 from hearth.actions.messages.consumers.unread import catch_up
@@ -10,14 +8,11 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import created_ms
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.events import ThreadUpdate
 from hearth.core.threads.models import PINNED, Thread
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
-
-logger = logging.getLogger(__name__)
 
 POLL_INTERVAL_S = 60.0
 
@@ -25,24 +20,19 @@ BATCH_SIZE = 100
 """Maximum threads that one commit archives."""
 
 
-async def run_auto_archive(runtime: Runtime) -> None:
-    """Archive idle threads, and free the memory of archived ones, until canceled."""
-    while True:
-        await asyncio.sleep(POLL_INTERVAL_S)
-        try:
-            runtime.archived_threads.unload(list(runtime.aggregates.values()))
-            await archive_idle(runtime)
-        except StorageFullError as error:
-            logger.warning("idle threads not archived reason=%s", error.reason)
-        except Exception:
-            logger.exception("idle threads not archived")
+async def maintain_threads(runtime: Runtime) -> None:
+    """Free the memory of archived threads, and archive idle ones."""
+    runtime.archived_threads.unload([a for a in runtime.aggregates.values() if runtime.leads(a.id)])
+    await archive_idle(runtime)
 
 
 async def archive_idle(runtime: Runtime) -> None:
-    """Archive the idle threads of all guilds."""
+    """Archive the idle threads of the guilds that this process leads."""
     await catch_up(runtime)
     operation = OPERATIONS["archive_idle_threads"]
-    for guild_id in await runtime.metadata.guilds_with_idle_threads(runtime.wall_ms()):
+    for guild_id in await runtime.metadata.guilds_with_idle_threads(
+        runtime.wall_ms(), runtime.jobs.partitions
+    ):
         with suppress(ApiError):  # The guild is gone, or the disk is full.
             while (await dispatch(runtime, operation, SYSTEM, {"guild_id": guild_id})).value:
                 await runtime.load.wait_for_idle()

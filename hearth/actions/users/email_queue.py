@@ -3,9 +3,9 @@
 Emails can contain password reset links, so they are stored encrypted.
 """
 
-import asyncio
 import logging
 import secrets
+from contextlib import suppress
 
 import msgspec
 from msgspec.structs import replace
@@ -16,9 +16,13 @@ from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.notifications.email.models import QueuedEmail
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.email.templates import render_account_email
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.text.addresses import deliverable_email
 from hearth.core.users.models import User
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import SystemUserScope
 
 logger = logging.getLogger(__name__)
 
@@ -68,7 +72,21 @@ async def enqueue_email(
         expires_at_ms=now + hours * HOUR_S * 1000,
     )
     await runtime.write([row])
-    runtime.email.wakeup.set()
+    if runtime.leads(user_id):
+        runtime.email.wakeup.set()
+    else:  # Waiting would let the response time reveal that an address has an account.
+        runtime.tasks.start(_wake_leader(runtime, user_id), name="wake-email-queue")
+
+
+async def _wake_leader(runtime: Runtime, user_id: int) -> None:
+    with suppress(ApiError):  # The leader also polls.
+        await dispatch(runtime, OPERATIONS["wake_email_queue"], SYSTEM, {"user_id": user_id})
+
+
+@operation(name="wake_email_queue")
+async def wake_email_queue(scope: SystemUserScope) -> None:
+    """Tell the user's leader, which sends all their emails, that one is due."""
+    scope.runtime.email.wakeup.set()
 
 
 async def enqueue_account_email(
@@ -95,30 +113,16 @@ async def enqueue_account_email(
     await enqueue_email(runtime, user.id, email, hours=hours)
 
 
-async def run_email_queue(runtime: Runtime) -> None:
-    """Send queued emails until canceled."""
-    waiting = runtime.email.wakeup
-    while True:
-        waiting.clear()
-        try:
-            await send_due_emails(runtime)
-        except ApiError as exc:  # The disk is full.
-            logger.warning("email delivery delayed reason=%s", exc.error.text)
-        except Exception:
-            logger.exception("email delivery failed")
-        try:
-            async with asyncio.timeout(POLL_INTERVAL_S):
-                await waiting.wait()
-        except TimeoutError:
-            continue
-
-
 async def send_due_emails(runtime: Runtime) -> int:
     """Send due emails, and return how many the mail server accepted."""
     accepted = 0
-    while rows := await runtime.metadata.list_due_emails(runtime.wall_ms(), BATCH_SIZE):
+    while rows := await runtime.metadata.list_due_emails(
+        runtime.wall_ms(), BATCH_SIZE, runtime.jobs.partitions
+    ):
         for row in rows:
-            accepted += await _send_email(runtime, row)
+            with suppress(NotLeaderError):
+                async with runtime.jobs.step(row.user_id):
+                    accepted += await _send_email(runtime, row)
     return accepted
 
 

@@ -113,7 +113,13 @@ async def _deliver(runtime: Runtime, deliveries: list[CrosspostDelivery]) -> Non
 @operation(name="deliver_crosspost")
 async def deliver_crosspost(scope: ChannelScope, body: CrosspostDelivery) -> None:
     """Create, edit or blank the copy of a published message. Idempotent."""
-    row, original = body.crosspost, body.original
+    # The source's next leader can repeat a delivery that is still running here.
+    key = body.crosspost.webhook_id, body.crosspost.message_id
+    async with scope.runtime.messages.delivery_locks.setdefault(key, asyncio.Lock()):
+        await _write_copy(scope, body.crosspost, body.original)
+
+
+async def _write_copy(scope: ChannelScope, row: Crosspost, original: Message | None) -> None:
     webhook = await _get_active_follower(scope, row.webhook_id)
     copy_id = row.copy_id or await _find_existing_copy(scope, row)
     if copy_id is None:
@@ -132,7 +138,9 @@ async def _get_active_follower(scope: ChannelScope, webhook_id: int) -> Webhook 
         return None
     if await is_webhook_paused(runtime, scope.snapshot, webhook):
         return None
-    source = (await runtime.load_aggregate(webhook.source_guild_id)).snapshot
+    source = (
+        await runtime.load_aggregate(webhook.source_guild_id, members=[webhook.user_id or 0])
+    ).snapshot
     return None if await get_followed_channel(runtime, source, webhook) is None else webhook
 
 

@@ -1,5 +1,7 @@
 """Partitions: the fixed groups of aggregates that a cluster divides among its leaders."""
 
+from collections.abc import Set
+
 from msgspec import Struct
 
 from hearth.core.cluster.nodes import NodeAddress
@@ -13,6 +15,9 @@ select a partition's rows without another column.
 
 COORDINATOR_PARTITION = 0
 """The leader of this partition is the *coordinator*, which runs the server-wide jobs."""
+
+PartitionFilter = Set[int] | None
+"""The partitions that a query or job covers. None means all of them."""
 
 
 def partition_of(aggregate_id: int) -> int:

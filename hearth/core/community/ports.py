@@ -2,6 +2,7 @@
 
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.community.models import (
     InviteTargets,
     JoinRequest,
@@ -21,7 +22,9 @@ class CommunityStore(Protocol):
         """Return an event, including a completed or canceled one."""
         ...
 
-    async def due_events(self, wall_ms: int) -> list[ScheduledEvent]:
+    async def due_events(
+        self, wall_ms: int, partitions: PartitionFilter = None
+    ) -> list[ScheduledEvent]:
         """Return the events of all guilds whose `due_ms` has come."""
         ...
 

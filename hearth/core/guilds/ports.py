@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.audit_log import AuditEntry
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.guilds.invites import Invite
@@ -76,7 +77,7 @@ class GuildStore(Protocol):
         """Return a guild's bans of these users, by user ID."""
         ...
 
-    async def ban_sweeps(self) -> list[BanSweep]:
+    async def ban_sweeps(self, partitions: PartitionFilter = None) -> list[BanSweep]:
         """Return the deletions of banned users' messages that are not finished.
 
         They are in order of guild and user ID.

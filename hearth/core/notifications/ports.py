@@ -1,6 +1,6 @@
 """The `MetadataStore` queries for notification settings, decisions and devices."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from hearth.core.notifications.models import Decision, RecipientSettings
@@ -10,8 +10,16 @@ from hearth.core.notifications.push.models import DeviceUse, StoredDevice
 class NotificationStore(Protocol):
     """Preferences and decisions, for many users at once."""
 
-    async def get_device_user_ids(self) -> set[int]:
-        """Return the IDs of all users who have registered a device."""
+    async def has_reachable_users(self) -> bool:
+        """Return whether anyone has a device or a verified email address."""
+        ...
+
+    async def get_reachable_users(self, user_ids: Collection[int]) -> tuple[set[int], set[int]]:
+        """Return those of these users with a device, and those with a verified email address."""
+        ...
+
+    async def get_decided_ids(self, user_ids: Collection[int]) -> dict[int, set[int]]:
+        """Return the messages that have a saved decision, by user ID."""
         ...
 
     async def get_recipient_settings(self, user_ids: Iterable[int]) -> dict[int, RecipientSettings]:
@@ -28,12 +36,19 @@ class NotificationStore(Protocol):
         """Return a user's last decisions as they were last saved, oldest first."""
         ...
 
-    async def scan_decisions(self, after: int, limit: int) -> list[tuple[int, list[Decision]]]:
-        """Return the decisions of up to `limit` users with IDs above `after`, by user ID."""
+    async def scan_waiting_decisions(
+        self, after: int, limit: int
+    ) -> list[tuple[int, list[Decision]]]:
+        """Return the pending notifications of up to `limit` users above `after`, by user ID."""
         ...
 
-    async def add_decisions(self, fresh: Mapping[int, Sequence[Decision]]) -> None:
-        """Add decisions by user ID, and drop old ones. Raises `StorageFullError`."""
+    async def add_decisions(
+        self, fresh: Mapping[int, Sequence[Decision]], *, lock: bool = False
+    ) -> None:
+        """Add decisions by user ID, and drop old ones. Raises `StorageFullError`.
+
+        Pass `lock` if other processes may add decisions for the same users.
+        """
         ...
 
 

@@ -72,6 +72,11 @@ class NotifiablePost(Struct, frozen=True, gc=False, kw_only=True):
     call: bool = False
 
     @property
+    def aggregate_id(self) -> int:
+        """The ID of the guild or DM."""
+        return self.guild_id or self.channel_id
+
+    @property
     def has_mentions(self) -> bool:
         """Whether the message mentions anyone."""
         return bool(self.users or self.roles or self.everyone)

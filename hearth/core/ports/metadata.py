@@ -3,7 +3,7 @@
 Each subject declares its own queries. Writes go through `commit`.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
 from msgspec import Struct
@@ -102,6 +102,10 @@ class MetadataStore(
         """Return a guild with only its roles, integrations, these members and their sponsors."""
         ...
 
+    async def channel_ids(self, aggregate_id: int | None = None) -> list[int]:
+        """Return the channels and threads of one aggregate or all, even hidden ones, ascending."""
+        ...
+
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         """Return a channel's aggregate ID: the guild's ID, or the channel's own for a DM."""
         ...
@@ -113,6 +117,16 @@ class MetadataStore(
 
         Nothing happens if the cursor is already at `n` or above.
         """
+        ...
+
+    async def consume_all(
+        self, cursors: Mapping[str, int], save: Iterable[Struct], delete: Iterable[Struct]
+    ) -> bool:
+        """Like `consume`, for several cursors. Return whether all of them advanced, or none."""
+        ...
+
+    async def cursors(self, names: Sequence[str]) -> dict[str, int]:
+        """Return the stored cursors among these."""
         ...
 
     async def cursor(self, consumer: str) -> int:

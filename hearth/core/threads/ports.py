@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.threads.models import Thread, ThreadCount, ThreadFilter, ThreadMember
 
 
@@ -57,6 +58,8 @@ class ThreadStore(Protocol):
         """Return the memberships of these members, as pairs of a thread's and a user's ID."""
         ...
 
-    async def guilds_with_idle_threads(self, wall_ms: int) -> list[int]:
+    async def guilds_with_idle_threads(
+        self, wall_ms: int, partitions: PartitionFilter = None
+    ) -> list[int]:
         """Return the guilds with active threads that are due to be archived, ascending."""
         ...

@@ -3,10 +3,9 @@
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, asynccontextmanager
 
-from aiohttp import ClientConnectorError, ClientError, ClientResponse, ClientTimeout
+from aiohttp import ClientError, ClientResponse, ClientTimeout
 
 from hearth.core.messages.previews.ports import (
-    FetchConnectionError,
     FetchError,
     FetchStatusError,
     WebResponse,
@@ -24,8 +23,6 @@ HEADERS = {
     # Decompression costs memory and CPU, so it is left to the page parser process.
     "Accept-Encoding": "identity",
 }
-
-_CONNECTION_ERRORS = ClientConnectorError, TimeoutError
 
 
 class HttpWebClient:
@@ -46,8 +43,7 @@ class HttpWebClient:
                 # aiohttp's limit includes the final response.
                 response = await session.get(url, max_redirects=MAX_REDIRECTS + 1)
             except (ClientError, TimeoutError, OSError, ValueError) as error:
-                kind = FetchConnectionError if isinstance(error, _CONNECTION_ERRORS) else FetchError
-                raise kind(str(error) or type(error).__name__) from error
+                raise FetchError(str(error) or type(error).__name__) from error
             try:
                 if response.status != 200:
                     raise FetchStatusError(response.status)

@@ -18,8 +18,14 @@ class MessageState:
         self.compactor: Compactor | None = None
         self.undo_locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         """Per guild: held while messages move between the log and their retained copies."""
+        self.delivery_locks = WeakValueDictionary[tuple[int, int], asyncio.Lock]()
+        """Per webhook and source message: held while a crosspost is delivered."""
         self.consumer_locks = defaultdict[str, asyncio.Lock](asyncio.Lock)
         """Per journal consumer: held during each step."""
+        self.known_cursors = defaultdict[str, dict[int, int]](dict)
+        """Per journal consumer: a lower bound of its cursor in each journal."""
+        self.trim_marks: dict[int, tuple[int, float]] = {}
+        """Per journal: a fully consumed row, and when that was seen (infinity once trimmed)."""
         self.preview_links: Callable[[Aggregate, Message], None] = lambda aggregate, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
         self.gif_search: GifSearch | None = None

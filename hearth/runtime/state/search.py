@@ -2,7 +2,7 @@
 
 import asyncio
 
-from hearth.core.messages.search.index import SearchIndex
+from hearth.core.messages.search.index import IndexedAggregate, SearchIndex
 
 
 class SearchState:
@@ -10,15 +10,21 @@ class SearchState:
 
     `ready` is set once all messages are indexed. `reindexing` means that some were tokenized by an
     older version. `behind_since` is the monotonic time of the oldest unindexed message, or None.
-    `row` is the last indexed journal row. Hold `lock` to modify the index.
+    Hold `lock` to modify the index.
     """
 
-    def __init__(self, index: SearchIndex | None) -> None:
+    def __init__(self, index: SearchIndex | None, *, is_lazy: bool = False) -> None:
         self.index = index
-        self.ready = False
+        self.is_lazy = is_lazy
+        """Whether an aggregate is indexed only once someone searches it."""
+        self.aggregates: dict[int, IndexedAggregate] | None = None
+        """What a lazy index contains, or None until that is loaded."""
+        self.keep_foreign_until = 0.0
+        """The monotonic time until which a lazy index keeps other leaders' aggregates."""
+        self.wakeup = asyncio.Event()
+        self.ready = is_lazy
         self.reindexing = False
         self.behind_since: float | None = None
-        self.row = 0
         self.lock = asyncio.Lock()
 
     def lag_s(self, now: float) -> float:

@@ -4,13 +4,13 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING
 
-from hearth.actions.notifications.email_digests import run_digests
-from hearth.actions.users.email_queue import run_email_queue
 from hearth.config import Config
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.runtime.runtime import Runtime
+from hearth.server.jobs import EMAIL_JOBS
 from hearth.server.operator.service_alerts import alert_reporter
 from hearth.server.operator.stored_settings import LiveSettings
+from hearth.server.scheduler import start_job
 
 if TYPE_CHECKING:
     from hearth.net.outbound.smtp import SmtpMailer
@@ -59,8 +59,7 @@ def start_email_jobs(live: LiveSettings, runtime: Runtime) -> None:
 
     def start() -> None:
         if runtime.email.is_enabled and not jobs:
-            jobs.append(runtime.tasks.start(run_email_queue(runtime), name="letters"))
-            jobs.append(runtime.tasks.start(run_digests(runtime), name="digests"))
+            jobs.extend(start_job(runtime, job) for job in EMAIL_JOBS)
 
     def on_change(before: Config, after: Config) -> None:
         if (before.mail, before.server.name) != (after.mail, after.server.name):

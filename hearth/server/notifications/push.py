@@ -3,12 +3,8 @@
 import logging
 from urllib.parse import urlsplit
 
-from msgspec import Struct
-
 from hearth.actions.notifications.push.devices import DeliveryRecorder
 from hearth.config import Config
-from hearth.core.cluster.jobs import NoJobWorkerError
-from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
 from hearth.core.operator.models import AlertText
 from hearth.net.outbound.push.fcm import read_service_account
 from hearth.net.outbound.push.ipc import PushSenderConfig
@@ -25,10 +21,8 @@ def configure_push(config: Config, runtime: Runtime) -> PushSender:
 
     Close the returned sender at the end.
     """
-    sender, names = open_sender(config, runtime)
-    transport = AlertingTransport(
-        runtime, _DelegatingSender(runtime, sender), config.outside.allowed_hosts
-    )
+    sender, names = _open_sender(config, runtime)
+    transport = AlertingTransport(runtime, sender, config.outside.allowed_hosts)
     runtime.notifications.push_transports |= dict.fromkeys(
         names, DeliveryRecorder(runtime).wrap(transport)
     )
@@ -42,23 +36,7 @@ def configure_push(config: Config, runtime: Runtime) -> PushSender:
     return sender
 
 
-class _DelegatingSender(Struct):
-    """Delegates to another node if one is available, and otherwise sends through `own`."""
-
-    runtime: Runtime
-    own: PushSender
-
-    async def send(self, device: Device, notification: Notification) -> DeliveryResult:
-        """Send a notification to one device."""
-        if notification.dismiss:  # A node of an earlier version would reject this field.
-            return await self.own.send(device, notification)
-        try:
-            return await self.runtime.job_dispatcher.send(device, notification)
-        except NoJobWorkerError:
-            return await self.own.send(device, notification)
-
-
-def open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]]:
+def _open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str]]:
     """Return this process's sender, and the names of the transports that it supports."""
     push, account = config.push, None
     if push.fcm_account is not None:

@@ -4,10 +4,24 @@ from typing import TypeVar
 
 from msgspec import Struct
 
+from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import Database, SqlConnection, Value
 
 Row = TypeVar("Row", bound=Struct)
+
+
+def in_partitions(aggregate_id: str, partitions: PartitionFilter) -> str:
+    """Return the condition that an aggregate ID belongs to one of these partitions."""
+    if partitions is None:
+        return "1 = 1"
+    numbers = ", ".join(f"{partition:d}" for partition in sorted(partitions))
+    return f"{aggregate_id} % {PARTITIONS} IN ({numbers or -1})"
+
+
+def aggregate_of(channel_id: str) -> str:
+    """Return the expression for a channel's aggregate ID. Qualify the column with its table."""
+    return f"COALESCE((SELECT guild_id FROM channels WHERE id = {channel_id}), {channel_id})"  # noqa: S608
 
 
 class BaseQueries:

@@ -1,7 +1,7 @@
 """The SQL implementation of `MetadataStore`, composed of each subject's queries."""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
 
@@ -153,13 +153,19 @@ class SqlMetadataStore(
     async def consume(
         self, consumer: str, n: int, save: Iterable[Struct], delete: Iterable[Struct]
     ) -> None:
+        await self.consume_all({consumer: n}, save, delete)
+
+    async def consume_all(
+        self, cursors: Mapping[str, int], save: Iterable[Struct], delete: Iterable[Struct]
+    ) -> bool:
         saves, deletes = schema.group_by_table(save), schema.group_by_table(delete)
 
-        def step(connection: SqlConnection) -> None:
-            if consumers.advance(connection, consumer, n):
+        def step(connection: SqlConnection) -> bool:
+            if advanced := consumers.advance(connection, cursors):
                 schema.write(connection, saves, deletes)
+            return advanced
 
-        await self._database.write(step)
+        return await self._database.write(step)
 
     async def load_snapshot(self, aggregate_id: int) -> Snapshot | None:
         return await self._database.read_batched(_load_snapshots, aggregate_id, consistent=True)

@@ -15,6 +15,7 @@ import msgspec
 
 from hearth.core.messages.search.index import (
     MAX_RESULTS,
+    IndexedAggregate,
     IndexProgress,
     Phrase,
     SearchCriteria,
@@ -113,6 +114,35 @@ class FtsIndex:
                 if await self._bulk.put(change):
                     return
         await self._write(lambda connection: tables.apply(connection, change))
+
+    async def aggregates(self) -> list[IndexedAggregate]:
+        return await self._write(tables.read_aggregates)
+
+    async def put_aggregates(
+        self,
+        aggregates: Sequence[IndexedAggregate],
+        documents: Sequence[SearchDocument],
+        deleted_ids: Iterable[int],
+    ) -> None:
+        change = tables.IndexChange(documents, list(deleted_ids), IndexProgress())
+
+        def write(connection: SqlConnection) -> None:
+            tables.apply(connection, change)
+            tables.save_aggregates(connection, aggregates)
+
+        await self._write(write)
+
+    async def evict(self, aggregate_id: int, limit: int) -> bool:
+        self._shares.pop(aggregate_id, None)
+        return await self._write(lambda connection: tables.evict(connection, aggregate_id, limit))
+
+    async def used_bytes(self) -> int:
+        statement = (
+            "SELECT (page_count - freelist_count) * page_size"
+            " FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
+        )
+        row = await self._database.read(lambda c: c.one(statement))
+        return 0 if row is None else row[0]
 
     async def _write(self, write: Callable[[SqlConnection], T]) -> T:
         async with self._write_lock:

@@ -9,7 +9,7 @@ from itertools import chain
 import msgspec
 from msgspec import Struct
 
-from hearth.core.messages.search.index import IndexProgress, SearchDocument
+from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchDocument
 from hearth.store.sql.database import SqlConnection
 
 INDEX_FORMAT = 3
@@ -105,6 +105,35 @@ def apply(connection: SqlConnection, change: IndexChange) -> None:
     )
 
 
+def read_aggregates(connection: SqlConnection) -> list[IndexedAggregate]:
+    """Return the aggregates of a lazy index, and create their table at its first use."""
+    connection.execute(
+        "CREATE TABLE IF NOT EXISTS aggregates (id INTEGER PRIMARY KEY, state TEXT NOT NULL) STRICT"
+    )
+    rows = connection.bulk(["state"], "FROM aggregates")
+    return [msgspec.json.decode(row[0], type=IndexedAggregate) for row in rows]
+
+
+def save_aggregates(connection: SqlConnection, aggregates: Sequence[IndexedAggregate]) -> None:
+    """Store the state of aggregates."""
+    connection.execute(
+        "INSERT OR REPLACE INTO aggregates"
+        " SELECT json_extract(value, '$.id'), value FROM json_each(?)",
+        (msgspec.json.encode(aggregates).decode(),),
+    )
+
+
+def evict(connection: SqlConnection, aggregate_id: int, limit: int) -> bool:
+    """Remove some of an aggregate's documents, and its state with the last. Return True then."""
+    rows = connection.all(
+        "SELECT rowid FROM found WHERE found MATCH ? LIMIT ?", (f'tags : "g{aggregate_id}"', limit)
+    )
+    apply(connection, IndexChange((), [row[0] for row in rows], IndexProgress()))
+    if len(rows) < limit:
+        connection.execute("DELETE FROM aggregates WHERE id = ?", (aggregate_id,))
+    return len(rows) < limit
+
+
 def _insert(connection: SqlConnection, rows: Sequence[tuple[int, int, str, str]]) -> None:
     """Add rows to `documents`. Statements have only three sizes, because each one is cached."""
     start = 0
@@ -150,7 +179,7 @@ def initialize(connection: SqlConnection) -> None:
 
 def recreate(connection: SqlConnection) -> None:
     """Drop and recreate all tables."""
-    for name in ("found", "documents", "channels", "state"):
+    for name in ("found", "documents", "channels", "state", "aggregates"):
         connection.execute(f"DROP TABLE IF EXISTS {name}")
     for statement in _SCHEMA:
         connection.execute(statement)

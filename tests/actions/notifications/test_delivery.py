@@ -6,7 +6,12 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages.scheduled import resend_failure_notices, send_due_messages
-from hearth.actions.notifications.notifier import MAX_ATTEMPTS, RETRY_DELAY_MS, Notifier
+from hearth.actions.notifications.notifier import (
+    MAX_ATTEMPTS,
+    RETRY_DELAY_MS,
+    SETTLE_TASK,
+    Notifier,
+)
 from hearth.actions.notifications.push.outbox import MAX_REQUESTS_PER_SERVICE
 from hearth.actions.notifications.saved_messages import requeue_lost_reminders, send_due_reminders
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND
@@ -25,6 +30,15 @@ from tests.support.harness import poll_until, wait_until
 SENT = DeliveryResult(result="sent")
 
 
+def share_presence(app: AppHarness) -> None:
+    """Let every leader see sessions and activity at once, as it soon would through gossip."""
+    activity = app.leader.activity
+    sessions = {leader: leader.presence.sessions for leader in app.leaders}
+    for leader in app.leaders:
+        vars(leader.activity).update(vars(activity))
+        leader.presence.sessions = lambda user_id: sessions[app.leader_of(user_id)](user_id)
+
+
 class DeviceEnv:
     """Devices of ann, bob and cat, and a way that keeps what they get."""
 
@@ -41,8 +55,29 @@ class DeviceEnv:
         self.open.set()
         self.quick: set[str] = set()
         """Devices whose push service always answers."""
-        app.leader.notifications.push_transports = {"gcm": self}
-        self.notifier = Notifier(app.leader)
+        for leader in app.leaders:
+            leader.notifications.push_transports = {"gcm": self}
+        if app.cluster is not None:
+            share_presence(app)
+        self.notifiers = [Notifier(leader) for leader in app.leaders]
+
+    @property
+    def notifier(self) -> Notifier:
+        """The notifier of the guild's leader."""
+        return self.notifiers[self.app.leaders.index(self.app.leader)]
+
+    async def queue_due(self) -> None:
+        """Put what is due into each leader's outbox."""
+        for notifier in self.notifiers:
+            while await notifier.process_journal():
+                pass
+            await notifier.send_due()
+
+    async def wait_until_sent(self) -> None:
+        """Wait until all outboxes are idle."""
+        async with asyncio.timeout(10):
+            for notifier in self.notifiers:
+                await notifier.outbox.idle.wait()
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:
         """Keep a notice if the device gets it."""
@@ -67,11 +102,8 @@ class DeviceEnv:
     async def notices(self, later_s: float = 0) -> list[tuple[int, Notification]]:
         """Return the notices that users get by now, after this time."""
         self.app.clock.seconds += later_s
-        while await self.notifier.process_journal():
-            pass
-        await self.notifier.send_due()
-        async with asyncio.timeout(10):
-            await self.notifier.outbox.idle.wait()
+        await self.queue_due()
+        await self.wait_until_sent()
         found = sorted(self.got, key=lambda item: item[0])
         self.got.clear()
         return found
@@ -88,14 +120,19 @@ class DeviceEnv:
 
     async def restart(self, *, crash: bool = False) -> None:
         """Continue with a new notifier, as after a restart of the server."""
-        if not crash:
-            await self.notifier.save()
-        self.app.leader.receivers.remove(self.notifier.on_commit)
-        self.notifier = Notifier(self.app.leader)
-        await self.notifier.recover()
+        for i, old in enumerate(self.notifiers):
+            if not crash:
+                await old.save()
+            old.runtime.receivers.remove(old.on_commit)
+            old.runtime.partitions.releasing.remove(old.release)
+            self.notifiers[i] = Notifier(old.runtime)
+            await self.notifiers[i].recover()
 
     async def why(self, user_id: int) -> list[str]:
         """Return the results and rules that a user sees, newest first."""
+        for notifier in self.notifiers:
+            if not notifier.runtime.leads(user_id):  # Only saved decisions cross leaders.
+                await notifier.decision_log.save(all_users=True)
         result = await self.app.call("list_notification_decisions", user_id)
         return [f"{item['result']} {item['rule']}" for item in result]
 
@@ -131,10 +168,8 @@ async def line_up(
     for text in texts:
         sent.append(await say(app, ANN, text, channel))
         app.clock.seconds += 1
-        while await phones.notifier.process_journal():
-            pass
-        await phones.notifier.send_due()
-        await wait_until(lambda: not phones.notifier.outbox._waiting)
+        await phones.queue_due()
+        await wait_until(lambda: not any(each.outbox._waiting for each in phones.notifiers))
     return sent
 
 
@@ -182,7 +217,7 @@ async def test_a_reminder_reaches_the_devices(app: AppHarness, phones: DeviceEnv
         await app.call("update_notification_preferences", CAT, {"show_text": show_text})
         now = timestamp(app.leader.wall_ms())
         await app.call("save_message", CAT, {"due_at": now}, **at)
-        await send_due_reminders(app.leader)
+        await app.run_job(send_due_reminders)
         ((to, notice),) = await phones.notices()
         assert (to, notice.kind, notice.is_urgent) == (CAT, "reminder", True)
         assert notice.path == f"/channels/{GUILD}/{TEXT}/{message}"
@@ -204,7 +239,7 @@ async def test_a_rejected_scheduled_message_reaches_the_devices(app: AppHarness,
     later = {"channel_id": str(TEXT), "scheduled_at": now, "content": "a secret"}
     await app.call("schedule_message", CAT, later)
     await app.call("leave_guild", CAT, guild_id=GUILD)
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     ((to, notice),) = await phones.notices()
     assert (to, notice.path) == (CAT, f"/channels/{GUILD}/{TEXT}")
     assert "secret" not in notice.title + notice.body
@@ -216,7 +251,7 @@ async def test_a_crash_loses_no_news_of_a_rejected_message(app: AppHarness, phon
     await app.call("schedule_message", CAT, later)
     await app.call("leave_guild", CAT, guild_id=GUILD)
     phones.open.clear()
-    await send_due_messages(app.leader)
+    await app.run_job(send_due_messages)
     await phones.restart(crash=True)
     phones.got.clear()
     phones.open.set()
@@ -444,7 +479,7 @@ async def test_the_newest_of_two_failed_notifications_is_tried_again(
     await line_up(app, phones, [f"one <@{BOB}>", f"two <@{BOB}>"])
     phones.answers[f"phone {BOB}"] = DeliveryResult(result="later")
     phones.open.set()
-    await phones.notifier.outbox.idle.wait()
+    await phones.wait_until_sent()
     phones.answers.clear()
     await phones.something()
     assert await phones.new() == [(BOB, "ann: two @bob and 1 more")]
@@ -458,7 +493,7 @@ async def test_a_failed_notification_does_not_replace_a_newer_one(
     phones.once.append(DeliveryResult(result="later"))
     phones.open.set()
     assert await phones.new() == [(BOB, "ann: two @bob and 1 more")]
-    assert not phones.notifier.outbox._retries
+    assert not any(each.outbox._retries for each in phones.notifiers)
     assert await phones.why(BOB) == ["sent mention", "sent mention"]
 
 
@@ -472,7 +507,7 @@ async def test_a_newer_notification_on_another_device_stays(app: AppHarness, pho
     phones.open.set()
     texts = [text for _, text in await phones.new()]
     assert texts == ["ann: two @bob and 1 more", "ann: one @bob", "ann: two @bob and 1 more"]
-    assert not phones.notifier.outbox._retries
+    assert not any(each.outbox._retries for each in phones.notifiers)
 
 
 async def test_silent_devices_of_one_user_delay_nobody_else(app: AppHarness, phones: DeviceEnv):
@@ -481,9 +516,7 @@ async def test_silent_devices_of_one_user_delay_nobody_else(app: AppHarness, pho
     phones.quick.add(f"phone {CAT}")
     await line_up(app, phones, [f"<@{BOB}> hello"])
     await say(app, ANN, f"<@{CAT}> hello")
-    while await phones.notifier.process_journal():
-        pass
-    await phones.notifier.send_due()
+    await phones.queue_due()
     await wait_until(lambda: [to for to, _ in phones.got] == [CAT])
     phones.open.set()
     assert len(await phones.notices()) == MAX_REQUESTS_PER_SERVICE + 2
@@ -511,11 +544,11 @@ async def test_a_user_who_cannot_be_looked_up_is_given_up(
     # The second attempt reaches everyone else.
     assert await phones.new(RETRY_DELAY_MS / 1000) == [(CAT, "ann: hello")]
     for tries in range(1, MAX_ATTEMPTS - 1):
-        assert phones.notifier.delay_queue.oldest_journal_row() is not None
+        assert any(phones.notifier.delay_queue.unsent_rows())
         due_ms = phones.notifier.delay_queue.next_due_ms
         assert due_ms == app.leader.wall_ms() + RETRY_DELAY_MS * 2**tries
         assert await phones.new(RETRY_DELAY_MS * 2**tries / 1000) == []
-    assert phones.notifier.delay_queue.oldest_journal_row() is None
+    assert not any(phones.notifier.delay_queue.unsent_rows())
     assert caplog.messages[-1] == f"notifications given up channel={TEXT} people=1"
 
 
@@ -542,9 +575,7 @@ async def test_a_message_that_is_read_on_its_way_disappears_again(
     app: AppHarness, phones: DeviceEnv
 ):
     message = await say(app, ANN, f"<@{BOB}>")
-    while await phones.notifier.process_journal():
-        pass
-    await phones.notifier.send_due()
+    await phones.queue_due()
     # The request to the push service has not begun yet.
     await app.call("ack_message", BOB, channel_id=TEXT, message_id=message)
     assert [notice.kind for _, notice in await phones.notices()] in ([], ["mention", "read"])
@@ -640,7 +671,7 @@ async def test_a_user_without_access_gets_nothing_more(app: AppHarness, phones: 
 
 def settling(app: AppHarness) -> bool:
     """Return whether the outcome of a reminder is still being saved."""
-    return any(task.get_name() == "settle-reminder" for task in app.leader.tasks._running)
+    return any(task.get_name() == SETTLE_TASK for task in app.leader.tasks._running)
 
 
 async def test_a_crash_repeats_a_reminder_that_reached_no_device(
@@ -654,14 +685,15 @@ async def test_a_crash_repeats_a_reminder_that_reached_no_device(
     app.leader.activity.active_at.clear()
     await phones.notifier.save()
     phones.answers[f"phone {CAT}"] = DeliveryResult(result="later")
-    await send_due_reminders(app.leader)
+    await app.run_job(send_due_reminders)
     assert await phones.new() == []
-    await phones.notifier.outbox.close()
+    for notifier in phones.notifiers:
+        await notifier.outbox.close()
     await phones.restart(crash=True)
     phones.answers.clear()
     for expected in ([(CAT, "water the plants")], []):
         await requeue_lost_reminders(app.leader)
-        await send_due_reminders(app.leader)
+        await app.run_job(send_due_reminders)
         assert await phones.new() == expected
         await wait_until(lambda: not settling(app))
 

@@ -38,7 +38,8 @@ class FakeTransport(Struct):
 def postbox(app: AppHarness, answer: DeliveryResult | None = None) -> FakeTransport:
     """Let every provider deliver to one new way."""
     way = FakeTransport([], answer or DeliveryResult(result="sent"))
-    app.leader.notifications.push_transports = {"web_push": way, "gcm": way}
+    for leader in app.leaders:
+        leader.notifications.push_transports = {"web_push": way, "gcm": way}
     return way
 
 

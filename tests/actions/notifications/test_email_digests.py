@@ -27,15 +27,20 @@ class DigestEnv:
     def __init__(self, app: AppHarness, box: Mailbox) -> None:
         self.app = app
         self.box = box
-        self.digests = DigestSender(app.leader)
+        self.restart()
+
+    def restart(self) -> None:
+        """Give each leader a new sender."""
+        self.senders = [DigestSender(leader) for leader in self.app.leaders]
 
     async def later(self, minutes: float) -> list[tuple[str, str]]:
         """Let time pass in steps of a minute. Return the recipient and text of each email."""
-        await unread.step(self.app.leader)
+        await self.app.run_job(unread.step)
         for _ in range(int(minutes)):
             self.app.clock.seconds += MINUTE
-            await self.digests.scan_mentions()
-            await self.digests.send_due()
+            for sender in self.senders:
+                await sender.scan_mentions()
+                await sender.send_due()
         found = [(email["To"].partition("@")[0], text_of(email)) for email in self.box.letters]
         self.box.letters.clear()
         return found
@@ -61,7 +66,8 @@ async def post(app: AppHarness) -> AsyncGenerator[DigestEnv]:
         account = SmtpSettings(
             server="127.0.0.1", port=box.port, tls="none", sender="hearth@mail.test", name="Den"
         )
-        app.leader.email.mailer = SmtpMailer(account, app.leader.clock.now)
+        for leader in app.leaders:
+            leader.email.mailer = SmtpMailer(account, app.leader.clock.now)
         app.leader.settings.origin = "https://den.test"
         for user_id, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat")):
             await has_address(app.leader, user_id, name)
@@ -103,7 +109,7 @@ async def test_what_was_read_muted_hidden_or_deleted_stays_out(post: DigestEnv) 
     gone = await post.say(ANN, f"<@{CAT}> <@{BOB}> gone")
     await post.say(ANN, f"<@&{MODS}> <@{BOB}> shown")
     await post.say(ANN, "@everyone hello")
-    await unread.step(app.leader)
+    await app.run_job(unread.step)
     await app.call("ack_message", ANN, {}, channel_id=TEXT, message_id=read)
     await app.call("delete_message", ANN, channel_id=TEXT, message_id=gone)
     await app.call("update_notification_settings", BOB, {"muted": True}, guild_id=str(GUILD))
@@ -119,7 +125,7 @@ async def test_readers_choose_how_often_and_whether_with_text(post: DigestEnv) -
     change = post.app.call
     await change("update_notification_preferences", ANN, {"mail": "never"})
     await change("update_notification_preferences", BOB, {"show_text": False})
-    post.app.leader.email.text_allowed = True
+    post.app.leader_of(BOB).email.text_allowed = True
     await post.say(CAT, f"<@{ANN}> <@{BOB}> a secret")
     ((to, text),) = await post.later(20)
     assert to == "bob"
@@ -136,7 +142,7 @@ async def test_a_mail_server_that_is_away_gets_one_mail_later(post: DigestEnv) -
     ((_, text),) = await post.later(10)
     assert "2 mentions" in text
     # The next start must not repeat the email.
-    post.digests = DigestSender(post.app.leader)
+    post.restart()
     assert await post.later(90) == []
     why = await post.app.call("list_notification_decisions", BOB)
     assert [(item["result"], item["way"]) for item in why] == [("sent", "mail")] * 2
@@ -164,7 +170,7 @@ async def test_a_daily_mail_is_sent_after_a_long_stop(post: DigestEnv) -> None:
     await post.say(ANN, f"<@{BOB}> hello")
     assert await post.later(1) == []
     post.app.clock.seconds += 40 * 60 * MINUTE
-    post.digests = DigestSender(post.app.leader)
+    post.restart()
     ((to, _),) = await post.later(1)
     assert to == "bob"
 

@@ -8,9 +8,9 @@ from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from msgspec.structs import replace
 
-from hearth.actions.notifications.push.trays import DAY_MS, MAX_DAILY_DISMISSALS, TrayTracker
 from hearth.core.notifications.push.ports import Device, Notification
 from hearth.core.notifications.push.providers import PROVIDER_DOMAINS
+from hearth.core.notifications.push.trays import DAY_MS, MAX_DAILY_DISMISSALS, TrayTracker
 from hearth.core.service_health import OUTAGE_THRESHOLD_S
 from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.push.client import PushHttpClient

@@ -1,6 +1,5 @@
 """The background job that starts and ends scheduled events and sends reminders."""
 
-import asyncio
 import logging
 
 from msgspec.structs import replace
@@ -19,7 +18,6 @@ from hearth.core.notifications.push.ports import Notification
 from hearth.core.notifications.rules import quiet_until
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
-from hearth.core.ports.errors import StorageFullError
 from hearth.core.voice.events import StageInstanceDelete
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -34,21 +32,9 @@ REMINDER_BATCH_SIZE = 200
 _DEFAULT_PREFERENCES = RecipientSettings()
 
 
-async def run_event_scheduler(runtime: Runtime) -> None:
-    """Poll for due events until canceled."""
-    while True:
-        await asyncio.sleep(POLL_INTERVAL_S)
-        try:
-            await advance_events(runtime)
-        except StorageFullError as error:
-            logger.warning("%s, scheduled events delayed", error.reason)
-        except Exception:
-            logger.exception("scheduled events delayed")
-
-
 async def advance_events(runtime: Runtime) -> None:
     """Advance every due event. A failure does not delay the others."""
-    for event in await runtime.metadata.due_events(runtime.wall_ms()):
+    for event in await runtime.metadata.due_events(runtime.wall_ms(), runtime.jobs.partitions):
         params = {"guild_id": event.guild_id, "event_id": event.id}
         try:
             await dispatch(runtime, OPERATIONS["advance_event"], SYSTEM, params)

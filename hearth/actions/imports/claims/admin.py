@@ -15,6 +15,7 @@ from hearth.actions.imports.claims.assignment import (
 from hearth.actions.imports.claims.erasure import withdraw_author
 from hearth.actions.imports.claims.invitations import create_personal_link, invitation_object
 from hearth.actions.imports.claims.restore_permissions import get_former_roles, restore_permissions
+from hearth.actions.messages.consumers.search import prepare_search
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.imports.claims.forms import (
     AuthorActionForm,
@@ -86,8 +87,8 @@ async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> Autho
 async def _count_messages(scope: GuildScope, authors: Sequence[AuthorObject]) -> None:
     """Fill in message counts for unclaimed authors. Only the search index has them."""
     runtime, guild_id = scope.runtime, scope.guild.id
-    search, indexing, started_at = runtime.search.index, runtime.search, runtime.clock.now()
-    if search is None or not indexing.ready or indexing.lag_s(started_at) > MAX_INDEX_LAG_S:
+    search, started_at = runtime.search.index, runtime.clock.now()
+    if search is None or not await prepare_search(runtime, guild_id, MAX_INDEX_LAG_S):
         return
     channels = [*scope.snapshot.channels, *await runtime.metadata.thread_ids(guild_id)]
     for author in authors:

@@ -5,16 +5,12 @@ are idempotent, and their rows are kept until they finish.
 """
 
 import asyncio
-import logging
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from hearth.actions.imports.claims.claim_secrets import delete_expired_bot_tokens
-from hearth.actions.imports.claims.erasure import apply_objections
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import decode_messages, try_decode_message
@@ -33,13 +29,8 @@ from hearth.runtime.maintenance import redact
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
-logger = logging.getLogger(__name__)
-
 READ_BATCH_SIZE = 400
 """Messages read per batch, which takes about a millisecond."""
-
-RETRY_DELAY_S, IDLE_INTERVAL_S = 30.0, 3600.0
-"""Delay before the next sweep: after a failure, and when idle."""
 
 
 class ReassignmentPlan(NamedTuple):
@@ -47,29 +38,6 @@ class ReassignmentPlan(NamedTuple):
 
     claimers: dict[int, int | None]
     erased: set[int]
-
-
-async def run_author_sweeps(runtime: Runtime) -> None:
-    """Sweep whenever a claim changes, until canceled. Also deletes expired bot tokens."""
-    waiting, is_first = runtime.claims.wakeup, True
-    while True:
-        waiting.clear()
-        pause_s = IDLE_INTERVAL_S
-        try:
-            await delete_expired_bot_tokens(runtime)
-            if is_first:
-                await apply_objections(runtime)
-                is_first = False
-            await sweep_all(runtime)
-        except ApiError as exc:
-            logger.warning("message reassignment failed reason=%s", exc)
-            pause_s = RETRY_DELAY_S
-        except Exception:
-            logger.exception("message reassignment failed")
-            pause_s = RETRY_DELAY_S
-        with suppress(TimeoutError):
-            async with asyncio.timeout(pause_s):
-                await waiting.wait()
 
 
 async def sweep_all(runtime: Runtime) -> None:
@@ -86,7 +54,7 @@ async def sweep_authors(scope: GuildScope) -> None:
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     runtime, metadata, guild_id = scope.runtime, scope.runtime.metadata, scope.guild.id
-    async with runtime.claims.sweep_lock:
+    async with runtime.jobs.step(guild_id), runtime.claims.sweep_lock:
         # Let a running import finish its page. Its later pages will see these changes.
         async with runtime.claims.write_lock(guild_id):
             sweeps = [

@@ -1,16 +1,25 @@
-"""The journal consumer loop. Delivery is at least once: rows can be replayed after a crash."""
+"""The journal consumer loop. Delivery is at least once: rows can be replayed after a crash.
+
+LMDB has one journal, and Cassandra one per partition. A consumer is one task either way: each batch
+combines the new rows of all journals that this process leads.
+"""
 
 import asyncio
 import logging
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterable, Mapping
 from operator import itemgetter
+
+from msgspec import Struct
 
 from hearth.actions.messages.render import decode_messages
 from hearth.core.commits import Entity
+from hearth.core.errors import ApiError
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.models import Message
-from hearth.core.ports.errors import StorageFullError
+from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.runtime.cursors import lagging_cursors, save_cursors
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -45,6 +54,29 @@ Derive = Callable[[Runtime, list[JournalRow]], Awaitable[tuple[list[Entity], lis
 """Maps journal rows to the entities to save and delete. Must be idempotent."""
 
 
+class JournalBatch(Struct):
+    """The next rows of several journals, and whether more follow."""
+
+    by_journal: dict[int, list[JournalRow]] = {}
+    has_more: bool = False
+
+    @property
+    def rows(self) -> list[JournalRow]:
+        """All rows. A channel has one journal, so its changes are in order."""
+        return [row for rows in self.by_journal.values() for row in rows]
+
+    @property
+    def cursors(self) -> dict[int, int]:
+        """The last row of each journal."""
+        return {journal: rows[-1].n for journal, rows in self.by_journal.items()}
+
+
+def on_journal_change(runtime: Runtime, callback: Callable[[], None]) -> None:
+    """Call back whenever there may be new rows to consume."""
+    runtime.after_batch_hooks.append(callback)
+    runtime.partitions.acquired.append(lambda _: callback())
+
+
 async def run_consumer(runtime: Runtime, name: str, derive: Derive) -> None:
     """Follow the journal until canceled."""
     await run_consumer_loop(runtime, name, lambda: _process_batch(runtime, name, derive))
@@ -55,7 +87,7 @@ async def run_consumer_loop(
 ) -> None:
     """Call `process_batch` whenever the journal grows. It returns (row count, has more)."""
     wakeup = asyncio.Event()
-    runtime.after_batch_hooks.append(wakeup.set)
+    on_journal_change(runtime, wakeup.set)
     pause = BATCH_DELAY_S
     while True:
         wakeup.clear()
@@ -68,8 +100,10 @@ async def run_consumer_loop(
                     await throttle_since(started_at)
             pause = BATCH_DELAY_S
             await wakeup.wait()
-        except StorageFullError as error:
-            logger.warning("%s consumer=%s", error.reason, name)
+        except NotLeaderError:
+            pass  # A handover interrupted the batch. The next one omits that partition.
+        except (ApiError, StorageFullError) as error:
+            logger.warning("%s consumer=%s", failure_reason(error), name)
             pause = min(2 * pause, MAX_RETRY_DELAY_S)
         except Exception:
             logger.exception("failed consumer=%s", name)
@@ -94,14 +128,35 @@ async def drain(runtime: Runtime, name: str, derive: Derive) -> None:
 
 async def _process_batch(runtime: Runtime, name: str, derive: Derive) -> tuple[int, bool]:
     """Return how many rows were processed, and whether there are more."""
-    async with runtime.messages.consumer_locks[name]:
-        cursor = await runtime.metadata.cursor(name)
-        rows, has_more = await read_journal_batch(runtime, cursor)
-        if rows:
+    async with runtime.messages.consumer_locks[name], runtime.jobs.step():
+        batch = await read_journals(runtime, await lagging_cursors(runtime, name))
+        if rows := batch.rows:
             await runtime.load.yield_if_due(low_priority=False)
-            save, delete = await derive(runtime, rows)
-            await runtime.metadata.consume(name, rows[-1].n, save, delete)
-    return len(rows), has_more
+            await save_cursors(runtime, name, batch.cursors, *await derive(runtime, rows))
+    return len(rows), batch.has_more
+
+
+async def read_journals(
+    runtime: Runtime,
+    cursors: Mapping[int, int],
+    imported: Callable[[int], bool] = lambda _: False,
+    *,
+    low_priority: bool = True,
+) -> JournalBatch:
+    """Like `read_journal_batch`, for several journals. Those that come first take priority."""
+    batch, size = JournalBatch(), 0
+    for journal, after in cursors.items():
+        if size > MAX_BATCH_ENTRIES:
+            batch.has_more = True
+            break
+        rows, has_more = await read_journal_batch(
+            runtime, after, imported, low_priority=low_priority, journal=journal
+        )
+        batch.has_more |= has_more
+        if rows:
+            batch.by_journal[journal] = rows
+            size += sum(len(row.entries) for row in rows)
+    return batch
 
 
 async def read_journal_batch(
@@ -110,6 +165,7 @@ async def read_journal_batch(
     imported: Callable[[int], bool] = lambda _: False,
     *,
     low_priority: bool = True,
+    journal: int = 0,
 ) -> tuple[list[JournalRow], bool]:
     """Return the next batch of rows after `after`, and whether more follow.
 
@@ -121,7 +177,9 @@ async def read_journal_batch(
     read = included = 0
     while len(rows) < MAX_BATCH_ROWS and read < MAX_SCANNED_ENTRIES:
         limit, before = MAX_BATCH_ROWS - len(rows), read
-        chunk = await runtime.log.journal(rows[-1].n if rows else after, limit, CHUNK_ENTRIES)
+        chunk = await runtime.log.journal(
+            rows[-1].n if rows else after, limit, CHUNK_ENTRIES, partition=journal
+        )
         for row in chunk:
             read += len(row.entries)
             filtered = (

@@ -2,35 +2,37 @@
 
 Each index transaction includes the journal cursor. Messages are indexed in their current state, so
 replays are idempotent. If the journal was trimmed past the cursor, the index is rebuilt.
+
+A partitioned log has no single cursor. The same loop then runs the steps of `lazy_search`.
 """
 
 import asyncio
 import logging
 import time
-from collections.abc import Container, Sequence
+from contextlib import suppress
 
-from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.consumers import lazy_search
 from hearth.actions.messages.consumers.journal import (
-    ENTRIES_PER_YIELD,
     iter_chunks,
-    iter_messages,
-    message_keys,
+    on_journal_change,
     read_journal_batch,
     throttle_since,
 )
-from hearth.actions.messages.render import author_ids, decode_messages, try_decode_message
-from hearth.core.messages.log import ADDITIONS, EntryKind, JournalRow
-from hearth.core.messages.models import USER_MESSAGE_TYPES, Message
+from hearth.actions.messages.consumers.search_documents import (
+    IndexChanges,
+    collect_changes,
+    scan_channels,
+)
+from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.search.index import (
     IndexProgress,
-    SearchDocument,
     SearchIndex,
-    build_document,
 )
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.maintenance import unknown_channels
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -39,8 +41,6 @@ BUILD_PAGE_SIZE = 1_000
 
 BATCH_DELAY_S = 1.0
 """Lets new entries accumulate into a batch."""
-
-DOCUMENTS_PER_YIELD = 4
 
 MIN_BULK_SIZE, MAX_BULK_SIZE = 500, 4_000
 """Imports on a busy server switch to bulk writes at the minimum, and flush at the maximum.
@@ -51,11 +51,12 @@ Larger batches write fewer bytes per message.
 BUSY_BULK_SIZE = 200
 """A batch this large is also written in bulk, because index flushes would delay new messages."""
 
+MAX_INDEX_LAG_S = 10.0
+"""Searches return 202 while the index lags by more than this."""
+
 RETRY_DELAY_S = 5.0
 PRUNE_INTERVAL_S = 3600.0
-
-_CREATE_KINDS = EntryKind.CREATE, EntryKind.IMPORT
-_INDEXED_KINDS = ADDITIONS | {EntryKind.UPDATE, EntryKind.DELETE, EntryKind.PIN, EntryKind.UNPIN}
+EVICTION_INTERVAL_S = 30.0
 
 
 async def run(runtime: Runtime) -> None:
@@ -63,14 +64,16 @@ async def run(runtime: Runtime) -> None:
     search, indexing = runtime.search.index, runtime.search
     if search is None:
         return
-    wakeup = asyncio.Event()
+    wakeup = indexing.wakeup
 
     def on_write() -> None:
         wakeup.set()
         if indexing.behind_since is None:
             indexing.behind_since = runtime.clock.now()
 
-    runtime.after_batch_hooks.append(on_write)
+    on_journal_change(runtime, on_write)
+    runtime.partitions.released.append(lambda _: wakeup.set())
+    indexing.keep_foreign_until = runtime.clock.now() + lazy_search.STARTUP_GRACE_S
     pruned_at = -PRUNE_INTERVAL_S
     indexing.behind_since = runtime.clock.now()
     while True:
@@ -81,10 +84,12 @@ async def run(runtime: Runtime) -> None:
             if runtime.clock.now() - pruned_at >= PRUNE_INTERVAL_S:
                 await prune_deleted_channels(runtime)
                 pruned_at = runtime.clock.now()
-            await wakeup.wait()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(EVICTION_INTERVAL_S if indexing.is_lazy else None):
+                    await wakeup.wait()
             await asyncio.sleep(BATCH_DELAY_S)
-        except asyncio.CancelledError:
-            raise
+        except NotLeaderError:
+            pass  # A handover interrupted the step. The next one omits that partition.
         except Exception as error:
             indexing.behind_since = since or runtime.clock.now()
             if isinstance(error, StorageFullError):
@@ -105,6 +110,16 @@ async def catch_up(runtime: Runtime) -> None:
     runtime.search.ready = True
 
 
+async def prepare_search(
+    runtime: Runtime, aggregate_id: int, max_lag_s: float = MAX_INDEX_LAG_S
+) -> bool:
+    """Return whether an aggregate can be searched now. A lazy index starts building it."""
+    state = runtime.search
+    if state.index is not None and state.is_lazy:
+        return await lazy_search.prepare(runtime, state.index, aggregate_id)
+    return state.ready and state.lag_s(runtime.clock.now()) <= max_lag_s
+
+
 async def step(runtime: Runtime) -> int:
     """Do the next piece of work; return its size, 0 if all is done."""
     done, _ = await _step(runtime)
@@ -115,6 +130,8 @@ async def _step(runtime: Runtime) -> tuple[int, bool]:
     """Return how much was done, and whether there is more."""
     search, indexing = runtime.search.index, runtime.search
     assert search is not None
+    if indexing.is_lazy:
+        return await lazy_search.step(runtime, search)
     async with indexing.lock:
         progress = await search.progress()
         if not progress.built:
@@ -133,7 +150,6 @@ async def _step(runtime: Runtime) -> tuple[int, bool]:
             await search.put(
                 [*documents.values()], changes.deleted_ids, progress, bulk=changes.bulk
             )
-        indexing.row = progress.cursor
         if changes.has_more and indexing.behind_since is None:
             indexing.behind_since = since
         if progress.built:
@@ -151,28 +167,16 @@ async def _has_gap(runtime: Runtime, progress: IndexProgress) -> bool:
     return progress.built and bool(last) and last[0].n != 1
 
 
-class _Changes(Struct):
-    """The index changes for the journal rows up to `cursor`."""
-
-    cursor: int
-    rows: int = 0
-    has_more: bool = False
-    bulk: bool = False
-    documents: dict[int, SearchDocument] = {}
-    deleted_ids: set[int] = set()
-    """The changed messages that have no document."""
-
-
-async def _next_changes(runtime: Runtime, after: int) -> _Changes:
+async def _next_changes(runtime: Runtime, after: int) -> IndexChanges:
     """Return the changes for one step. Rows are dropped early, to spare the garbage collector."""
-    changes, imported = _Changes(after), 0
+    changes, imported = IndexChanges(after), 0
     while True:
         ready = runtime.search.ready
         rows, changes.has_more = await read_journal_batch(
             runtime, changes.cursor, lambda _: True, low_priority=ready
         )
         async for chunk in iter_chunks(runtime, rows):
-            await _collect_changes(runtime, changes, chunk)
+            await collect_changes(runtime, changes, chunk)
         imported += (new := _count_imported(rows) if runtime.load.is_busy else 0)
         if not (MIN_BULK_SIZE <= imported < MAX_BULK_SIZE and changes.has_more and new):
             is_busy = len(changes.documents) >= BUSY_BULK_SIZE and runtime.load.is_busy
@@ -184,73 +188,6 @@ async def _next_changes(runtime: Runtime, after: int) -> _Changes:
 
 def _count_imported(rows: list[JournalRow]) -> int:
     return [entry[0] for row in rows for entry in row.entries].count(EntryKind.IMPORT)
-
-
-async def _collect_changes(runtime: Runtime, changes: _Changes, rows: list[JournalRow]) -> None:
-    """Add the effect of the next rows."""
-    touched = message_keys(rows, _INDEXED_KINDS)
-    # A pin has its own entry, so new messages without one need no lookup.
-    unpinned = message_keys(rows, _CREATE_KINDS).keys() - message_keys(rows, {EntryKind.PIN})
-    may_be_pinned = {id for _, id in touched.keys() - unpinned}
-    documents: dict[int, SearchDocument] = {}
-    async for messages in iter_messages(runtime, touched, low_priority=runtime.search.ready):
-        documents |= {
-            item.id: item for item in await _build_documents(runtime, messages, may_be_pinned)
-        }
-    for id in {id for _, id in touched} - documents.keys():
-        changes.deleted_ids.add(id)
-        changes.documents.pop(id, None)
-    changes.documents |= documents
-    changes.cursor, changes.rows = rows[-1].n, changes.rows + len(rows)
-
-
-async def _build_documents(
-    runtime: Runtime, messages: Sequence[Message], may_be_pinned: Container[int]
-) -> list[SearchDocument]:
-    """Return the documents of these messages. System messages have none."""
-    documents: list[SearchDocument] = []
-    await runtime.load_users(author_ids(messages))
-    for i, message in enumerate(messages):
-        # Search is down until the build ends, so do not yield to requests.
-        if not runtime.search.ready:
-            if i and not i % ENTRIES_PER_YIELD:
-                await asyncio.sleep(0)
-        elif i % DOCUMENTS_PER_YIELD == 1:
-            await runtime.load.yield_if_due()
-        if message.type not in USER_MESSAGE_TYPES:
-            continue
-        channel_id = message.channel_id
-        aggregate_id = runtime.cached_aggregate_id_of(channel_id) or await runtime.aggregate_id_of(
-            channel_id
-        )
-        if aggregate_id is None:
-            continue
-        pinned = message.id in may_be_pinned and runtime.log.is_pinned(channel_id, message.id)
-        documents.append(
-            build_document(
-                message,
-                aggregate_id,
-                _author_type(runtime, message),
-                pinned=pinned,
-                replied_to=_replied_author_id(runtime, message),
-            )
-        )
-    return documents
-
-
-def _author_type(runtime: Runtime, message: Message) -> str:
-    if message.by_webhook:
-        return "webhook"
-    user = runtime.cached_user(message.author_id)
-    return "bot" if user is not None and user.bot else "user"
-
-
-def _replied_author_id(runtime: Runtime, message: Message) -> int | None:
-    reference = message.reference
-    if reference is None or not message.shows_referenced:
-        return None
-    other = try_decode_message(runtime.log.get(reference.channel_id, reference.message_id))
-    return None if other is None else other.author_id
 
 
 async def _build_next_page(runtime: Runtime, search: SearchIndex, progress: IndexProgress) -> int:
@@ -265,23 +202,7 @@ async def _build_next_page(runtime: Runtime, search: SearchIndex, progress: Inde
         if total := await search.count():
             logger.info("search index built documents=%d", total)
         return 1
-    # Threads are many and small, so one step takes several channels.
-    documents: list[SearchDocument] = []
-    size = 0
-    for channel_id in channels:
-        after = progress.message_id if channel_id == progress.channel_id else 0
-        records = await runtime.log.page(channel_id, BUILD_PAGE_SIZE, after=after)
-        messages = decode_messages(records)
-        pins = frozenset(message_id for _, message_id in await runtime.log.pins(channel_id))
-        documents += await _build_documents(runtime, messages, pins)
-        if len(records) < BUILD_PAGE_SIZE:
-            progress = replace(progress, channel_id=channel_id + 1, message_id=0)
-        else:
-            last = max((message.id for message in messages), default=after)
-            progress = replace(progress, channel_id=channel_id, message_id=last)
-        size += max(len(records), 1)
-        if size >= BUILD_PAGE_SIZE:
-            break
+    documents, progress, size = await scan_channels(runtime, channels, progress, BUILD_PAGE_SIZE)
     await search.put(documents, (), progress)
     return size
 

@@ -11,7 +11,8 @@ from hearth.actions.messages.consumers import thread_counts
 from hearth.actions.messages.consumers.journal import (
     iter_messages,
     message_keys,
-    read_journal_batch,
+    on_journal_change,
+    read_journals,
     run_consumer_loop,
 )
 from hearth.core.commits import Entity
@@ -20,6 +21,8 @@ from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.models import ReadState
+from hearth.runtime.cursors import lagging_cursors, save_cursors
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
 
 NAME = "unread"
@@ -31,7 +34,7 @@ async def run(runtime: Runtime) -> None:
     def mark_due() -> None:
         runtime.mentions.is_dirty = True
 
-    runtime.after_batch_hooks.append(mark_due)
+    on_journal_change(runtime, mark_due)
     await run_consumer_loop(runtime, NAME, lambda: _lock_and_process(runtime))
 
 
@@ -45,7 +48,8 @@ async def catch_up(runtime: Runtime) -> None:
     async with state.lock:
         if state.is_dirty:
             state.is_dirty = False
-            await _process_batch(runtime)
+            with suppress(NotLeaderError):
+                await _process_batch(runtime)
 
 
 async def update_thread_counters(runtime: Runtime) -> None:
@@ -66,16 +70,17 @@ async def _lock_and_process(runtime: Runtime) -> tuple[int, bool]:
 
 async def _process_batch(runtime: Runtime) -> tuple[int, bool]:
     """Process one batch, and return (row count, has more). The caller must hold the lock."""
-    after = await runtime.metadata.cursor(NAME)
     may_be_thread = cache(partial(thread_counts.may_be_thread, runtime))
-    rows, has_more = await read_journal_batch(runtime, after, may_be_thread, low_priority=False)
-    if rows:
-        save, delete = await derive(runtime, rows)
-        await runtime.load.yield_if_due(low_priority=False)
-        counts = await thread_counts.compute_counts(runtime, rows)
-        await runtime.metadata.consume(NAME, rows[-1].n, [*save, *counts], delete)
-        await thread_counts.publish(runtime, counts)
-    return len(rows), has_more
+    async with runtime.jobs.step():
+        cursors = await lagging_cursors(runtime, NAME)
+        batch = await read_journals(runtime, cursors, may_be_thread, low_priority=False)
+        if rows := batch.rows:
+            save, delete = await derive(runtime, rows)
+            await runtime.load.yield_if_due(low_priority=False)
+            counts = await thread_counts.compute_counts(runtime, rows)
+            await save_cursors(runtime, NAME, batch.cursors, [*save, *counts], delete)
+            await thread_counts.publish(runtime, counts)
+    return len(rows), batch.has_more
 
 
 async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:

@@ -3,7 +3,10 @@
 import logging
 
 from hearth.actions.messages.consumers import attachments
-from hearth.core.ids import first_id
+from hearth.actions.messages.consumers.journal import message_keys
+from hearth.core.ids import created_ms, first_id
+from hearth.core.messages.log import EntryKind
+from hearth.runtime.cursors import lagging_cursors, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -24,30 +27,38 @@ _BATCH_SIZE = 200
 async def collect_files(runtime: Runtime) -> int:
     """Delete expired unattached uploads, and return the count.
 
-    Attachments are collected only when the journal consumer has caught up, because until then they
-    can look unattached.
+    Attachments are collected only in partitions whose journal consumer has caught up, because until
+    then they can look unattached.
     """
     before_ms = runtime.wall_ms() - int(UPLOAD_TTL_S * 1000)
     deleted = 0
     while expired := await runtime.metadata.expired_uploads(before_ms, _BATCH_SIZE):
         await runtime.write([], expired)
         deleted += len(expired)
-    cursor = await runtime.metadata.cursor(attachments.NAME)
-    if await runtime.log.journal(cursor, 1):
+    caught_up = {*led_journals(runtime)} - (await lagging_cursors(runtime, attachments.NAME)).keys()
+    if not caught_up:
         return deleted
+    partitions = caught_up if runtime.log.is_partitioned else None
     before = first_id(before_ms)
-    while unclaimed := await runtime.metadata.unclaimed_files(before, _BATCH_SIZE):
+    while unclaimed := await runtime.metadata.unclaimed_files(before, _BATCH_SIZE, partitions):
         await runtime.write([], unclaimed)
         deleted += len(unclaimed)
     return deleted
 
 
 async def collect_blobs(runtime: Runtime) -> int:
-    """Delete unreferenced blobs and stale image variants, and return the blob count.
+    """Delete this node's stale image variants and unreferenced blobs; return the blob count.
 
-    A blob that is stored or touched concurrently survives (see `BlobStore`).
+    Only the coordinator deletes blobs, because only its `gc_lock` knows of a running backup. A blob
+    that is stored or touched concurrently survives (see `BlobStore`).
     """
-    cutoff = runtime.clock.wall() - BLOB_GRACE_S
+    unused = runtime.clock.wall() - IMAGE_CACHE_TTL_S
+    async for batch in runtime.images.cache.iter_older_than(unused):
+        for hash in batch:
+            await runtime.images.cache.delete(hash, unused)
+    if not runtime.partitions.coordinating.is_set():
+        return 0
+    cutoff = await _references_complete_until(runtime) - BLOB_GRACE_S
     deleted = 0
     async with runtime.files.gc_lock:  # a backup may still need these blobs
         async for batch in runtime.blobs.iter_older_than(cutoff):
@@ -55,10 +66,23 @@ async def collect_blobs(runtime: Runtime) -> int:
             for hash in batch:
                 if hash not in referenced and await runtime.blobs.delete(hash, cutoff):
                     deleted += 1
-    unused = runtime.clock.wall() - IMAGE_CACHE_TTL_S
-    async for batch in runtime.images.cache.iter_older_than(unused):
-        for hash in batch:
-            await runtime.images.cache.delete(hash, unused)
     if deleted:
         logger.info("blobs collected=%d", deleted)
     return deleted
+
+
+async def _references_complete_until(runtime: Runtime) -> float:
+    """Return the Unix time up to which the files of all partitions' messages are in SQL.
+
+    Another leader's consumer may have been stuck for longer than the grace period.
+    """
+    log, until = runtime.log, runtime.clock.wall()
+    ends = await log.last_rows() if runtime.has_peers else {}
+    for journal, cursor in (await load_cursors(runtime, attachments.NAME, ends)).items():
+        after = cursor
+        while after < ends[journal] and (rows := await log.journal(after, 100, partition=journal)):
+            if created := message_keys(rows, {EntryKind.CREATE}):
+                until = min(until, *(created_ms(id) / 1000 for _, id in created))
+                break
+            after = rows[-1].n
+    return until

@@ -1,7 +1,6 @@
 """Voting in polls and ending them (Discord reference, "Poll resource")."""
 
 import asyncio
-import logging
 
 from msgspec.structs import replace
 
@@ -48,8 +47,6 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.paused import is_paused
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, MessageScope
-
-logger = logging.getLogger(__name__)
 
 PATH = "/channels/{channel_id}/polls/{message_id}"
 
@@ -237,22 +234,9 @@ async def _tally_votes(scope: ChannelScope, message_id: int) -> tuple[Message, P
     return message, poll
 
 
-async def run_poll_expiry(runtime: Runtime) -> None:
-    """End polls as they expire, until canceled."""
-    while True:
-        delay_s = CHECK_INTERVAL_S
-        try:
-            delay_s = await end_due_polls(runtime)
-        except ApiError as exc:  # The disk is full.
-            logger.warning("poll expiry delayed reason=%s", exc.error.text)
-        except Exception:
-            logger.exception("poll expiry delayed")
-        await asyncio.sleep(delay_s)
-
-
 async def end_due_polls(runtime: Runtime) -> float:
     """End expired polls, and return the seconds until the next check."""
-    polls = await runtime.metadata.open_polls(BATCH_SIZE)
+    polls = await runtime.metadata.open_polls(BATCH_SIZE, runtime.jobs.partitions)
     for poll in polls:
         if (remaining_ms := poll.ends_at_ms - runtime.wall_ms()) > 0:
             return min(remaining_ms / 1000, CHECK_INTERVAL_S)
@@ -269,4 +253,4 @@ async def end_due_polls(runtime: Runtime) -> float:
                 )
             else:
                 await runtime.write([], [poll])  # The poll was deleted, or never posted.
-    return 0 if len(polls) == BATCH_SIZE else CHECK_INTERVAL_S
+    return 0.0 if len(polls) == BATCH_SIZE else CHECK_INTERVAL_S

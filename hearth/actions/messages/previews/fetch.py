@@ -16,7 +16,6 @@ from hearth.core.messages.files.media_headers import MediaInfo, media_fields
 from hearth.core.messages.previews.embeds import MAX_IMAGE_BYTES, MAX_VIDEO_BYTES, LinkPreview
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.messages.previews.ports import (
-    FetchConnectionError,
     FetchError,
     WebFetcher,
     WebResponse,
@@ -56,14 +55,10 @@ _FETCH_ERRORS = (
 
 
 class PreviewFetcher:
-    """Fetches link previews.
+    """Fetches link previews."""
 
-    With `strict`, it raises `FetchConnectionError` and `StorageFullError`, because another node may
-    succeed.
-    """
-
-    def __init__(self, runtime: Runtime, web: WebFetcher, *, strict: bool = False) -> None:
-        self._runtime, self._strict = runtime, strict
+    def __init__(self, runtime: Runtime, web: WebFetcher) -> None:
+        self._runtime = runtime
         self._web = web
         self._fetch_slots = asyncio.Semaphore(MAX_CONCURRENT_FETCHES)
         self._decode_slot = asyncio.Semaphore(1)
@@ -75,8 +70,6 @@ class PreviewFetcher:
             async with self._fetch_slots:
                 return await self._fetch_page(url)
         except _FETCH_ERRORS as failure:
-            if self._strict and isinstance(failure, FetchConnectionError | StorageFullError):
-                raise
             logger.debug("no preview reason=%s", type(failure).__name__)
             return None
 
@@ -120,8 +113,6 @@ class PreviewFetcher:
         try:
             return await download
         except _FETCH_ERRORS as failure:
-            if self._strict and isinstance(failure, StorageFullError):
-                raise
             logger.debug("no preview file reason=%s", type(failure).__name__)
             return None
 

@@ -23,7 +23,6 @@ from hearth.actions.messages.render import (
     load_message_users,
     require_message,
 )
-from hearth.core.cluster.jobs import NoJobWorkerError
 from hearth.core.errors import ApiError
 from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
 from hearth.core.messages.events import MessageUpdate
@@ -99,7 +98,7 @@ class LinkUnfurler:
         return None if preview is None or preview.picture is None else preview.picture.blob
 
     def _is_full(self) -> bool:
-        return self.pending >= MAX_PENDING_MESSAGES * self._runtime.job_dispatcher.node_count()
+        return self.pending >= MAX_PENDING_MESSAGES
 
     def _is_internal_url(self, url: str) -> bool:
         """Return whether a link points into Hearth. The client renders these itself."""
@@ -187,6 +186,7 @@ class LinkUnfurler:
         """Update a message without marking it as edited, and return the result."""
         runtime, params = self._runtime, {"channel_id": message.channel_id}
         aggregate = await runtime.load_aggregate(await ChannelScope.locate(runtime, SYSTEM, params))
+        runtime.require_led(aggregate)
         scope = ChannelScope(runtime, aggregate, SYSTEM, params)
         scope.authorize()
         before = await load_message(scope, message.id)
@@ -248,10 +248,8 @@ class LinkUnfurler:
 
     async def _fetch(self, url: str) -> LinkPreview | None:
         """Read a page; return None if it has nothing to show."""
-        try:
-            preview = await self._runtime.job_dispatcher.preview(url)
-        except NoJobWorkerError:
-            preview = await self._reader.fetch(url)
+        preview = await self._reader.fetch(url)
+        self._runtime.jobs.completed["preview"] += 1
         if preview is None and url in self._cache:
             self._cache[url] = self._runtime.clock.now() + FAILURE_TTL_S, self._cache[url][1]
         return preview

@@ -1,7 +1,5 @@
 """Erases expired undo data, and finishes interrupted restores."""
 
-import asyncio
-import logging
 from collections import defaultdict
 from collections.abc import Sequence
 
@@ -15,13 +13,10 @@ from hearth.core.ids import first_id
 from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P
-from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import purge_channels, redact
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
-
-logger = logging.getLogger(__name__)
 
 EXPIRY_INTERVAL_S = 600.0
 
@@ -35,22 +30,15 @@ class ActionIds(Struct):
     ids: list[int]
 
 
-async def run_expiry(runtime: Runtime) -> None:
-    """Finish restores and erase expired actions, until canceled."""
-    while True:
-        try:
-            await finish_restores(runtime)
-            await erase_expired(runtime)
-        except (ApiError, StorageFullError) as error:
-            logger.warning("expired actions not erased reason=%s", error)
-        except Exception:
-            logger.exception("expired actions not erased")
-        await asyncio.sleep(EXPIRY_INTERVAL_S)
+async def maintain_actions(runtime: Runtime) -> None:
+    """Finish restores, then erase expired actions."""
+    await finish_restores(runtime)
+    await erase_expired(runtime)
 
 
 async def finish_restores(runtime: Runtime) -> None:
     """Finish message restores that a crash or a full disk interrupted."""
-    actions = await runtime.metadata.list_unfinished_restores()
+    actions = await runtime.metadata.list_unfinished_restores(runtime.jobs.partitions)
     for name in ("finish_restoring_threads", "finish_restoring"):
         await _call_per_guild(runtime, name, actions)
 
@@ -58,7 +46,9 @@ async def finish_restores(runtime: Runtime) -> None:
 async def erase_expired(runtime: Runtime) -> None:
     """Erase all expired actions with their channels, messages and files."""
     before = first_id(runtime.wall_ms() - runtime.settings.keep_deleted_s * 1000)
-    while actions := await runtime.metadata.list_expired_actions(before, BATCH_SIZE):
+    while actions := await runtime.metadata.list_expired_actions(
+        before, BATCH_SIZE, runtime.jobs.partitions
+    ):
         await _call_per_guild(runtime, "erase_actions", actions)
 
 

@@ -16,6 +16,7 @@ from hearth.core.notifications.formatting import (
 )
 from hearth.core.notifications.push.ports import Notification
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.state.notifications import ChannelBadge
 
 SOUND_INTERVAL_MS = 30_000
 """Minimum time between sounds for one channel."""
@@ -176,10 +177,21 @@ class NotificationGrouper:
         """Return the number of unread mentions and DMs that a user was notified of."""
         return sum(group.urgent for group in self._groups.get(user_id, {}).values())
 
+    def badges(self, user_id: int) -> list[ChannelBadge]:
+        """Return the parts of `badge_count`."""
+        groups = self._groups.get(user_id, {}).items()
+        return [
+            ChannelBadge(id, group.last_id, group.urgent) for id, group in groups if group.urgent
+        ]
+
     def prune(self, since_ms: int) -> None:
-        """Forget notifications that were sent before this time."""
+        """Forget notifications that were sent before this time, or whose channel has moved."""
         for user_id, groups in list(self._groups.items()):
-            for channel_id in [i for i, group in groups.items() if group.sent_ms < since_ms]:
+            for channel_id in [
+                i
+                for i, group in groups.items()
+                if group.sent_ms < since_ms or not self._runtime.leads(group.guild_id or i)
+            ]:
                 del groups[channel_id]
             if not groups:
                 del self._groups[user_id]

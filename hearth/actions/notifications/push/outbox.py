@@ -7,21 +7,23 @@ queue is therefore bounded by the number of channels with new messages.
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator, Set
 from contextlib import suppress
 from typing import Literal
 
 from msgspec import Struct, field
 
+from hearth.actions.notifications.push.device_state import DevicePush, confirm_push, prepare_push
 from hearth.actions.notifications.push.devices import delete_device, load_devices
 from hearth.actions.notifications.push.grouping import NotificationRenderer
-from hearth.actions.notifications.push.trays import TrayTracker
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
 from hearth.core.notifications.push.providers import get_push_host
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.state.notifications import ChannelBadge
 
 logger = logging.getLogger(__name__)
 
@@ -29,7 +31,7 @@ MAX_CONCURRENT_LOOKUPS = 8
 """Maximum number of concurrent device lookups."""
 
 MAX_REQUESTS_PER_SERVICE = 16
-"""Maximum number of concurrent requests to one push service, per sending node."""
+"""Maximum number of concurrent requests to one push service, per leader."""
 
 MAX_REQUESTS_PER_USER = 4
 """Maximum number of concurrent requests to one push service for one user's devices."""
@@ -56,15 +58,19 @@ class PushJob(Struct, eq=False, kw_only=True):
     """A notification being delivered to one user, with the messages it represents.
 
     `device_ids` limits a retry to the devices that failed; None means all. `settled` is set once
-    any device has received it. `journal_row` is the row of its oldest message, or 0 if it need not
-    be replayed after a crash. `render` rebuilds it if the newest message was edited after
-    `edited_ms`.
+    any device has received it. `journal_rows` has the row of its oldest message in each aggregate,
+    unless it need not be replayed after a crash. `render` rebuilds it if the newest message was
+    edited after `edited_ms`.
     """
 
     user_id: int
     notification: Notification
     posts: list[tuple[NotifiablePost, NotificationVerdict]] = []
-    journal_row: int = 0
+    journal_rows: dict[int, int] = {}
+    aggregate_id: int | None = None
+    """The aggregate whose next leader would send it again, if any."""
+    is_released: bool = False
+    """Whether it was left to that leader."""
     render: NotificationRenderer | None = None
     edited_ms: int | None = None
     attempts: int = 0
@@ -121,12 +127,13 @@ class PushOutbox:
         on_outcome: OutcomeCallback,
         should_retry: RetryPredicate,
         refresh: RefreshCallback,
+        badges: Callable[[int], list[ChannelBadge]],
     ) -> None:
         self._runtime = runtime
         self._on_outcome = on_outcome
         self._should_retry = should_retry
         self._refresh = refresh
-        self._trays = TrayTracker()
+        self._badges = badges
         self._logged_out: set[int] = set()
         """Users who logged out on some device since `idle` was set."""
         self._waiting: dict[tuple[int, str], PushJob] = {}
@@ -146,14 +153,24 @@ class PushOutbox:
         """The number of queued and in-flight notifications."""
         return len(self._waiting) + len(self._sending)
 
-    def oldest_journal_row(self) -> int | None:
-        """Return the journal row of the oldest message whose notification a crash would lose."""
-        rows = [
-            entry.journal_row
-            for entry in (*self._waiting.values(), *self._sending)
-            if entry.journal_row
-        ]
-        return min(rows, default=None)
+    def unsent_rows(self) -> Iterator[tuple[int, int]]:
+        """Yield the aggregate ID and journal row of each message that a crash would lose."""
+        for job in (*self._waiting.values(), *self._sending):
+            yield from job.journal_rows.items()
+
+    async def release(self, partitions: Set[int]) -> None:
+        """Briefly wait for these partitions' notifications, then give up on the rest."""
+
+        def is_leaving(job: PushJob) -> bool:
+            return job.aggregate_id is not None and partition_of(job.aggregate_id) in partitions
+
+        for _ in range(int(CLOSE_TIMEOUT_S / 0.02)):
+            if not any(map(is_leaving, (*self._waiting.values(), *self._sending))):
+                break
+            await asyncio.sleep(0.02)
+        retries = [job for _, job in self._retries.values()]
+        for job in filter(is_leaving, (*self._waiting.values(), *self._sending, *retries)):
+            job.is_released = job.settled = True
 
     def put(self, job: PushJob) -> None:
         """Queue a notification, replacing any older one with the same tag."""
@@ -194,7 +211,7 @@ class PushOutbox:
     async def close(self) -> None:
         """Stop sending, and briefly wait for in-flight requests.
 
-        Unsent jobs still count toward `oldest_journal_row`, so the next startup resends them.
+        Unsent jobs still count toward `unsent_rows`, so the next startup resends them.
         """
         self._closed = True
         for _ in range(int(CLOSE_TIMEOUT_S / 0.02)):
@@ -237,7 +254,7 @@ class PushOutbox:
                 _merge_jobs(before[1], job)
                 self._finish_device(before[1])
             queue.waiting[device.id, job.notification.tag] = device, job
-            if queue.running < MAX_REQUESTS_PER_SERVICE * self._runtime.job_dispatcher.node_count():
+            if queue.running < MAX_REQUESTS_PER_SERVICE:
                 queue.running += 1
                 self._runtime.tasks.start(self._drain_queue(device.way, queue), name="push")
 
@@ -273,17 +290,23 @@ class PushOutbox:
                 devices = await load_devices(self._runtime, device.user_id)
                 if all(item.id != device.id for item in devices):
                     return _DROPPED
-            if not await self._refresh(job):
+            if job.is_released or not await self._refresh(job):
                 return _DROPPED
+            push = DevicePush(device, job.notification, self._badges(job.user_id))
+            notification = await prepare_push(self._runtime, push)
+        except ApiError:  # Storage is unavailable.
+            return DeliveryResult(result="later", reason=DELIVERY_ERRORS["server_error"])
         except Exception:
             logger.exception("notification dropped user=%d", job.user_id)
             return _DROPPED
-        notification = self._trays.prepare(device, job.notification, self._runtime.wall_ms())
+        if job.is_released:
+            return _DROPPED
         if notification is None:
             return DeliveryResult(result="sent")
         delivery = await self._send(transport, device, notification)
         if delivery.result == "sent":
-            self._trays.mark_delivered(device, notification)
+            self._runtime.jobs.completed["push"] += 1
+            await confirm_push(self._runtime, DevicePush(device, notification))
         return delivery
 
     async def _send(
@@ -331,7 +354,7 @@ class PushOutbox:
         if not job.settled:
             # It is saved as waiting, so it does not need a journal replay.
             self._on_outcome(job, "waiting", "", job.reason)
-        job.journal_row, job.device_ids = 0, job.retry_device_ids
+        job.journal_rows, job.device_ids = {}, job.retry_device_ids
         wait_s = min(INITIAL_BACKOFF_S * 2 ** (job.attempts - 1), MAX_BACKOFF_S)
         wait_s, job.wait_s = max(wait_s, min(job.wait_s, 4 * MAX_BACKOFF_S)), 0.0
         loop = asyncio.get_running_loop()
@@ -341,8 +364,9 @@ class PushOutbox:
         self._retries.pop(key, None)
 
         async def put() -> None:
-            if not await self._should_retry(job):
-                return
+            with suppress(ApiError):  # Storage is unavailable. `_refresh` checks again.
+                if job.is_released or not await self._should_retry(job):
+                    return
             newer = self._newest.get(key)
             if newer is None:
                 self.put(job)
@@ -364,5 +388,6 @@ def _merge_jobs(old: PushJob, newer: PushJob) -> None:
     if old.settled:
         return
     newer.posts = [*old.posts, *newer.posts][-MAX_POSTS:]
-    newer.journal_row = min((n for n in (old.journal_row, newer.journal_row) if n), default=0)
+    for aggregate_id, row in old.journal_rows.items():
+        newer.journal_rows[aggregate_id] = min(row, newer.journal_rows.get(aggregate_id, row))
     old.settled = True

@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator, Iterable
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile
 
@@ -34,7 +35,9 @@ class AttachmentStore(Protocol):
         """Return the known attachments of messages."""
         ...
 
-    async def unclaimed_files(self, before: int, limit: int) -> list[StoredFile]:
+    async def unclaimed_files(
+        self, before: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[StoredFile]:
         """Return up to `limit` attachments below the ID `before` without a known message, by ID.
 
         Those of scheduled messages are omitted.

@@ -2,13 +2,14 @@
 
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.polls.models import OpenPoll
 
 
 class PollStore(Protocol):
     """Polls that have not ended yet."""
 
-    async def open_polls(self, limit: int) -> list[OpenPoll]:
+    async def open_polls(self, limit: int, partitions: PartitionFilter = None) -> list[OpenPoll]:
         """Return up to `limit` polls without a result message, earliest end first."""
         ...
 

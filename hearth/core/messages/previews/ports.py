@@ -11,10 +11,6 @@ class FetchError(Exception):
     """The URL returned no usable response."""
 
 
-class FetchConnectionError(FetchError):
-    """There was no response at all, possibly because of this machine's network."""
-
-
 class FetchStatusError(FetchError):
     """The server responded with a status other than 200."""
 

@@ -2,6 +2,7 @@
 
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
 
 
@@ -12,11 +13,13 @@ class ScheduledMessageStore(Protocol):
         """Return a user's scheduled messages by time."""
         ...
 
-    async def due_messages(self, wall_ms: int, limit: int) -> list[ScheduledMessage]:
+    async def due_messages(
+        self, wall_ms: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[ScheduledMessage]:
         """Return up to `limit` messages to send at this time, by time; none with an error."""
         ...
 
-    async def unpushed_send_failures(self) -> set[int]:
+    async def unpushed_send_failures(self, partitions: PartitionFilter = None) -> set[int]:
         """Return the users with undelivered failure notifications."""
         ...
 

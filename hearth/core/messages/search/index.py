@@ -99,6 +99,15 @@ class IndexProgress(Struct, frozen=True):
     renewing: bool = False
 
 
+class IndexedAggregate(Struct, frozen=True):
+    """The state of one guild or DM in a lazy index. Its cursor is in its partition's journal."""
+
+    id: int
+    progress: IndexProgress
+    used_at_ms: int = 0
+    is_evicting: bool = False
+
+
 class SearchIndex(Protocol):
     """An index of messages. It can be rebuilt from the message log at any time."""
 
@@ -119,6 +128,27 @@ class SearchIndex(Protocol):
         All of it is one transaction. With `bulk`, it takes longer, but hardly delays posts. Raises
         `StorageFullError`.
         """
+        ...
+
+    async def aggregates(self) -> list[IndexedAggregate]:
+        """Return what a lazy index contains, after all pending writes."""
+        ...
+
+    async def put_aggregates(
+        self,
+        aggregates: Sequence[IndexedAggregate],
+        documents: Sequence[SearchDocument],
+        deleted_ids: Iterable[int],
+    ) -> None:
+        """Like `put`, but store the progress of these aggregates."""
+        ...
+
+    async def evict(self, aggregate_id: int, limit: int) -> bool:
+        """Remove up to `limit` of an aggregate's documents. Return whether it is gone."""
+        ...
+
+    async def used_bytes(self) -> int:
+        """Return the size of the index, without free pages."""
         ...
 
     async def find(self, query: SearchCriteria) -> SearchHits:

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.moderation.undo.models import (
     DeletedChannel,
@@ -46,11 +47,15 @@ class UndoStore(Protocol):
         """Return the actions above an ID that have one of these targets or none, newest first."""
         ...
 
-    async def list_expired_actions(self, before: int, limit: int) -> list[ModeratorAction]:
+    async def list_expired_actions(
+        self, before: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[ModeratorAction]:
         """Return actions of all guilds below an ID, oldest first."""
         ...
 
-    async def list_unfinished_restores(self) -> list[ModeratorAction]:
+    async def list_unfinished_restores(
+        self, partitions: PartitionFilter = None
+    ) -> list[ModeratorAction]:
         """Return the actions that are undone and still have retained messages."""
         ...
 

@@ -4,6 +4,7 @@ from typing import Protocol
 
 from msgspec import Struct
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
 from hearth.core.notifications.push.ports import DeliveryResult
@@ -44,11 +45,13 @@ class EmailStore(Protocol):
         """Return the accounts that have confirmed this address, by user ID."""
         ...
 
-    async def get_verified_email_user_ids(self) -> set[int]:
+    async def get_verified_email_user_ids(self, partitions: PartitionFilter = None) -> set[int]:
         """Return the IDs of all users with a verified address."""
         ...
 
-    async def list_due_emails(self, wall_ms: int, limit: int) -> list[QueuedEmail]:
+    async def list_due_emails(
+        self, wall_ms: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[QueuedEmail]:
         """Return the emails due at `wall_ms`, longest waiting first."""
         ...
 
@@ -60,6 +63,8 @@ class EmailStore(Protocol):
         """Return the devices from which a user has logged in, latest first."""
         ...
 
-    async def list_mentions_after(self, message_id: int, limit: int) -> list[Mention]:
+    async def list_mentions_after(
+        self, message_id: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[Mention]:
         """Return mentions in messages with higher IDs, in their order."""
         ...

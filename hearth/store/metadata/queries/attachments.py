@@ -2,8 +2,9 @@
 
 from collections.abc import Iterable
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, aggregate_of, in_partitions
 from hearth.store.metadata.queries.channels import is_hidden_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -41,8 +42,12 @@ class AttachmentQueries(BaseQueries):
 
         return await self._database.read(read)
 
-    async def unclaimed_files(self, before: int, limit: int) -> list[StoredFile]:
-        clause = "WHERE message_id IS NULL AND scheduled_id IS NULL AND id < ? ORDER BY id LIMIT ?"
+    async def unclaimed_files(
+        self, before: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[StoredFile]:
+        led = in_partitions(aggregate_of("attachments.channel_id"), partitions)
+        unclaimed = "message_id IS NULL AND scheduled_id IS NULL"
+        clause = f"WHERE {led} AND {unclaimed} AND id < ? ORDER BY id LIMIT ?"
         return await self._few(ATTACHMENTS, clause, before, limit)
 
     async def guild_file_bytes(self, guild_id: int) -> int:

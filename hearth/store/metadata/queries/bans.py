@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.bans import Ban, BanSweep
 from hearth.core.ids import MAX_ID
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -34,5 +35,6 @@ class BanQueries(BaseQueries):
 
         return await self._database.read(read)
 
-    async def ban_sweeps(self) -> list[BanSweep]:
-        return await self._many(BAN_SWEEPS, "ORDER BY guild_id, user_id")
+    async def ban_sweeps(self, partitions: PartitionFilter = None) -> list[BanSweep]:
+        led = in_partitions("guild_id", partitions)
+        return await self._many(BAN_SWEEPS, f"WHERE {led} ORDER BY guild_id, user_id")

@@ -47,5 +47,11 @@ def _load_aggregate_ids(connection: SqlConnection, channel_ids: list[int]) -> di
 class ChannelQueries(BaseQueries):
     """Queries for channels."""
 
+    async def channel_ids(self, aggregate_id: int | None = None) -> list[int]:
+        if aggregate_id is not None:
+            source = "FROM channels WHERE guild_id = ? OR (guild_id IS NULL AND id = ?) ORDER BY id"
+            return await self._ids("id", source, aggregate_id, aggregate_id)
+        return await self._ids("id", "FROM channels ORDER BY id")
+
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         return await self._database.read_batched(_load_aggregate_ids, channel_id)

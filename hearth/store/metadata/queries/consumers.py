@@ -1,24 +1,40 @@
 """Cursors of the journal's consumers in SQL."""
 
+from collections.abc import Iterator, Mapping, Sequence
+
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.sql.database import SqlConnection
 
 
-def cursor(connection: SqlConnection, consumer: str) -> int:
-    """Return the last journal row that `consumer` has finished; 0 at first."""
-    row = connection.one("SELECT n FROM cursors WHERE consumer = ?", (consumer,))
-    return 0 if row is None else row[0]
+def _chunks(names: Sequence[str]) -> Iterator[Sequence[str]]:
+    """Split names into chunks of only a few sizes, because each statement is cached."""
+    while names:
+        size = 1 << len(names).bit_length() - 1
+        yield names[:size]
+        names = names[size:]
 
 
-def advance(connection: SqlConnection, consumer: str, n: int) -> bool:
-    """Set the cursor to `n`. Return False and change nothing if it is already there or above."""
-    if n <= cursor(connection, consumer):
+def read(connection: SqlConnection, names: Sequence[str]) -> dict[str, int]:
+    """Return the stored cursors among these."""
+    found: dict[str, int] = {}
+    for chunk in _chunks(names):
+        source = f"FROM cursors WHERE consumer IN ({','.join('?' * len(chunk))})"
+        found |= {row[0]: row[1] for row in connection.bulk(["consumer", "n"], source, chunk)}
+    return found
+
+
+def advance(connection: SqlConnection, cursors: Mapping[str, int]) -> bool:
+    """Set cursors. Return False and change nothing if one is already there or above."""
+    names = sorted(cursors)
+    stored = read(connection, names)
+    if any(row <= stored.get(name, 0) for name, row in cursors.items()):
         return False
-    connection.execute(
-        "INSERT INTO cursors (consumer, n) VALUES (?, ?)"
-        " ON CONFLICT (consumer) DO UPDATE SET n = excluded.n",
-        (consumer, n),
-    )
+    for chunk in _chunks(names):
+        connection.execute(
+            f"INSERT INTO cursors (consumer, n) VALUES {','.join(['(?, ?)'] * len(chunk))}"  # noqa: S608
+            " ON CONFLICT (consumer) DO UPDATE SET n = excluded.n",
+            [value for name in chunk for value in (name, cursors[name])],
+        )
     return True
 
 
@@ -26,4 +42,7 @@ class CursorQueries(BaseQueries):
     """Queries for cursors."""
 
     async def cursor(self, consumer: str) -> int:
-        return await self._database.read(lambda c: cursor(c, consumer))
+        return (await self.cursors([consumer])).get(consumer, 0)
+
+    async def cursors(self, names: Sequence[str]) -> dict[str, int]:
+        return await self._database.read(lambda c: read(c, names))

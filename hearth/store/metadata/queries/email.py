@@ -1,8 +1,9 @@
 """SQL queries for email addresses, queued emails, digests and known devices."""
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.mentions import Mention
 from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.read_states import MENTIONS
 from hearth.store.metadata.tables import Table
 
@@ -22,12 +23,16 @@ class EmailQueries(BaseQueries):
         clause = "WHERE hash = ? AND verified_at_ms IS NOT NULL ORDER BY user_id"
         return await self._few(EMAIL_ADDRESSES, clause, hash)
 
-    async def get_verified_email_user_ids(self) -> set[int]:
-        source = "FROM mail_addresses WHERE verified_at_ms IS NOT NULL"
+    async def get_verified_email_user_ids(self, partitions: PartitionFilter = None) -> set[int]:
+        led = in_partitions("user_id", partitions)
+        source = f"FROM mail_addresses WHERE {led} AND verified_at_ms IS NOT NULL"
         return {*await self._ids("user_id", source)}
 
-    async def list_due_emails(self, wall_ms: int, limit: int) -> list[QueuedEmail]:
-        clause = "WHERE due_at_ms <= ? ORDER BY due_at_ms, id LIMIT ?"
+    async def list_due_emails(
+        self, wall_ms: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[QueuedEmail]:
+        led = in_partitions("user_id", partitions)
+        clause = f"WHERE {led} AND due_at_ms <= ? ORDER BY due_at_ms, id LIMIT ?"
         return await self._few(QUEUED_EMAILS, clause, wall_ms, limit)
 
     async def get_last_digest(self, user_id: int) -> Digest | None:
@@ -37,6 +42,15 @@ class EmailQueries(BaseQueries):
         clause = "WHERE user_id = ? ORDER BY seen_at_ms DESC, hash"
         return await self._few(KNOWN_DEVICES, clause, user_id)
 
-    async def list_mentions_after(self, message_id: int, limit: int) -> list[Mention]:
-        clause = "WHERE message_id > ? ORDER BY message_id, target_id LIMIT ?"
+    async def list_mentions_after(
+        self, message_id: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[Mention]:
+        led = in_partitions("target_id", partitions)
+        if partitions is not None:  # A role or a DM stands for users of any partition.
+            led += (
+                " OR EXISTS (SELECT 1 FROM roles WHERE id = target_id AND id <> guild_id)"  # noqa: S608
+                " OR EXISTS (SELECT 1 FROM recipients r WHERE r.channel_id = target_id"
+                f" AND {in_partitions('r.user_id', partitions)})"
+            )
+        clause = f"WHERE message_id > ? AND ({led}) ORDER BY message_id, target_id LIMIT ?"
         return await self._many(MENTIONS, clause, message_id, limit)

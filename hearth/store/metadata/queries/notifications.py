@@ -1,6 +1,6 @@
 """Batched SQL queries for notification settings and decisions."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import msgspec
 
@@ -39,8 +39,37 @@ _DEFAULTS = _ClientSettings()
 class NotificationQueries(BaseQueries):
     """Queries for notification settings and decisions."""
 
-    async def get_device_user_ids(self) -> set[int]:
-        return {*await self._ids("DISTINCT user_id", "FROM devices")}
+    async def has_reachable_users(self) -> bool:
+        return bool(
+            await self._value(
+                "SELECT 1 WHERE EXISTS (SELECT 1 FROM devices)"
+                " OR EXISTS (SELECT 1 FROM mail_addresses WHERE verified_at_ms IS NOT NULL)"
+            )
+        )
+
+    async def get_reachable_users(self, user_ids: Collection[int]) -> tuple[set[int], set[int]]:
+        def read(connection: SqlConnection) -> tuple[set[int], set[int]]:
+            condition, parameter = connection.in_condition("user_id", user_ids)
+
+            def select(source: str) -> set[int]:
+                return {row[0] for row in connection.bulk(["user_id"], source, (parameter,))}
+
+            return (
+                select(f"FROM devices WHERE {condition}"),
+                select(f"FROM mail_addresses WHERE {condition} AND verified_at_ms IS NOT NULL"),
+            )
+
+        return await self._database.read(read)
+
+    async def get_decided_ids(self, user_ids: Collection[int]) -> dict[int, set[int]]:
+        def read(connection: SqlConnection) -> dict[int, set[int]]:
+            condition, parameter = connection.in_condition("user_id", user_ids)
+            return {
+                row.user_id: {decision.message_id for decision in _decode_decisions(row.data)}
+                for row in DECISIONS.few(connection, f"WHERE {condition}", (parameter,))
+            }
+
+        return await self._database.read(read)
 
     async def get_recipient_settings(self, user_ids: Iterable[int]) -> dict[int, RecipientSettings]:
         id_list = list(user_ids)
@@ -66,19 +95,33 @@ class NotificationQueries(BaseQueries):
         row = await self._one(DECISIONS, "user_id = ?", user_id)
         return [] if row is None else _decode_decisions(row.data)
 
-    async def scan_decisions(self, after: int, limit: int) -> list[tuple[int, list[Decision]]]:
+    async def scan_waiting_decisions(
+        self, after: int, limit: int
+    ) -> list[tuple[int, list[Decision]]]:
         def read(connection: SqlConnection) -> list[tuple[int, list[Decision]]]:
-            clause = "WHERE user_id > ? ORDER BY user_id LIMIT ?"
+            waiting = f"{connection.to_hex('data')} LIKE '%{b'waiting'.hex()}%'"
+            clause = f"WHERE user_id > ? AND {waiting} ORDER BY user_id LIMIT ?"
             return [
-                (row.user_id, _decode_decisions(row.data))
+                (row.user_id, [d for d in _decode_decisions(row.data) if d.result == "waiting"])
                 for row in DECISIONS.few(connection, clause, (after, limit))
             ]
 
         return await self._database.read(read)
 
-    async def add_decisions(self, fresh: Mapping[int, Sequence[Decision]]) -> None:
+    async def add_decisions(
+        self, fresh: Mapping[int, Sequence[Decision]], *, lock: bool = False
+    ) -> None:
         def write(connection: SqlConnection) -> None:
             condition, parameter = connection.in_condition("user_id", fresh)
+            if lock:
+                users, _ = connection.in_condition("id", ())
+                connection.execute(
+                    "INSERT INTO notification_decisions (user_id, data)"  # noqa: S608
+                    f" SELECT id, {connection.placeholders[bytes]} FROM users WHERE {users}"
+                    " ORDER BY id ON CONFLICT (user_id)"
+                    " DO UPDATE SET data = notification_decisions.data",
+                    (_encode_decisions([]), parameter),
+                )
             rows = DECISIONS.few(connection, f"WHERE {condition}", (parameter,))
             old = {row.user_id: _decode_decisions(row.data) for row in rows}
             saved = [

@@ -1,7 +1,8 @@
 """Open polls in SQL."""
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.polls.models import OpenPoll
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, aggregate_of, in_partitions
 from hearth.store.metadata.tables import Table
 
 OPEN_POLLS = Table(OpenPoll, "open_polls", ["message_id"], parents=[("channels", "channel_id")])
@@ -10,8 +11,11 @@ OPEN_POLLS = Table(OpenPoll, "open_polls", ["message_id"], parents=[("channels",
 class PollQueries(BaseQueries):
     """Queries for open polls."""
 
-    async def open_polls(self, limit: int) -> list[OpenPoll]:
-        return await self._few(OPEN_POLLS, "ORDER BY ends_at_ms, message_id LIMIT ?", limit)
+    async def open_polls(self, limit: int, partitions: PartitionFilter = None) -> list[OpenPoll]:
+        led = in_partitions(aggregate_of("open_polls.channel_id"), partitions)
+        return await self._few(
+            OPEN_POLLS, f"WHERE {led} ORDER BY ends_at_ms, message_id LIMIT ?", limit
+        )
 
     async def channels_with_open_polls(self, guild_id: int) -> list[int]:
         source = "FROM open_polls JOIN channels ON channels.id = channel_id WHERE guild_id = ?"

@@ -1,7 +1,8 @@
 """Scheduled events and their attendees in SQL."""
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.community.scheduled_events.models import ACTIVE, Attendance, ScheduledEvent
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 
 SCHEDULED_EVENTS = Table(ScheduledEvent, "scheduled_events", ids=["id"])
@@ -21,8 +22,13 @@ class ScheduledEventQueries(BaseQueries):
     async def scheduled_event(self, event_id: int) -> ScheduledEvent | None:
         return await self._one(SCHEDULED_EVENTS, "id = ?", event_id)
 
-    async def due_events(self, wall_ms: int) -> list[ScheduledEvent]:
-        return await self._few(SCHEDULED_EVENTS, "WHERE due_ms <= ? ORDER BY due_ms", wall_ms)
+    async def due_events(
+        self, wall_ms: int, partitions: PartitionFilter = None
+    ) -> list[ScheduledEvent]:
+        led = in_partitions("guild_id", partitions)
+        return await self._few(
+            SCHEDULED_EVENTS, f"WHERE {led} AND due_ms <= ? ORDER BY due_ms", wall_ms
+        )
 
     async def attendees(
         self,

@@ -1,7 +1,8 @@
 """Scheduled messages in SQL."""
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.scheduled.models import ScheduledLogin, ScheduledMessage
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 
 SCHEDULED_MESSAGES = Table(ScheduledMessage, "scheduled_messages", ids=["id"])
@@ -15,12 +16,18 @@ class ScheduledMessageQueries(BaseQueries):
         clause = "WHERE user_id = ? ORDER BY due_at_ms, id"
         return await self._many(SCHEDULED_MESSAGES, clause, user_id)
 
-    async def due_messages(self, wall_ms: int, limit: int) -> list[ScheduledMessage]:
-        clause = "WHERE error_code IS NULL AND due_at_ms <= ? ORDER BY due_at_ms, id LIMIT ?"
+    async def due_messages(
+        self, wall_ms: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[ScheduledMessage]:
+        led = in_partitions("user_id", partitions)
+        clause = (
+            f"WHERE {led} AND error_code IS NULL AND due_at_ms <= ? ORDER BY due_at_ms, id LIMIT ?"
+        )
         return await self._few(SCHEDULED_MESSAGES, clause, wall_ms, limit)
 
-    async def unpushed_send_failures(self) -> set[int]:
-        return {*await self._ids("user_id", "FROM scheduled_messages WHERE pushed = 0")}
+    async def unpushed_send_failures(self, partitions: PartitionFilter = None) -> set[int]:
+        led = in_partitions("user_id", partitions)
+        return {*await self._ids("user_id", f"FROM scheduled_messages WHERE {led} AND pushed = 0")}
 
     async def scheduled_logins(self, user_id: int) -> list[ScheduledLogin]:
         clause = "WHERE scheduled_id IN (SELECT id FROM scheduled_messages WHERE user_id = ?)"

@@ -2,11 +2,12 @@
 
 from collections.abc import Iterable, Sequence
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import EPOCH_MS
 from hearth.core.text.words import PHRASE_BREAK, fold, search_terms
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.name_search import name_condition
 from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, IS_THREAD, is_hidden_sql
 from hearth.store.metadata.tables import Table
@@ -172,10 +173,13 @@ class ThreadQueries(BaseQueries):
 
         return await self._database.read(read)
 
-    async def guilds_with_idle_threads(self, wall_ms: int) -> list[int]:
+    async def guilds_with_idle_threads(
+        self, wall_ms: int, partitions: PartitionFilter = None
+    ) -> list[int]:
         limit = "CAST(? AS BIGINT) - auto_archive_duration * 60000"
         source = (
             f"FROM channels WHERE archived = 0 AND {IS_THREAD} AND flags & {PINNED} = 0"
+            f" AND {in_partitions('guild_id', partitions)}"
             f" AND archive_changed_ms <= {limit} AND ({_LAST_ID} >> 22) + {EPOCH_MS} <= {limit}"
             f" AND NOT {is_hidden_sql('channels.id')} GROUP BY guild_id ORDER BY guild_id"
         )

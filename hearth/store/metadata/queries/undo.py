@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import MAX_ID
 from hearth.core.moderation.undo.models import (
@@ -12,7 +13,7 @@ from hearth.core.moderation.undo.models import (
     RetainedMessage,
 )
 from hearth.core.webhooks.models import Webhook
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.channels import CHANNELS, is_hidden_sql
 from hearth.store.metadata.queries.webhooks import WEBHOOKS
 from hearth.store.metadata.tables import Table
@@ -83,11 +84,21 @@ class UndoQueries(BaseQueries):
 
         return await self._database.read(read)
 
-    async def list_expired_actions(self, before: int, limit: int) -> list[ModeratorAction]:
-        return await self._many(ACTIONS, "WHERE id < ? ORDER BY id LIMIT ?", before, limit)
+    async def list_expired_actions(
+        self, before: int, limit: int, partitions: PartitionFilter = None
+    ) -> list[ModeratorAction]:
+        led = in_partitions("guild_id", partitions)
+        return await self._many(
+            ACTIONS, f"WHERE {led} AND id < ? ORDER BY id LIMIT ?", before, limit
+        )
 
-    async def list_unfinished_restores(self) -> list[ModeratorAction]:
-        return await self._many(ACTIONS, f"WHERE undone = 1 AND {_RETAINS_TEXT} ORDER BY id")
+    async def list_unfinished_restores(
+        self, partitions: PartitionFilter = None
+    ) -> list[ModeratorAction]:
+        led = in_partitions("guild_id", partitions)
+        return await self._many(
+            ACTIONS, f"WHERE {led} AND undone = 1 AND {_RETAINS_TEXT} ORDER BY id"
+        )
 
     async def list_deleted_channels(self, guild_id: int) -> list[tuple[DeletedChannel, Channel]]:
         def read(connection: SqlConnection) -> list[tuple[DeletedChannel, Channel]]:
