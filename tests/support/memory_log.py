@@ -114,6 +114,9 @@ class MemoryLog:
         ids = self.data.ids.get(channel_id)
         return ids[-1] if ids else None
 
+    def channel_version(self, channel_id: int) -> int:
+        return 0
+
     async def page(
         self, channel_id: int, limit: int, *, before: int | None = None, after: int | None = None
     ) -> list[bytes]:

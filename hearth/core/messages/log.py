@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import IntEnum
-from typing import Protocol
+from typing import Protocol, runtime_checkable
 
 from msgspec import Struct
 
@@ -126,6 +126,27 @@ class JournalRow(Struct, frozen=True, gc=False):
     entries: tuple[tuple[int, int, int], ...]
 
 
+@runtime_checkable
+class LogHealth(Protocol):
+    """The status of a log that this process writes."""
+
+    def queue_length(self) -> int:
+        """Return the number of messages with uncommitted changes."""
+        ...
+
+    def rejection_reason(self) -> str | None:
+        """Return the local reason why new messages are being rejected, if any."""
+        ...
+
+    def problem(self) -> str | None:
+        """Return a storage server's problem that needs the operator's attention, if any."""
+        ...
+
+    def is_upstream_unavailable(self) -> bool:
+        """Return whether a storage server is unresponsive or failing writes."""
+        ...
+
+
 class MessageLog(Protocol):
     """The message log: records sorted by channel ID and message ID.
 
@@ -203,6 +224,10 @@ class MessageLog(Protocol):
 
     def last_id(self, channel_id: int) -> int | None:
         """Return the greatest committed ID of a channel."""
+        ...
+
+    def channel_version(self, channel_id: int) -> int:
+        """Return a cache key for a channel's committed content, or 0 if it must not be cached."""
         ...
 
     async def page(

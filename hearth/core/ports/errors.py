@@ -1,5 +1,7 @@
 """Errors that every store can raise."""
 
+from typing import Self
+
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.retry import FailureKind
 
@@ -54,8 +56,8 @@ class StorageUnavailableError(StorageFullError):
         return exc
 
 
-class DatabaseUnavailableError(StorageUnavailableError, ApiError):
-    """The database is unreachable. Nothing was written.
+class _OutageError(StorageUnavailableError, ApiError):
+    """A store that requests also read is unreachable. Nothing was written.
 
     Code that handles a full disk handles this too, by waiting and retrying. Clients get a 503 with
     a Retry-After header. `text` is for the operator.
@@ -64,19 +66,30 @@ class DatabaseUnavailableError(StorageUnavailableError, ApiError):
     def __init__(
         self, text: str, retry_s: int, failure: FailureKind = FailureKind.TEMPORARY
     ) -> None:
-        extra = {"reason": "database away", "retry_after": retry_s}
+        extra = {"reason": self.reason, "retry_after": retry_s}
         ApiError.__init__(self, STORAGE_FULL, extra, {"Retry-After": str(retry_s)})
         self.args = (text,)
         self.failure = failure
-        self.reason = "database away"
         self.retry_s = retry_s
 
-    def copy(self) -> "DatabaseUnavailableError":
-        return DatabaseUnavailableError(str(self), int(self.retry_s), self.failure)
+    def copy(self) -> Self:
+        return type(self)(str(self), int(self.retry_s), self.failure)
 
     def to_api_error(self) -> ApiError:
         """Return a copy, because this is already an `ApiError`."""
         return self.copy()
+
+
+class DatabaseUnavailableError(_OutageError):
+    """The metadata store is unreachable."""
+
+    reason = "database away"
+
+
+class MessagesUnavailableError(_OutageError):
+    """The message store is unreachable."""
+
+    reason = "messages away"
 
 
 def failure_reason(error: ApiError | StorageFullError) -> str:

@@ -4,9 +4,11 @@ import asyncio
 import secrets
 import sys
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, require_messages
 from hearth.store.filesystem import fsync_dir
@@ -14,9 +16,9 @@ from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import write_database_id
 
 if TYPE_CHECKING:
-    from hearth.store.cassandra.cluster import Cluster
-    from hearth.store.cassandra.following import Follower
+    from hearth.store.cassandra.log import CassandraLog
     from hearth.store.cassandra.transfer import KeyspaceCopyResult, ProgressCallback
+    from hearth.store.cassandra.url import KeyspaceLocation
 
 MESSAGES_DIR = "messages"
 
@@ -33,71 +35,34 @@ async def open_messages(
     map_size_bytes: int,
     reserve_bytes: int,
     alone: bool = True,
-    lease: int | None = None,
-    owns: Callable[[], bool] = lambda: True,
-) -> LmdbLog:
+    holder: int | None = None,
+    on_fenced: Callable[[], object] = lambda: None,
+) -> "LmdbLog | CassandraLog":
     """Open the message log in `data`. `address` is the `messages` setting, or None for local.
 
     `new` means that the server has no users yet, and `alone` that no other node shares its
     metadata.
 
-    In a cluster, `lease` is this node's lease epoch, and `owns` is a thread-safe check that the
-    lease is still valid. A node with an older epoch cannot open the log. After the lease expires,
-    new messages are rejected and late writes are not acknowledged.
+    In a cluster, `holder` is this process's lease holder ID, and the log starts without partitions.
+    Otherwise, it takes all of them, and fences every other writer.
 
     Raises `StorageOpenError`, or `StorageUnreachableError` if a known keyspace is unavailable.
     """
-    upstream = None
     if address is not None:
-        upstream = await asyncio.to_thread(
-            connect_keyspace,
-            data,
-            address,
-            map_size_bytes,
-            new=new,
-            alone=alone,
-            lease=lease,
-            owns=owns,
+        location, writer = await asyncio.to_thread(
+            _prepare_keyspace, data, address, holder, new=new, alone=alone
         )
-    elif (data / CASSANDRA_ID_FILE).exists():
+        from hearth.store.cassandra.log import CassandraLog
+
+        partitions = range(PARTITIONS) if holder is None else ()
+        return await CassandraLog.open(location, writer, partitions, on_fenced=on_fenced, wall=wall)
+    if (data / CASSANDRA_ID_FILE).exists():
         raise missing_keyspace_error(data)
-    elif not new:
+    if not new:
         require_messages(data)
-    try:
-        return LmdbLog(
-            data / MESSAGES_DIR,
-            wall=wall,
-            map_size_bytes=map_size_bytes,
-            reserve_bytes=reserve_bytes,
-            upstream=upstream,
-        )
-    except BaseException:
-        if upstream is not None:
-            await asyncio.to_thread(upstream.close)
-        raise
-
-
-def follow_messages(data: Path, address: str, map_size_bytes: int) -> "Follower":
-    """Keep the replica in `data` in sync while another node is the leader.
-
-    An empty data directory joins the keyspace. Call `close` before `open_messages`, and hold the
-    directory lock until then. Raises `StorageOpenError`.
-    """
-    require_driver()
-    from hearth.store.cassandra.following import Follower
-    from hearth.store.cassandra.url import parse_cassandra_url
-
-    def adopt(id: str) -> None:
-        stored_id = read_keyspace_id(data)
-        if not stored_id and not (data / MESSAGES_DIR).exists():
-            write_database_id(data / CASSANDRA_ID_FILE, id)
-        elif stored_id != id:
-            raise StorageOpenError(
-                f"The messages of {data} belong to another server. Start this node with an empty"
-                " data directory."
-            )
-
-    return Follower(data / MESSAGES_DIR, parse_cassandra_url(address), adopt, map_size_bytes)
+    return LmdbLog(
+        data / MESSAGES_DIR, wall=wall, map_size_bytes=map_size_bytes, reserve_bytes=reserve_bytes
+    )
 
 
 def missing_keyspace_error(data: Path) -> StorageOpenError:
@@ -108,41 +73,29 @@ def missing_keyspace_error(data: Path) -> StorageOpenError:
     )
 
 
-def connect_keyspace(
-    data: Path,
-    address: str,
-    map_size_bytes: int,
-    *,
-    new: bool,
-    alone: bool,
-    lease: int | None,
-    owns: Callable[[], bool] = lambda: True,
-) -> "Cluster":
-    """Become the keyspace's writer, and sync the local replica. See `open_messages`."""
+def _prepare_keyspace(
+    data: Path, address: str, holder: int | None, *, new: bool, alone: bool
+) -> tuple["KeyspaceLocation", int]:
+    """Return the keyspace, and this process's ID as its writer."""
     require_driver()
-    from hearth.store.cassandra.fencing import StartupHistory
-    from hearth.store.cassandra.keyspace import open_cluster
+    from hearth.store.cassandra.connection import CassandraConnection
+    from hearth.store.cassandra.fencing import StartupHistory, begin_epoch
+    from hearth.store.cassandra.keyspace import explain_open_errors, prepare_keyspace
     from hearth.store.cassandra.url import parse_cassandra_url
 
-    stored_id = read_keyspace_id(data)
-
-    def save_id(id: str) -> None:
-        if not stored_id:
-            write_database_id(data / CASSANDRA_ID_FILE, id)
-
+    location, stored_id = parse_cassandra_url(address), read_keyspace_id(data)
     try:
-        return open_cluster(
-            data / MESSAGES_DIR,
-            parse_cassandra_url(address),
-            stored_id,
-            new=new,
-            id=stored_id or secrets.token_hex(16),
-            save_id=save_id,
-            map_size_bytes=map_size_bytes,
-            starts=StartupHistory(data / STARTS_FILE) if alone and lease is None else None,
-            lease=lease,
-            owns=owns,
-        )
+        with explain_open_errors(location), closing(CassandraConnection(location)) as connection:
+            prepare_keyspace(
+                connection,
+                data / MESSAGES_DIR,
+                stored_id,
+                new=new,
+                may_join=holder is not None,
+                save_id=lambda id: write_database_id(data / CASSANDRA_ID_FILE, id),
+                starts=StartupHistory(data / STARTS_FILE) if alone and holder is None else None,
+            )
+            return location, -begin_epoch(connection) if holder is None else holder
     except StorageUnreachableError as error:
         if stored_id:
             raise

@@ -21,12 +21,11 @@ from hearth.core.messages.log import (
     JournalRow,
     LogEntry,
 )
-from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
+from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages.journal_cache import JournalCache
 from hearth.store.messages.reader import LogReader
 from hearth.store.messages.swap import remove_stage
 from hearth.store.messages.tables import LogTables, message_key
-from hearth.store.messages.upstream import Upstream
 from hearth.store.messages.writer import BatchOutcome, LogWriter, QueuedEntry
 
 _pack_key = message_key.pack
@@ -47,24 +46,21 @@ class LmdbLog(LogReader):
         map_size_bytes: int = 1 << 40,
         reserve_bytes: int = 256 << 20,
         sync: bool = True,
-        upstream: Upstream | None = None,
     ) -> None:
         """Open or create the log in the directory `path`.
 
-        Below `reserve_bytes` of free disk space, the log accepts only removals. With `upstream`,
-        it is a replica, and each transaction is stored upstream first. `sync=False` is for tests
-        only, because a power failure would lose acknowledged messages.
+        Below `reserve_bytes` of free disk space, the log accepts only removals. `sync=False` is
+        for tests only, because a power failure would lose acknowledged messages.
         """
         super().__init__(LogTables(path, map_size_bytes, sync=sync))
         remove_stage(path)  # A crash may have interrupted a compaction.
-        self._upstream = upstream
         self._subscribers = [] if committed is None else [committed]
         self._cache = JournalCache()
         self._last_pins: dict[int, int | None] = {}
         self._compaction: asyncio.Task[None] | None = None
         self._closed = False
         self._writer = LogWriter(
-            self._tables, self._on_commit, wall=wall, reserve_bytes=reserve_bytes, upstream=upstream
+            self._tables, self._on_commit, wall=wall, reserve_bytes=reserve_bytes
         )
 
     # Writes
@@ -139,8 +135,6 @@ class LmdbLog(LogReader):
     async def trim(self, before: int, *, partition: int = 0) -> int:
         deleted = await self._writer.trim(before)
         self._cache.clear()
-        if self._upstream is not None:
-            await self._writer.run(self._upstream.trim)
         return deleted
 
     async def purge(self, channel_id: int) -> int:
@@ -175,36 +169,23 @@ class LmdbLog(LogReader):
             self._compaction.cancel()
             await asyncio.wait([self._compaction])
         await self._writer.stop()
-        if self._upstream is not None:
-            await asyncio.to_thread(self._upstream.close)
         await super().close()
 
-    # Health
+    # `LogHealth`
 
     def queue_length(self) -> int:
-        """Return the number of messages with uncommitted changes."""
         return len(self._pending)
 
     def rejection_reason(self) -> str | None:
-        """Return the local reason why new messages are being rejected, if any."""
         error = self._writer.blocking_error or self._writer.last_full_error
-        if error is not None and not isinstance(error, StorageUnavailableError):
+        if error is not None:
             return error.reason
         if not self._closed and not self._writer.is_alive():
             return "log stopped"
         return None
 
     def problem(self) -> str | None:
-        """Return an upstream problem that needs the operator's attention, if any."""
-        return None if self._upstream is None else self._upstream.problem()
+        return None
 
     def is_upstream_unavailable(self) -> bool:
-        """Return whether the upstream store is unresponsive or failing writes."""
-        if self._upstream is not None and self._upstream.is_silent:
-            return True
-        return isinstance(self._writer.blocking_error, StorageUnavailableError)
-
-    def confirmed(self) -> tuple[int, int]:
-        """Return the number and time of the last transaction stored upstream. Replicas only."""
-        assert self._upstream is not None
-        return self._upstream.confirmed
+        return False

@@ -99,6 +99,9 @@ class LogReader:
         with tables.env.begin() as txn:
             return tables.heads.get(txn, channel_id)
 
+    def channel_version(self, channel_id: int) -> int:
+        return 0
+
     async def page(
         self,
         channel_id: int,

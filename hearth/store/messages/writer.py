@@ -7,7 +7,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from itertools import chain
 from queue import Empty, SimpleQueue
@@ -25,12 +25,11 @@ from hearth.core.messages.log import (
     LogEntry,
 )
 from hearth.core.messages.record import add_checksum
-from hearth.core.ports.errors import StorageFullError, StorageUnavailableError
+from hearth.core.ports.errors import StorageFullError
 from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_error
 from hearth.store.messages import journal
 from hearth.store.messages.recorder import RecordingTransaction
 from hearth.store.messages.tables import MAX_UINT64, LogTables, message_key
-from hearth.store.messages.upstream import Begin, Upstream
 
 logger = logging.getLogger(__name__)
 
@@ -39,6 +38,9 @@ BatchOutcome = list[tuple[LogEntry, Exception | None]]
 
 QueuedEntry = tuple[bytes, LogEntry]
 """A queued entry with its key."""
+
+Begin = Callable[[], "AbstractContextManager[lmdb.Transaction[bytes]]"]
+"""Begins a write transaction that is committed at the end of its block."""
 
 MAX_BATCH_SIZE = 1_024
 """Maximum entries per transaction, so that the next one does not wait long."""
@@ -62,9 +64,6 @@ delay after a single entry, or after a batch that ends with a low-priority one.
 
 _LINGER_S = 0.025
 """How long a low-priority transaction stays open, waiting for a normal entry."""
-
-_MAX_UPSTREAM_BYTES = 1 << 20
-"""With an upstream store, larger transactions are split."""
 
 _PRUNE_AFTER = 64
 """Prune expired nonces after this many new ones."""
@@ -98,9 +97,7 @@ class LogWriter:
         *,
         wall: Callable[[], float],
         reserve_bytes: int,
-        upstream: Upstream | None = None,
     ) -> None:
-        self._upstream = upstream
         self.use_tables(tables)
         self.changed = deque[tuple[bytes, bytes]]()
         """Table and key of the rows that were committed while changes are tracked."""
@@ -120,7 +117,7 @@ class LogWriter:
         self._unpruned = 0
         """Nonces that were added since expired ones were deleted."""
         self.blocking_error: StorageFullError | None = None
-        """Set while free disk space is below the reserve, or the upstream store is failing."""
+        """Set while free disk space is below the reserve."""
         self.last_full_error: StorageFullError | None = None
         """Set after a write ran out of space, until a new message succeeds."""
         self._run_housekeeping()
@@ -188,9 +185,6 @@ class LogWriter:
         """Write to these tables from now on."""
         self.tables = tables
         self._begin_plain: Begin = partial(tables.env.begin, write=True)
-        if self._upstream is not None:
-            self._upstream.join(tables)
-            self._begin_plain = self._upstream.begin
         self._begin: Begin = self._begin_plain
 
     @contextmanager
@@ -250,9 +244,8 @@ class LogWriter:
             self._run_housekeeping()
 
     def _can_linger(self, batch: list[QueuedEntry]) -> bool:
-        """Return whether a batch may stay open. An upstream store needs its size in advance."""
-        is_free = self._job is None and self._upstream is None
-        return is_free and all(entry.low_priority for _, entry in batch)
+        """Return whether a batch may stay open."""
+        return self._job is None and all(entry.low_priority for _, entry in batch)
 
     def _linger(self, batch: list[QueuedEntry]) -> Iterator[QueuedEntry]:
         """Yield more entries and add them to `batch`, up to the first one of normal priority.
@@ -278,18 +271,8 @@ class LogWriter:
 
         If that fails as a whole, write one entry at a time.
         """
-        if (
-            self._upstream is not None
-            and len(batch) > 1
-            and _batch_bytes(batch) > _MAX_UPSTREAM_BYTES
-        ):
-            half = len(batch) // 2
-            return [*self._commit(batch[:half]), *self._commit(batch[half:])]
         try:
             outcome = self._transact(chain(batch.copy(), late_entries))
-        except StorageUnavailableError as error:
-            self.blocking_error = error
-            return [(entry, error) for _, entry in batch]
         except Exception as error:
             # The writer must survive any error.
             if len(batch) == 1:
@@ -425,13 +408,9 @@ class LogWriter:
             self._next_disk_check = now + _DISK_CHECK_INTERVAL_S
             path, reserve = self.tables.path, self._reserve_bytes
             low = disk_full_error(path, reserve) if free_bytes(path) < reserve else None
-            was_low = self.blocking_error is not None and not isinstance(
-                self.blocking_error, StorageUnavailableError
-            )
+            was_low = self.blocking_error is not None
             if (low is not None) is not was_low:
                 logger.warning("disk reserve %s", "free again" if low is None else "reached")
-            if low is None and self._upstream is not None:
-                low = self._upstream.fault()
             self.blocking_error = low
         if now >= self._next_reader_check:
             self._next_reader_check = now + _READER_CHECK_INTERVAL_S
@@ -439,11 +418,6 @@ class LogWriter:
                 self.tables.env.reader_check()
             except lmdb.Error:
                 logger.exception("reader check failed")
-
-
-def _batch_bytes(batch: list[QueuedEntry]) -> int:
-    """Return the number of bytes in the records of a batch."""
-    return sum(len(entry.value) for _, entry in batch if entry.value is not None)
 
 
 def _resolve(future: asyncio.Future[int], result: int) -> None:

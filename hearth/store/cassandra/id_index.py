@@ -1,0 +1,183 @@
+"""The sorted message IDs of each channel, in the blocks of the `message_ids` table."""
+
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Iterator, Set
+
+from msgspec import Struct
+
+from hearth.core.ids import MAX_ID
+from hearth.store.cassandra.cache import ByteCache
+from hearth.store.cassandra.heads import Head
+from hearth.store.cassandra.queries import Queries
+from hearth.store.cassandra.tables import MAX_BLOCK_IDS, decode_ids, encode_ids
+
+TAIL_BLOCKS = 4
+"""Blocks in a first read. They cover a page, unless most of their messages were deleted."""
+
+MAX_READ_BLOCKS = 128
+
+_BLOCK_BYTES = 130
+
+_DOWN = "SELECT start, ids FROM {}.message_ids WHERE channel_id = ? AND start <= ? LIMIT ?"
+_UP = (
+    "SELECT start, ids FROM {}.message_ids WHERE channel_id = ? AND start > ? AND start <= ?"
+    " ORDER BY start ASC LIMIT ?"
+)
+
+Block = tuple[int, bytes]
+"""The start of a block, and its encoded IDs."""
+
+
+class Run(Struct, frozen=True, gc=False):
+    """Adjacent blocks, newest first. The channel's older IDs are below `floor`."""
+
+    blocks: list[Block]
+    floor: int
+
+
+class IdIndex:
+    """Reads the index. A channel's *tail*, its newest blocks, is updated by each commit."""
+
+    def __init__(self, queries: Queries, cache: ByteCache) -> None:
+        self._queries = queries
+        self._cache = cache
+
+    async def below(self, head: Head, top: int, limit: int) -> list[int]:
+        """Return the `limit` greatest IDs up to `top`, descending."""
+        found: list[int] = []
+        top, blocks = min(top, _ceiling(head)), TAIL_BLOCKS
+        while top >= 0 and len(found) < limit:
+            run = await self._run(head, top, blocks)
+            for _, ids in run.blocks:
+                if len(found) < limit:
+                    found += [id for id in reversed(decode_ids(ids)) if id <= top]
+            # No block is empty, so a second read always completes a page.
+            top, blocks = run.floor - 1, min(limit - len(found), MAX_READ_BLOCKS)
+        return found[:limit]
+
+    async def above(self, head: Head, after: int, limit: int) -> list[int]:
+        """Return the `limit` smallest IDs above `after`, ascending."""
+        top = _ceiling(head)
+        if after >= top:
+            return []
+        found: list[int] = []
+        start = max(after, 0)
+        blocks, has_more = (await self._run(head, start, 1)).blocks[::-1], True
+        while True:
+            for start, ids in blocks:  # noqa: B007 - the next read continues there
+                if len(found) < limit:
+                    found += [id for id in decode_ids(ids) if after < id <= top]
+            after = found[-1] if found else after
+            if len(found) >= limit or after == top or not has_more:
+                return found[:limit]
+            count = min(limit - len(found), MAX_READ_BLOCKS)
+            blocks = await self._read(head, _UP, start, top, count)
+            has_more = len(blocks) == count
+
+    async def edit(self, head: Head, added: Set[int], deleted: Set[int]) -> "IndexEdit":
+        """Load the blocks that these changes touch, and the newest ID that survives them."""
+        blocks: dict[int, bytes] = {}
+        floor = _ceiling(head) + 1
+        while floor:
+            run = await self._run(head, floor - 1, TAIL_BLOCKS)
+            blocks.update(run.blocks)
+            floor = run.floor
+            if not deleted or any(not deleted >= {*decode_ids(ids)} for _, ids in run.blocks):
+                break
+        tail_floor = floor
+        for id in sorted(added | deleted, reverse=True):
+            if id < floor:
+                run = await self._run(head, id, TAIL_BLOCKS)
+                blocks.update(run.blocks)
+                floor = run.floor
+        return IndexEdit(blocks, tail_floor)
+
+    def set_tail(self, head: Head, tail: Run) -> None:
+        """Cache a channel's newest blocks."""
+        self._cache.put(("tail", head.cache_id), tail, _size_bytes(tail.blocks))
+
+    async def _run(self, head: Head, top: int, count: int) -> Run:
+        """Return blocks that include the one for the ID `top`."""
+        tail: Run | None = self._cache.get(("tail", head.cache_id))
+        if tail is not None and top >= tail.floor:
+            return tail
+        version = head.version
+        blocks = await self._read(head, _DOWN, top, count)
+        run = Run(blocks, blocks[-1][0] if len(blocks) == count else 0)
+        if version and version == head.version and top == head.last_id:
+            self.set_tail(head, run)
+        return run
+
+    async def _read(self, head: Head, cql: str, *values: int) -> list[Block]:
+        version = head.version
+        blocks: list[Block] | None = self._cache.get((cql, version, values))
+        if blocks is None:
+            rows = await self._queries.select(cql, head.channel_id, *values, version=version)
+            blocks = [(row[0], row[1]) for row in rows]
+            if version:
+                self._cache.put((cql, version, values), blocks, _size_bytes(blocks))
+        return blocks
+
+
+class IndexEdit:
+    """Changes to the blocks that `IdIndex.edit` loaded."""
+
+    def __init__(self, blocks: dict[int, bytes], tail_floor: int) -> None:
+        self._blocks = blocks
+        self._starts = sorted({0, *blocks})
+        self._tail_floor = tail_floor
+        self._decoded: dict[int, list[int]] = {}
+        self.growth = 0
+
+    def __contains__(self, id: int) -> bool:
+        ids = self._block_of(id)
+        return bisect_left(ids, id) != bisect_right(ids, id)
+
+    def add(self, id: int) -> None:
+        """Add an ID that isn't there."""
+        insort(self._block_of(id), id)
+        self.growth += 1
+
+    def discard(self, id: int) -> None:
+        """Remove an ID if it is there."""
+        if id in self:
+            self._block_of(id).remove(id)
+            self.growth -= 1
+
+    def finish(self) -> tuple[list[Block], Run]:
+        """Return the changed blocks, of which empty ones must be deleted, and the new tail."""
+        changed = [block for block in self._split() if block[1] != self._blocks.get(block[0], b"")]
+        blocks = sorted((self._blocks | dict(changed)).items(), reverse=True)
+        tail = [(start, ids) for start, ids in blocks if ids and start >= self._tail_floor]
+        is_whole = not self._tail_floor and len(tail) <= TAIL_BLOCKS
+        del tail[TAIL_BLOCKS:]
+        return changed, Run(tail, 0 if is_whole else tail[-1][0])
+
+    def _split(self) -> Iterator[Block]:
+        for start, ids in self._decoded.items():
+            encoded = encode_ids(ids)
+            if len(ids) <= MAX_BLOCK_IDS:
+                yield start, encoded
+                continue
+            # Appending fills blocks. Any other insertion leaves room for more of its kind.
+            is_append = encoded.startswith(self._blocks.get(start, b""))
+            size = MAX_BLOCK_IDS if is_append else MAX_BLOCK_IDS // 2 + 1
+            for i in range(0, len(ids), size):
+                yield ids[i] if i else start, encode_ids(ids[i : i + size])
+
+    def _block_of(self, id: int) -> list[int]:
+        start = self._starts[bisect_right(self._starts, id) - 1]
+        if start not in self._decoded:
+            self._decoded[start] = [*decode_ids(self._blocks.get(start, b""))]
+        return self._decoded[start]
+
+
+def _ceiling(head: Head) -> int:
+    """Return the greatest ID to read. Above a current head, a batch may be half applied."""
+    if not head.version:
+        return MAX_ID
+    return -1 if head.last_id is None else head.last_id
+
+
+def _size_bytes(blocks: list[Block]) -> int:
+    return sum(_BLOCK_BYTES + len(ids) for _, ids in blocks)

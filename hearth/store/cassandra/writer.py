@@ -1,0 +1,266 @@
+"""The task that writes a Cassandra log, with group commit across all of its partitions."""
+
+import asyncio
+import logging
+import time
+from collections import defaultdict, deque
+from collections.abc import Awaitable, Callable, Sequence
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.ids import MAX_ID
+from hearth.core.messages.log import (
+    CommitCallback,
+    EntryKind,
+    EntryNotFoundError,
+    JournalRow,
+    LogEntry,
+)
+from hearth.store.cassandra.channel_edit import ChannelEdit
+from hearth.store.cassandra.session import unavailable_error
+from hearth.store.cassandra.state import LogState
+from hearth.store.cassandra.tables import SEGMENT_BITS, Mutation, StoredBatch, Write, encode_value
+from hearth.store.messages.writer import MAX_BATCH_SIZE, BatchOutcome
+
+logger = logging.getLogger(__name__)
+
+MAX_BATCH_BYTES = 1 << 20
+
+MAX_RECORD_BYTES = 8 << 20
+"""Cassandra refuses a write of more than 16 MiB by default."""
+
+PURGE_BATCH_SIZE = 500
+
+PROBE_INTERVAL_S = 1.0
+"""How often the writer checks its fence without a batch, or tries again after a failure."""
+
+CHECKPOINT_INTERVAL_S = 5.0
+
+
+class _Job(Struct):
+    """Work between two batches."""
+
+    run: Callable[[], Awaitable[int]]
+    future: asyncio.Future[int]
+
+
+class CassandraWriter:
+    """Has one batch in flight. Entries that arrive meanwhile form the next one."""
+
+    def __init__(
+        self, state: LogState, on_commit: CommitCallback, wall: Callable[[], float]
+    ) -> None:
+        self._state = state
+        self._wal = state.wal
+        self._on_commit = on_commit
+        self._wall = wall
+        self._queue = deque[LogEntry | _Job]()
+        self._wake = asyncio.Event()
+        self._is_stopping = self._is_probe_due = False
+        self._loop = asyncio.get_running_loop()
+        self._timer = self._loop.call_later(PROBE_INTERVAL_S, self._request_probe)
+        self._next_checkpoint = time.monotonic() + CHECKPOINT_INTERVAL_S
+        self.task = asyncio.create_task(self._write_loop(), name="log-writer")
+
+    def put(self, item: LogEntry | _Job) -> None:
+        """Queue an entry."""
+        self._queue.append(item)
+        self._wake.set()
+
+    async def run(self, work: Callable[[], Awaitable[int]]) -> int:
+        """Run `work` after everything that is queued now, even if the caller is canceled."""
+        if self._is_stopping or self.task.done():
+            raise unavailable_error("The connection is closed.")
+        job = _Job(work, self._loop.create_future())
+        self.put(job)
+        return await job.future
+
+    async def stop(self) -> None:
+        """Write what is queued, then end the task."""
+        self._is_stopping = True
+        self._wake.set()
+        await self.task
+
+    def _request_probe(self) -> None:
+        self._is_probe_due = True
+        self._wake.set()
+
+    async def _write_loop(self) -> None:
+        try:
+            while self._queue or not self._is_stopping:
+                if self._is_probe_due and not self._is_stopping:
+                    await self._probe()
+                elif not self._queue:
+                    self._wake.clear()
+                    await self._wake.wait()
+                elif isinstance(job := self._queue[0], _Job):
+                    self._queue.popleft()
+                    await self._run_job(job)
+                else:
+                    await self._run_batch(self._take_batch())
+            await self._wal.recover(checkpoint=True)
+        finally:
+            self._timer.cancel()
+
+    async def _probe(self) -> None:
+        self._state.expire()
+        now = time.monotonic()
+        if checkpoint := now >= self._next_checkpoint:
+            self._next_checkpoint = now + CHECKPOINT_INTERVAL_S
+        await self._wal.recover(checkpoint=checkpoint)
+        self._is_probe_due = False
+        self._timer = self._loop.call_later(PROBE_INTERVAL_S, self._request_probe)
+
+    def _take_batch(self) -> list[LogEntry]:
+        queue, size = self._queue, 0
+        batch: list[LogEntry] = []
+        while queue and len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
+            if isinstance(entry := queue[0], _Job):
+                break
+            queue.popleft()
+            batch.append(entry)
+            size += len(entry.value or b"")
+        return batch
+
+    async def _run_job(self, job: _Job) -> None:
+        try:
+            self._wal.require_writable()
+            result = await job.run()
+        except Exception as error:  # noqa: BLE001 - the caller gets it
+            if not job.future.done():
+                job.future.set_exception(error)
+        else:
+            if not job.future.done():
+                job.future.set_result(result)
+
+    async def _run_batch(self, entries: list[LogEntry]) -> None:
+        outcome: BatchOutcome
+        try:
+            self._wal.require_writable()
+            outcome = await self._commit(entries)
+        except Exception as error:  # noqa: BLE001 - the subscribers get it
+            outcome = [(entry, error) for entry in entries]
+        try:
+            self._on_commit(outcome)
+        except Exception:
+            logger.exception("log subscriber failed")
+
+    async def _commit(self, entries: Sequence[LogEntry], *, journal: bool = True) -> BatchOutcome:
+        """Commit entries, and update the caches without yielding afterward."""
+        errors = [self._validate(entry) for entry in entries]
+        valid = [entry for entry, error in zip(entries, errors, strict=True) if error is None]
+        edits = await self._load(valid)
+        wall_ms = int(self._wall() * 1000)
+        outcome: BatchOutcome = []
+        applied = defaultdict[int, list[LogEntry]](list)
+        for entry, invalid in zip(entries, errors, strict=True):
+            edit = invalid or edits[entry.aggregate_id, entry.channel_id]
+            error = edit if isinstance(edit, Exception) else edit.apply(entry, wall_ms)
+            outcome.append((entry, error))
+            if error is None:
+                applied[partition_of(entry.aggregate_id)].append(entry)
+        if not applied:
+            return outcome
+
+        by_partition = defaultdict[int, list[ChannelEdit]](list)
+        for (aggregate_id, _), edit in edits.items():
+            if isinstance(edit, ChannelEdit):
+                by_partition[partition_of(aggregate_id)].append(edit)
+        rows = {each: self._next_row(each, applied[each]) for each in applied if journal}
+        await self._wal.commit(
+            {each: self._build_batch(each, by_partition[each], rows.get(each)) for each in applied}
+        )
+        for partition in applied:
+            for edit in by_partition[partition]:
+                edit.publish()
+        for partition, row in rows.items():
+            self._state.journals.remember(partition, row)
+            applied[partition][-1].row = row.n
+        return outcome
+
+    def _validate(self, entry: LogEntry) -> Exception | None:
+        """Reject what Cassandra would, because a committed batch must be applied."""
+        if partition_of(entry.aggregate_id) not in self._wal.partitions:
+            return unavailable_error("Another node has taken over the channel.")
+        numbers = entry.aggregate_id, entry.channel_id, entry.id, entry.user_id, abs(entry.at_ms)
+        if min(numbers) < 0 or max(numbers) > MAX_ID:
+            return EntryNotFoundError()
+        if len(entry.value or b"") > MAX_RECORD_BYTES:
+            return ValueError("the record is too large for Cassandra")
+        return None
+
+    async def _load(
+        self, entries: Sequence[LogEntry]
+    ) -> dict[tuple[int, int], ChannelEdit | Exception]:
+        """Return an edit by aggregate and channel. An unreadable channel fails alone."""
+        groups = defaultdict[tuple[int, int], list[LogEntry]](list)
+        for entry in entries:
+            groups[entry.aggregate_id, entry.channel_id].append(entry)
+
+        async def load(group: list[LogEntry]) -> ChannelEdit | Exception:
+            try:
+                return await self._wal.retry(lambda: ChannelEdit.load(self._state, group))
+            except Exception as error:  # noqa: BLE001 - the subscribers get it
+                return error
+
+        if len(groups) == 1:
+            return {key: await load(group) for key, group in groups.items()}
+        return dict(zip(groups, await asyncio.gather(*map(load, groups.values())), strict=True))
+
+    def _next_row(self, partition: int, entries: Sequence[LogEntry]) -> JournalRow:
+        changes = tuple((int(entry.kind), entry.channel_id, entry.id) for entry in entries)
+        return JournalRow(self._wal.partitions[partition].checkpoint.last_row + 1, changes)
+
+    def _build_batch(
+        self, partition: int, edits: Sequence[ChannelEdit], row: JournalRow | None
+    ) -> StoredBatch:
+        mutations = [mutation for edit in edits for mutation in edit.finish()]
+        before, timestamp = self._wal.partitions[partition].checkpoint, self._wal.next_timestamp()
+        count = before.count + sum(edit.index.growth for edit in edits)
+        after = replace(before, count=count, timestamp=timestamp)
+        if row is not None:
+            values = encode_value(row.entries), partition, row.n >> SEGMENT_BITS, row.n
+            mutations.append((Write.JOURNAL, timestamp, values))
+            created = (id for kind, _, id in row.entries if kind == EntryKind.CREATE)
+            after = replace(after, last_row=row.n, max_id=max([before.max_id, *created]))
+        return StoredBatch(after, mutations)
+
+    # Work for `run`
+
+    async def purge_some(self, channel_id: int) -> int:
+        """Delete a channel's newest messages without a journal row. Return how many there were."""
+        heads = self._state.heads
+        await heads.load([channel_id])
+        head = heads.get(channel_id)
+        aggregate_id = head.aggregate_id
+        if head.last_id is None or partition_of(aggregate_id) not in self._wal.partitions:
+            return 0
+        head = await heads.for_writing(aggregate_id, channel_id)
+        entries = [
+            LogEntry(EntryKind.DELETE, channel_id, id, aggregate_id=aggregate_id)
+            for id in await self._state.index.below(head, MAX_ID, PURGE_BATCH_SIZE)
+        ]
+        for _, error in await self._commit(entries, journal=False):
+            if error is not None:
+                raise error
+        if head.last_id is None:
+            heads.current.pop(channel_id, None)  # Another leader may reuse the ID.
+        return len(entries)
+
+    async def trim(self, partition: int, before: int) -> int:
+        """Delete the journal rows below `before`, but never the last. Return the count."""
+        if partition not in self._wal.partitions:
+            return 0
+        old = self._wal.partitions[partition].checkpoint
+        end = min(before, old.last_row)
+        if end <= old.trimmed + 1:
+            return 0
+        new = replace(old, trimmed=end - 1, timestamp=self._wal.next_timestamp())
+        mutations: list[Mutation] = [
+            (Write.TRIM_JOURNAL, new.timestamp, (partition, segment, end))
+            for segment in range(old.trimmed >> SEGMENT_BITS, (new.trimmed >> SEGMENT_BITS) + 1)
+        ]
+        await self._wal.commit({partition: StoredBatch(new, mutations)})
+        return new.trimmed - old.trimmed
