@@ -6,13 +6,13 @@ from collections.abc import Callable
 from functools import partial
 from typing import Literal
 
+from hearth.core.messages.log import LogHealth
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.voice.gateway import VoiceGateway
 from hearth.runtime.runtime import Runtime
 from hearth.server.workers.supervisor import Worker
-from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata import SqlMetadataStore
 from hearth.util.loop_lag import LoopLagMonitor
 from hearth.util.metrics import ErrorCounter, Metrics, resident_bytes
@@ -57,7 +57,7 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
     """Register the storage metrics, which only the leader has."""
     log = runtime.log
     metadata = runtime.metadata
-    assert isinstance(log, LmdbLog)
+    assert isinstance(log, LogHealth)
     assert isinstance(metadata, SqlMetadataStore)
     gauge = partial(_register, metrics, "gauge")
     gauge("hearth_log_queue", "Message changes waiting to be written to disk.",

@@ -1,13 +1,16 @@
-"""Channel heads: the only stored message data that a cluster worker caches.
+"""Channel heads: the only stored message data that a worker keeps without a local log.
 
-The leader sends them with each snapshot and change, so workers need no replica of the message log.
+The leader sends them with each snapshot and change.
 """
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 
+import msgspec
 from msgspec import Struct
 
 from hearth.core.messages.log import MessageLog
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.workers.log_reads import UNAVAILABLE
 
 
 class ChannelHead(Struct, array_like=True, gc=False):
@@ -17,45 +20,66 @@ class ChannelHead(Struct, array_like=True, gc=False):
     last_id: int | None
     pins: list[tuple[int, int]] | None
     """The time and the message of each pin, newest first. None means that they are unchanged."""
+    version: int = 0
+    """See `MessageLog.channel_version`."""
+
+
+_EMPTY = ChannelHead(0, None, None)
 
 
 def channel_head(log: MessageLog, channel_id: int, *, with_pins: bool = True) -> ChannelHead:
     """Return the head of a channel in the leader's log."""
     pins = log.pins_nowait(channel_id) if with_pins else None
-    return ChannelHead(channel_id, log.last_id(channel_id), pins)
+    return ChannelHead(channel_id, log.last_id(channel_id), pins, log.channel_version(channel_id))
+
+
+async def handle_heads(log: MessageLog, frame: bytes) -> bytes:
+    """Respond to a `HEADS` request, which may name channels of any leader."""
+    channel_ids = msgspec.msgpack.decode(frame, type=list[int])
+    try:
+        await log.load_heads(channel_ids)
+    except StorageUnavailableError:
+        return UNAVAILABLE
+    return msgspec.msgpack.encode([channel_head(log, channel_id) for channel_id in channel_ids])
 
 
 class ChannelHeadCache:
-    """The methods of `MessageLog` that READY and events use, for the aggregates that are
-    followed.
-    """
+    """The methods of `MessageLog` that READY and events use."""
 
     def __init__(self) -> None:
-        self._last_ids: dict[int, int | None] = {}
-        self._pins: dict[int, list[tuple[int, int]]] = {}
+        self._heads: dict[int, ChannelHead] = {}
+        self._recent: set[int] = set()
+        """Channels that were updated since `prune`. Their snapshot may still be on its way."""
 
     def update_heads(self, heads: Iterable[ChannelHead]) -> None:
         """Store the heads sent by the leader."""
         for head in heads:
-            self._last_ids[head.channel_id] = head.last_id
-            if head.pins:
-                self._pins[head.channel_id] = head.pins
-            elif head.pins is not None:
-                self._pins.pop(head.channel_id, None)
+            pins = self._heads.get(head.channel_id, _EMPTY).pins if head.pins is None else head.pins
+            self._heads[head.channel_id] = msgspec.structs.replace(head, pins=pins or None)
+            self._recent.add(head.channel_id)
+
+    def prune(self, replicated: Container[int]) -> None:
+        """Drop the heads of channels that no replica has."""
+        recent, self._recent = self._recent, set()
+        self._heads = {i: head for i, head in self._heads.items() if i in replicated or i in recent}
 
     def last_id(self, channel_id: int) -> int | None:
         """Return the ID of the newest message of a channel."""
-        return self._last_ids.get(channel_id)
+        return self._heads.get(channel_id, _EMPTY).last_id
+
+    def channel_version(self, channel_id: int) -> int:
+        """Return the cache key of a channel's content, or 0."""
+        return self._heads.get(channel_id, _EMPTY).version
 
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:
         """Return the time and the message of each pin, newest first."""
-        return [*self._pins.get(channel_id, ())]
+        return [*(self._heads.get(channel_id, _EMPTY).pins or ())]
 
     def is_pinned(self, channel_id: int, id: int) -> bool:
         """Return whether a message is pinned."""
-        return any(pinned_id == id for _, pinned_id in self._pins.get(channel_id, ()))
+        return any(pinned == id for _, pinned in self._heads.get(channel_id, _EMPTY).pins or ())
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         """Return the time of a channel's newest pin."""
-        pins = self._pins.get(channel_id)
+        pins = self._heads.get(channel_id, _EMPTY).pins
         return pins[0][0] if pins else None

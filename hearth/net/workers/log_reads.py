@@ -5,7 +5,12 @@ from collections.abc import Callable, Sequence
 import msgspec
 from msgspec import Struct
 
+from hearth.actions.messages.render import decode_messages
 from hearth.core.messages.log import MessageLog
+from hearth.core.ports.errors import StorageUnavailableError
+
+UNAVAILABLE = b""
+"""The response while the message store is unreachable."""
 
 
 class _Read(Struct, array_like=True, gc=False):
@@ -54,15 +59,48 @@ class CountRead(_Read, tag=4):
     most: int
 
 
-LogRead = PageRead | FetchRead | ExtrasRead | MarksRead | CountRead
+class NewestRead(_Read, tag=5):
+    """A request for a `NewestPage`."""
+
+    channel_id: int
+    limit: int
+
+
+class JournalRead(_Read, tag=6):
+    """A call of `MessageLog.journal`."""
+
+    partition: int
+    after: int
+    limit: int
+
+
+class NewestPage(Struct, array_like=True):
+    """A channel's newest records, which are the same for every reader."""
+
+    version: int
+    """The channel's version, or 0 if it changed during the read."""
+    limit: int
+    records: list[bytes]
+    unmarked: frozenset[int]
+    """The messages without marks or a pin."""
+
+
+LogRead = PageRead | FetchRead | ExtrasRead | MarksRead | CountRead | NewestRead | JournalRead
 
 _decode: Callable[[bytes], LogRead] = msgspec.msgpack.Decoder(LogRead).decode
 
 
 async def handle_log_read(log: MessageLog, frame: bytes) -> bytes:
     """Execute an encoded `LogRead` and return the encoded result."""
+    try:
+        return msgspec.msgpack.encode(await _execute(log, _decode(frame)))
+    except StorageUnavailableError:
+        return UNAVAILABLE
+
+
+async def _execute(log: MessageLog, read: LogRead) -> object:
     result: object
-    match read := _decode(frame):
+    match read:
         case PageRead():
             result = await log.page(
                 read.channel_id, read.limit, before=read.before, after=read.after
@@ -77,4 +115,17 @@ async def handle_log_read(log: MessageLog, frame: bytes) -> bytes:
             )
         case CountRead():
             result = await log.count_after(read.channel_id, read.after, read.most)
-    return msgspec.msgpack.encode(result)
+        case NewestRead():
+            result = await _read_newest(log, read.channel_id, read.limit)
+        case JournalRead():
+            result = await log.journal(read.after, read.limit, partition=read.partition)
+    return result
+
+
+async def _read_newest(log: MessageLog, channel_id: int, limit: int) -> NewestPage:
+    version = log.channel_version(channel_id)
+    records = await log.page(channel_id, limit)
+    ids = [message.id for message in decode_messages(records)]
+    unmarked = frozenset(ids).difference(await log.load_marks(channel_id, ids, 0))
+    is_unchanged = log.channel_version(channel_id) == version
+    return NewestPage(version if is_unchanged else 0, limit, records, unmarked)

@@ -4,13 +4,13 @@ import asyncio
 from contextlib import suppress
 
 from hearth.actions.operator.alerts import MAX_ALERT_LENGTH, clear_alert, raise_alert
+from hearth.core.messages.log import LogHealth
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.notifications.push.providers import PROVIDER_DOMAINS
 from hearth.core.operator.models import AlertText
 from hearth.core.service_health import AlertReporter
 from hearth.runtime.runtime import Runtime
 from hearth.store.health import StoreHealth
-from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata import SqlMetadataStore
 
 BUCKET_KEYS = [f"bucket-{each}" for each in ("read", "write", "list", "delete")]
@@ -64,7 +64,7 @@ def check_services(runtime: Runtime, counters: StoreHealth, *, has_bucket: bool)
         ("database", runtime.metadata.problem(), "hearth doctor"),
         (
             "cassandra",
-            log.problem() if isinstance(log, LmdbLog) else None,
+            log.problem() if isinstance(log, LogHealth) else None,
             "hearth doctor messages",
         ),
         ("valkey", counters.problem(), "hearth doctor counters"),

@@ -30,7 +30,7 @@ next_version = count(secrets.randbits(62) + 1).__next__
 
 
 class Head(Struct, gc=False):
-    """The committed state of a channel. Its versions are 0 in a copy, which commits don't update."""
+    """The committed state of a channel. In a copy, which misses commits, the versions are 0."""
 
     channel_id: int
     aggregate_id: int = 0

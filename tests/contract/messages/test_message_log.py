@@ -5,8 +5,9 @@ import contextlib
 import struct
 import tempfile
 from collections.abc import AsyncIterator, Callable
+from itertools import product
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 import lmdb
 import pytest
@@ -23,10 +24,8 @@ from hearth.core.messages.log import (
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import decode_record, encode_record
 from hearth.core.ports.errors import StorageFullError
-from hearth.store.cassandra.schema import LOCAL_TABLES
 from hearth.store.messages import journal_cache, reader, writer
 from hearth.store.messages.log import LmdbLog
-from hearth.store.messages.tables import LogTables
 from tests.support.memory_log import MemoryLog
 from tests.support.services import cassandra
 
@@ -36,11 +35,8 @@ TEN_MINUTES_S = 600
 class Rig:
     """A log with its reported results and a stopped clock."""
 
-    def __init__(self, path: Path | None, cluster: str | None = None) -> None:
-        """`cluster` is the address of an empty keyspace. The log in `path` is then a copy."""
+    def __init__(self, path: Path | None) -> None:
         self.path = path
-        self.cluster = cluster
-        self.known = ""
         self.now_s = 1_764_000_000.0
         self.batches: list[list[tuple[LogEntry, Exception | None]]] = []
         self.watch: Callable[[LogEntry], object] = lambda entry: None
@@ -51,30 +47,22 @@ class Rig:
             self.log = MemoryLog(self.committed, wall=lambda: self.now_s)
         else:
             options = {"map_size_bytes": 1 << 30, "reserve_bytes": 0} | options
-            if self.cluster is not None:
-                options["upstream"] = self.upstream(self.path)
             self.log = LmdbLog(self.path, self.committed, wall=lambda: self.now_s, **options)
         return self.log
 
-    def upstream(self, path: Path) -> Any:
-        """Connect with the cluster, which brings the copy in `path` up to date."""
-        from hearth.store.cassandra.keyspace import open_cluster
-        from hearth.store.cassandra.url import parse_cassandra_url
-
-        new, self.known = not self.known, "rig"
-        place, known = parse_cassandra_url(self.cluster or ""), "" if new else "rig"
-        return open_cluster(
-            path, place, known, new=new, id="rig", save_id=lambda id: None, map_size_bytes=1 << 30
-        )
-
-    async def finish(self) -> None:
-        """Close the log. A new copy must then have all that the old one has."""
-        await self.log.close()
-        if self.cluster is not None and self.path is not None:
-            copy = self.path.with_name("copy")
-            self.upstream(copy).close()
-            LogTables(copy, 1 << 30).env.close()  # This completes the table of newest messages.
-            assert contents(copy) == contents(self.path)
+    @classmethod
+    async def start(cls, store: str, folder: Path) -> Self:
+        """Return a rig for `memory`, `lmdb` or `cassandra`, with small IDs and nonces preloaded."""
+        rig = cls(folder / "log" if store == "lmdb" else None)
+        if store == "cassandra":
+            cassandra.reset_keyspace()
+            rig.log = await cassandra.open_log(0, wall=lambda: rig.now_s)
+            rig.log.subscribe(rig.committed)
+        await rig.log.open_aggregate(0, range(10))
+        await rig.log.preload(0, product(range(10), range(1, 10)))
+        for nonce in (b"n", b"first", b"second", b"other"):
+            await rig.log.preload_nonce(0, nonce)
+        return rig
 
     async def reopen(self, **options: Any) -> MessageLog:
         await self.log.close()
@@ -112,27 +100,11 @@ class Rig:
         return int(self.now_s * 1000)
 
 
-def contents(path: Path) -> dict[tuple[bytes, bytes], bytes]:
-    """Return all tables of a log that is closed."""
-    found: dict[tuple[bytes, bytes], bytes] = {}
-    with lmdb.open(str(path), max_dbs=16, map_size=1 << 30) as env:
-        for name in LOCAL_TABLES:
-            with env.begin(db=env.open_db(name)) as txn, txn.cursor() as cursor:
-                found |= {(name, key): value for key, value in cursor.iternext()}
-    return found
-
-
-def place(param: str, folder: Path) -> tuple[Path | None, str | None]:
-    """Return where a log is for the parameter `memory`, `lmdb` or `cassandra`."""
-    cluster = cassandra.reset_keyspace() if param == "cassandra" else None
-    return None if param == "memory" else folder / "log", cluster
-
-
 @pytest.fixture(params=["memory", "lmdb", "cassandra"])
 async def rig(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[Rig]:
-    rig = Rig(*place(request.param, tmp_path))
+    rig = await Rig.start(request.param, tmp_path)
     yield rig
-    await rig.finish()
+    await rig.log.close()
 
 
 def message(channel: int, id: int) -> bytes:
@@ -415,46 +387,6 @@ async def test_trimming_the_journal_keeps_its_last_row(rig: Rig):
     assert not [output for output in await rig.log.check(decode_record) if "ournal" in output]
 
 
-@pytest.mark.slow
-async def test_a_trimmed_cluster_can_still_fill_a_new_copy(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
-    for module in ("schema", "keyspace"):
-        monkeypatch.setattr(f"hearth.store.cassandra.{module}.PART_BITS", 3)
-    rig = Rig(*place("cassandra", tmp_path))
-    for id in range(1, 50):
-        await rig.create(id % 3, id)
-    await rig.reopen()  # This notes how far the table of messages is.
-    assert await rig.log.trim(45) == 44
-    parts = sorted(
-        part
-        for (part,) in cassandra.shared_connection().all("SELECT DISTINCT part FROM {}.changes")
-    )
-    assert parts[0] > 2
-    await rig.delete(1, 1)
-    await rig.finish()
-
-
-@pytest.mark.slow
-async def test_a_later_owner_replaces_an_earlier_one(tmp_path: Path):
-    rig = Rig(*place("cassandra", tmp_path))
-    await rig.create(1, 2, b"first")
-    other = Rig(tmp_path / "other", None)
-    other.cluster, other.known = rig.cluster, "rig"
-    await other.log.close()
-    other.open()
-    await other.update(1, 2, b"later")
-    # Messages that the earlier owner writes now are not valid. It may know, and refuse them.
-    with contextlib.suppress(StorageFullError):
-        await rig.update(1, 2, b"stale")
-    await other.create(1, 3, b"next")
-    await rig.log.close()
-    await other.finish()
-    last = other.open()
-    assert await last.page(1, 9) == [b"next", b"later"]
-    await last.close()
-
-
 async def test_channels_and_the_greatest_id_are_reported(rig: Rig):
     for channel, id in ((9, 5), (3, 8), (3, 2), (4, 7)):
         rig.create(channel, id)
@@ -631,7 +563,7 @@ async def test_recent_rows_are_those_of_the_disk(rig: Rig) -> None:
             expected = [row for row in whole if row.n > after]
             assert await rig.log.journal(after, 1000, 1_000_000) == expected
             assert await rig.log.journal(after, 2, 1_000_000) == expected[:2]
-            if rig.path is not None:
+            if not isinstance(rig.log, MemoryLog):
                 assert await rig.log.journal(after, 1000, 0) == expected[:1]
 
     await asyncio.gather(rig.create(1, 1), rig.create(1, 1), rig.update(1, 9), rig.create(1, 2))

@@ -23,7 +23,7 @@ from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import writer
 from hearth.store.messages.log import LmdbLog
-from tests.contract.messages.test_message_log import Rig, message, pair, place, tamper
+from tests.contract.messages.test_message_log import Rig, message, pair, tamper
 from tests.support.memory_log import MemoryLog
 from tests.support.sizes import size
 
@@ -65,10 +65,10 @@ class ReactionLog(Rig):
 
 @pytest.fixture(params=["memory", "lmdb", "cassandra"])
 async def board(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator[ReactionLog]:
-    created = ReactionLog(*place(request.param, tmp_path))
+    created = await ReactionLog.start(request.param, tmp_path)
     yield created
     assert await created.log.check(decode_record) == []
-    await created.finish()
+    await created.log.close()
 
 
 @pytest.fixture
@@ -241,6 +241,7 @@ async def test_the_journal_records_pins_and_reactions(board: ReactionLog):
     assert received == [(kind, 1, 2) for kind in (0, 3, 6, 4, 7, 3, 5)]
 
 
+@pytest.mark.parametrize("board", ["memory", "lmdb"], indirect=True)
 async def test_a_full_disk_allows_removing_pins_and_reactions(
     board: ReactionLog, monkeypatch: pytest.MonkeyPatch
 ):

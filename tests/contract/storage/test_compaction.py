@@ -13,7 +13,7 @@ from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.messages import compaction, swap
 from hearth.store.messages.log import LmdbLog
 from hearth.store.sql.sqlite import SqliteEngine
-from tests.contract.messages.test_message_log import Rig, place
+from tests.contract.messages.test_message_log import Rig
 
 SECRET = b"regretted"
 
@@ -49,9 +49,8 @@ async def test_deleted_bytes_leave_free_pages_and_the_tails_of_live_ones(disk: R
     assert await disk.log.page(2, 999) == [b"x" * 2100] * 200
 
 
-@pytest.mark.parametrize("kind", ["lmdb", pytest.param("cassandra", marks=pytest.mark.slow)])
-async def test_changes_during_a_compaction_arrive(kind: str, tmp_path: Path):
-    rig, rng = Rig(*place(kind, tmp_path)), random.Random(1)
+async def test_changes_during_a_compaction_arrive(tmp_path: Path):
+    rig, rng = Rig(tmp_path / "log"), random.Random(1)
     ids = range(1, 4 * compaction.MAX_FINAL_KEYS)
     expected = {id: rng.randbytes(600) for id in ids}
     await asyncio.gather(*(rig.create(1, id, value) for id, value in expected.items()))
@@ -73,7 +72,7 @@ async def test_changes_during_a_compaction_arrive(kind: str, tmp_path: Path):
     log = await rig.reopen()
     assert await log.page(1, len(ids)) == [expected[id] for id in sorted(expected, reverse=True)]
     assert len(await log.journal(0, 1 << 20)) == len(rig.batches)
-    await rig.finish()
+    await rig.log.close()
 
 
 async def test_a_full_disk_changes_nothing(disk: Rig):

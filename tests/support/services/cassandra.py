@@ -17,7 +17,7 @@ import time
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from tests.support.paths import ROOT
 from tests.support.requirements import CACHE, missing, slow_only
@@ -25,6 +25,7 @@ from tests.support.services.coturn import free_port
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.connection import CassandraConnection
+    from hearth.store.cassandra.log import CassandraLog
 
 PROGRAMS = CACHE / "cassandra-5.0.5"
 FOLDER = Path(tempfile.gettempdir()) / f"hearth-cassandra-{os.getuid()}"
@@ -232,25 +233,50 @@ def address() -> str:
 def reset_keyspace() -> str:
     """Return the address of the shared keyspace after deleting all of its rows.
 
-    This takes much less time than new tables.
+    This takes much less time than new tables. Fences stay, so never reuse a lease holder ID.
     """
+    from hearth.store.cassandra.fencing import begin_epoch
     from hearth.store.cassandra.keyspace import create_tables
+    from hearth.store.cassandra.mutations import in_lists
+    from hearth.store.cassandra.tables import EPOCH_BITS
 
     shared = shared_connection()
     create_tables(shared)
-    # Later leaders write with later timestamps.
-    newest = shared.all("SELECT epoch FROM {}.epochs WHERE log = 0 ORDER BY epoch DESC LIMIT 1")
-    at = ((newest[0][0] + 1) << 40) - 1 if newest else 0
-    for (part,) in shared.all("SELECT DISTINCT part FROM {}.changes"):
-        shared.all("DELETE FROM {}.changes USING TIMESTAMP ? WHERE part = ?", (at, part))
-    for key in shared.all("SELECT DISTINCT channel_id, bucket FROM {}.messages"):
-        where = "WHERE channel_id = ? AND bucket = ?"
-        shared.all(f"DELETE FROM {{}}.messages USING TIMESTAMP ? {where}", (at, *key))
-    for name in ("settled", "oldest"):
-        shared.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (at, name))
-    for name in ("id", "lease"):
-        shared.all("DELETE FROM {}.server WHERE name = ? IF EXISTS", (name,))
+    timestamp = begin_epoch(shared) << EPOCH_BITS
+    keys: dict[str, dict[int, str]] = {}
+    for table, column, kind, position in shared.all(
+        "SELECT table_name, column_name, kind, position FROM system_schema.columns"
+        " WHERE keyspace_name = ?",
+        (shared.location.keyspace,),
+    ):
+        if kind == "partition_key" and table not in ("epochs", "fenced", "server"):
+            keys.setdefault(table, {})[position] = column
+
+    async def empty(table: str) -> None:
+        *first, last = columns = [name for _, name in sorted(keys[table].items())]
+        groups: dict[tuple[object, ...], list[object]] = {}
+        cql = f"SELECT DISTINCT {', '.join(columns)} FROM {{}}.{table}"
+        for key in await shared.session.select(cql):
+            groups.setdefault(key[:-1], []).append(key[-1])
+        where = " AND ".join([*(f"{name} = ?" for name in first), f"{last} IN ?"])
+        cql = f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {where}"
+        for prefix, values in groups.items():
+            for some in in_lists(values):
+                await shared.session.write((cql, (timestamp, *prefix, some)))
+
+    for table in keys:
+        shared.run(empty(table), 60)
+    for name, written in shared.all("SELECT name, WRITETIME(value) FROM {}.server"):
+        shared.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (written, name))
     return address()
+
+
+async def open_log(*partitions: int, **options: Any) -> "CassandraLog":
+    """Open a log on the shared keyspace as a new writer, and take these partitions over."""
+    from hearth.store.cassandra.log import CassandraLog
+
+    location = shared_connection().location
+    return await CassandraLog.open(location, secrets.randbits(62), partitions, **options)
 
 
 if __name__ == "__main__":

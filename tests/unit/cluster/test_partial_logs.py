@@ -6,11 +6,9 @@ import pytest
 
 from hearth.core.messages.log import MessageLog
 from hearth.net.cluster.remote_log import RemoteLog
-from hearth.store.cassandra.confirmed import ConfirmedLog
 
 OWN_METHODS: dict[type, set[str]] = {
-    RemoteLog: {"update_heads"},
-    ConfirmedLog: {"confirm", "end", "is_unconfirmed", "use"},
+    RemoteLog: {"update_heads", "prune"},
 }
 
 
