@@ -18,7 +18,7 @@ MAX_READ_ROWS = 256
 
 _ENTRY_BYTES = 140
 
-_ROWS = "SELECT n, entries FROM {}.journal WHERE part = ? AND segment = ? AND n >= ? AND n <= ?"
+_ROWS = "SELECT n, changes FROM {}.journal WHERE part = ? AND segment = ? AND n >= ? AND n <= ?"
 
 
 class Journals:

@@ -50,7 +50,7 @@ TABLES = {
     " PRIMARY KEY (user_id, channel_id))",
     "nonces": "(nonce blob PRIMARY KEY, id bigint, expires_ms bigint)"
     " WITH gc_grace_seconds = 10800",
-    "journal": "(part int, segment bigint, n bigint, entries blob,"
+    "journal": "(part int, segment bigint, n bigint, changes blob,"
     " PRIMARY KEY ((part, segment), n))",
     "partitions": "(part int PRIMARY KEY, writer bigint, checkpoint blob, last_batch blob)",
     "fenced": "(writer bigint PRIMARY KEY)",
@@ -137,7 +137,7 @@ WRITES = {
     Write.CHANNEL: _statement("channels", "aggregate_id used", "channel_id"),
     Write.AUTHOR: _statement("authors", "used", "user_id", "channel_id = ?"),
     Write.NONCE: _statement("nonces", "id expires_ms", "nonce", ttl=_NONCE_TTL),
-    Write.JOURNAL: _statement("journal", "entries", "part segment", "n = ?"),
+    Write.JOURNAL: _statement("journal", "changes", "part segment", "n = ?"),
     Write.TRIM_JOURNAL: _statement("journal", "", "part segment", "n < ?"),
     Write.CHECKPOINT: _statement("partitions", "writer checkpoint last_batch", "part"),
     Write.LAST_BATCH: _statement("partitions", "writer last_batch", "part"),
