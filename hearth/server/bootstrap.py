@@ -32,6 +32,7 @@ from hearth.store.images.pool import ImagePool
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.lock import lock_directory
 from hearth.store.messages.backend import open_messages
+from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.search.fts import FtsIndex
 from hearth.store.secret_key import load_secret_key
@@ -43,6 +44,7 @@ from hearth.util.tasks import BackgroundTasks
 
 if TYPE_CHECKING:
     from hearth.server.cluster.agent import NodeAgent
+    from hearth.store.cassandra.log import CassandraLog
 
 
 @asynccontextmanager
@@ -93,8 +95,8 @@ async def open_runtime(
                 config.storage.messages,
                 new=not has_users,
                 alone=metadata is None,
-                lease=None if fence is None else fence.epoch,
-                owns=(lambda: True) if agent is None else agent.has_lease,
+                holder=None if agent is None else agent.holder.id,
+                on_fenced=(lambda: None) if agent is None else agent.on_fenced,
                 wall=clock.wall,
                 map_size_bytes=config.storage.map_size_bytes,
                 reserve_bytes=reserve_bytes,
@@ -104,6 +106,8 @@ async def open_runtime(
         await asyncio.to_thread(write_data_version, data)
         if metrics is not None:
             log.subscribe(_commit_counter(metrics))
+            if not isinstance(log, LmdbLog):
+                _register_cassandra_metrics(metrics, log)
         files = await open_files(config, directory, clock.wall, keep_until)
         blobs, bucket = files.blobs, files.bucket
         stack.push_async_callback(blobs.close)
@@ -145,7 +149,10 @@ async def open_runtime(
         runtime.operator.settings = live = await LiveSettings.open(config, runtime)
         if agent is None and live.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(live.config, runtime)
-        compacted: dict[str, CompactFile] = {MESSAGES_FILE: log.compact, "search.db": index.compact}
+        compacted: dict[str, CompactFile] = {}
+        if isinstance(log, LmdbLog):
+            compacted[MESSAGES_FILE] = log.compact
+        compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact
         runtime.messages.compactor = DataCompactor(config, runtime, compacted)
@@ -156,6 +163,18 @@ async def open_runtime(
         stack.push_async_callback(flush_token_uses, runtime)
         stack.push_async_callback(stop_import_tasks, runtime)
         yield runtime
+
+
+def _register_cassandra_metrics(metrics: Metrics, log: "CassandraLog") -> None:
+    metrics.register_labeled(
+        "hearth_cassandra_queries_total",
+        "counter",
+        "Requests to Cassandra: reads, writes and fence checks.",
+        lambda: {f'kind="{kind}"': count for kind, count in log.session.queries.items()},
+    )
+    metrics.register(
+        "hearth_message_cache_bytes", "gauge", "Size of the message cache.", log.cache_bytes
+    )
 
 
 def _commit_counter(metrics: Metrics) -> CommitCallback:

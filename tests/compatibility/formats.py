@@ -24,7 +24,8 @@ from hearth.core.messages.embeds import EmbedObject
 from hearth.core.messages.files.image_processor import WidgetBanner
 from hearth.core.messages.gifs.models import GifLibrary
 from hearth.core.messages.gifs.proxy_urls import ProxyTarget
-from hearth.core.messages.log import EntryKind, MarkCount, MessageMarks
+from hearth.core.messages.log import EntryKind, JournalRow, MarkCount, MessageMarks
+from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.models import MentionedUserObject, MessageFlag, MessageType
 from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.core.messages.previews.open_graph import PageMetadata
@@ -75,7 +76,16 @@ from hearth.net.voice.protocol import (
 from hearth.net.voice.protocol import _Payload as VoicePayload
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.leader import LeaderInfo, RefollowRequest
-from hearth.net.workers.log_reads import CountRead, ExtrasRead, FetchRead, MarksRead, PageRead
+from hearth.net.workers.log_reads import (
+    CountRead,
+    ExtrasRead,
+    FetchRead,
+    JournalRead,
+    MarksRead,
+    NewestPage,
+    NewestRead,
+    PageRead,
+)
 from hearth.net.workers.session_transfer import TransferBarrier, _TransferPayload, _TransferSummary
 from hearth.runtime.languages import _LocaleSetting
 from hearth.runtime.rpc import RpcRequest, _RpcResponse
@@ -90,8 +100,7 @@ from hearth.sfu.control import ControlEvent, ControlRequest
 from hearth.store.backups.repository import RepositoryClaim
 from hearth.store.backups.restore import RestoreResult
 from hearth.store.backups.swap import RecoveryPlan
-from hearth.store.cassandra.local_copy import Undo
-from hearth.store.cassandra.transfer import _Checkpoint
+from hearth.store.cassandra.tables import StoredBatch
 from hearth.store.files.scrub import ScrubState
 from hearth.store.identity import ServerIdentity
 from hearth.store.imports.dce.schema import DceHeader, DceMessage
@@ -136,8 +145,8 @@ FORMATS: dict[str, object] = {
     "backup_owner": RepositoryClaim,
     "backup_request": BackupRequest,
     "backup_state": SchedulerState,
-    "cassandra_progress": _Checkpoint,
-    "cassandra_undo": Undo,
+    "cassandra_batch": StoredBatch,
+    "cassandra_tally": Tally,
     "cli_doctor": DoctorOutput,
     "cli_finding": Finding,
     "cli_request": AdminRequest,
@@ -205,6 +214,10 @@ FORMATS: dict[str, object] = {
     "rpc_handover": _TransferPayload,
     "rpc_handover_count": _TransferSummary,
     "rpc_hello": LeaderInfo,
+    "rpc_journal": JournalRead,
+    "rpc_journal_row": JournalRow,
+    "rpc_newest": NewestRead,
+    "rpc_newest_page": NewestPage,
     "rpc_marked": MarksRead,
     "rpc_message_extras": MessageMarks,
     "rpc_page": PageRead,

@@ -10,7 +10,6 @@ from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import write_durably
 from hearth.store.messages.backend import (
     MESSAGES_DIR,
-    connect_keyspace,
     missing_keyspace_error,
     read_keyspace_id,
     require_driver,
@@ -36,6 +35,8 @@ class StoredKeyspace:
         `lease` is the cluster's latest epoch. The claim comes first: a server that is still running
         must keep its messages.
         """
+        from hearth.store.messages.backend import connect_keyspace
+
         with metadata.connect(claim=True):
             connect_keyspace(
                 self._data,
