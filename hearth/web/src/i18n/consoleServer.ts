@@ -66,6 +66,18 @@ export const consoleServer = texts("consoleServer", {
     files: { title: "Check the bucket", text: "Make sure that the bucket exists, and that its key can read, write and delete. Both are in the [storage] section of the config file. The command `hearth doctor files` shows each step." },
     sso: { title: "Check single sign-on", text: "Compare “issuer”, “client_id” and “client_secret” in the config file with the provider's page for this client. The provider must also allow Hearth's redirect URL, which begins with “public_url” of the [http] section. Restart Hearth after a change." },
   },
+  nodes: {
+    title: "Cluster nodes",
+    intro: "Add a node when the leaders approach 100% CPU. The machine graphs below show only the coordinator.",
+    node: "Node",
+    coordinator: "{name} (coordinator)",
+    roles: "Roles",
+    unreachable: "Not responding",
+    partitions: "Partitions",
+    cpu: "Leader CPU",
+    writes: "Writes per second",
+    sessions: "Sessions",
+  },
   overview: {
     intro: "Hearth {version}, started {time}.",
     span: "Time range",

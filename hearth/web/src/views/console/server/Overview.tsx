@@ -8,6 +8,7 @@ import { Choice } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { createCall, Loaded, Page, Part } from "../pieces.tsx";
 import { Graph } from "./Graph.tsx";
+import { Nodes } from "./Nodes.tsx";
 import styles from "./server.module.css";
 import { createServer, keepLoading } from "./state.ts";
 import { Alert, moment, Notice, RemedyButton, RestartNotice } from "./tasks.tsx";
@@ -83,6 +84,7 @@ export default function Overview(): JSX.Element {
           </section>
         )}
       </Loaded>
+      <Nodes nodes={server.value()?.machine.nodes ?? []} />
       <Show when={server.value()}>
         <Loaded call={{ ...history, error: () => (server.error() ? "" : history.error()) }}>
           {(shown) => (

@@ -94,7 +94,16 @@ export interface ServerState {
       last: { at: string; backup: string; version: string; failure: string; returned: string[]; returned_count: number; authors_returned: boolean; log_lost: boolean; settings_lost: boolean } | null;
     };
     voice_processes: { process: string; port: number; peers: number; lag_s: number; resident_bytes: number; restarts: number }[];
+    nodes: ClusterNode[];
   };
+}
+
+export interface ClusterNode {
+  name: string;
+  coordinator: boolean;
+  partitions: number;
+  /** Null if the node doesn't respond. */
+  load: { roles: string[]; sessions: number; leader_cpu: number; writes_per_s: number } | null;
 }
 
 export interface Server extends Call<ServerState> {
