@@ -9,7 +9,9 @@ from hearth.core.cluster.health import (
     STALL_TIMEOUT_S,
     Fault,
     Health,
+    is_in_minority,
 )
+from hearth.core.cluster.nodes import NodeAddress
 
 FULL = Fault("disk full")
 
@@ -48,3 +50,11 @@ def test_a_pause_of_the_machine_is_no_fault() -> None:
     health.record_progress()
     assert not health.check(3600 + CHECK_INTERVAL_S, None, has_healthy_peer=True)
     assert health.fault is None
+
+
+def test_a_node_without_the_database_is_cut_off_unless_it_reaches_most_leaders() -> None:
+    one, two, three, gateway = (NodeAddress("127.0.0.1", port) for port in range(4))
+    assert not is_in_minority(one, {one}, set())
+    assert is_in_minority(one, {one, two}, {gateway})
+    assert not is_in_minority(one, {one, two, three}, {two})
+    assert is_in_minority(gateway, {one, two, three}, {two})

@@ -1,0 +1,317 @@
+"""Leases in PostgreSQL, and the fence that keeps a former leader from writing."""
+
+import asyncio
+import socket
+import threading
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, closing, nullcontext, suppress
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import psycopg
+import pytest
+
+from hearth.core.cluster.leases import Generation, LeaseState
+from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
+from hearth.net.cluster.encryption import ClusterKey
+from hearth.server.cluster.join import check_clock, measure_clock_skew
+from hearth.store.sql import postgres_claim
+from hearth.store.sql.database import Database, SqlConnection
+from hearth.store.sql.postgres import PostgresEngine
+from hearth.store.sql.postgres_claim import FencingToken
+from hearth.store.sql.postgres_cluster import PostgresClusterStore
+from hearth.store.sql.postgres_leases import lock_cluster
+from hearth.store.upgrades.cluster import SNAPSHOT_NOTE, ClusterRollback, SnapshotHolder
+from hearth.store.upgrades.metadata import StoredMetadata
+from hearth.store.upgrades.snapshot import SNAPSHOT_DIR, UPGRADE_FILE, UpgradeRecord
+from tests.support.harness import wait_until
+from tests.support.services.postgres import PostgresServer, server
+
+GENERATION = Generation(1, has_broker=True)
+ONE, TWO = NodeAddress("127.0.0.1", 7000), NodeAddress("127.0.0.2", 7000)
+
+
+@pytest.fixture
+def address() -> str:
+    return server().create()
+
+
+@pytest.fixture
+async def store(address: str) -> AsyncIterator[PostgresClusterStore]:
+    opened = await PostgresClusterStore.open(address)
+    yield opened
+    await opened.close()
+
+
+async def register(store: PostgresClusterStore) -> int:
+    """Return the ID of a new, ready leader."""
+    lease = await store.leases.register("node", ONE, GENERATION)
+    assert lease is not None
+    await store.leases.renew(lease.holder.id, LeaseState.READY)
+    return lease.holder.id
+
+
+@asynccontextmanager
+async def writer(address: str, holder: int | None) -> AsyncIterator[Database]:
+    """Connect as a leader, or without a `holder` as an offline command."""
+    fence = None if holder is None else FencingToken(holder)
+    schema = "CREATE TABLE IF NOT EXISTS items (id BIGINT PRIMARY KEY)"
+    engine = PostgresEngine(address, "cluster", new=True, fence=fence)
+    database = await asyncio.to_thread(Database, engine, lambda sql: sql.execute(schema))
+    try:
+        yield database
+    finally:
+        await database.close()
+
+
+def insert(id: int) -> Callable[[SqlConnection], None]:
+    return lambda sql: sql.execute("INSERT INTO items VALUES (?) ON CONFLICT DO NOTHING", (id,))
+
+
+async def items(database: Database) -> list[int]:
+    return [id for (id,) in await database.read(lambda sql: sql.all("TABLE items ORDER BY id"))]
+
+
+async def test_the_first_leader_starts_alone(address: str) -> None:
+    stores = await asyncio.gather(*(PostgresClusterStore.open(address) for _ in range(3)))
+    attempts = (store.leases.register("node", ONE, GENERATION) for store in stores)
+    [first] = filter(None, await asyncio.gather(*attempts))
+    assert first.state is LeaseState.PREPARING
+    leases = stores[0].leases
+    await leases.renew(first.holder.id, LeaseState.STARTING)
+    assert await leases.register("newer", TWO, Generation(2, has_broker=True)) is None
+    second = await leases.register("node", TWO, GENERATION)
+    assert second.state is LeaseState.STARTING
+    assert second.holder.id > first.holder.id
+    assert second.node_bits not in (0, first.node_bits)
+    await asyncio.gather(*(store.close() for store in stores))
+
+
+async def test_a_partition_has_one_holder_at_a_time(store: PostgresClusterStore) -> None:
+    leases, one, two = store.leases, await register(store), await register(store)
+
+    async def row() -> tuple[int, int, bool]:
+        assignment = (await leases.renew(0, LeaseState.READY)).assignment
+        return assignment.holders[7], assignment.epochs[7], assignment.is_clean[7]
+
+    await leases.take(one, [7])
+    await leases.take(two, [7])
+    await leases.release(two, {7: 1})
+    assert await row() == (one, 1, True)
+    await leases.release(one, {7: 1})
+    assert await row() == (0, 1, True)
+    await leases.take(one, [7])
+    await leases.release(one, {7: 1})  # A late duplicate.
+    assert not await leases.revoke(one, 3600)
+    await leases.remove(one)
+    assert await leases.revoke(one, 0)
+    await leases.renew(one, LeaseState.READY)
+    await leases.take(one, [8])
+    assert (await leases.renew(0, LeaseState.READY)).assignment.held_by(one) == [7]
+    await leases.remove(one)
+    assert await row() == (0, 2, False)
+
+
+async def test_a_revoked_leader_writes_nothing(address: str, store: PostgresClusterStore) -> None:
+    one, two = await register(store), await register(store)
+    begun, thawed = threading.Event(), threading.Event()
+
+    def freeze(connection: SqlConnection) -> None:
+        insert(1)(connection)
+        begun.set()
+        thawed.wait()
+
+    async with writer(address, two) as other:
+        async with writer(address, one) as old:
+            frozen = asyncio.create_task(old.write(freeze))
+            try:
+                await asyncio.to_thread(begun.wait)
+                # An open transaction blocks neither other leaders nor its own lease.
+                await other.write(insert(2))
+                await store.leases.renew(one, LeaseState.READY)
+                assert await store.leases.revoke(one, 0)
+            finally:
+                thawed.set()
+            with pytest.raises(DatabaseUnavailableError):
+                await old.write(insert(3))
+        with pytest.raises(DatabaseUnavailableError):
+            await frozen
+        assert await items(other) == [2]
+    with pytest.raises(StorageOpenError, match="Another node of this cluster"):
+        await writer(address, one).__aenter__()
+
+
+async def test_a_write_that_races_the_fence_is_rejected(
+    address: str, store: PostgresClusterStore
+) -> None:
+    async with writer(address, await register(store)) as old:
+        with psycopg.connect(address) as fencing:
+            fencing.execute("DELETE FROM hearth_writers")
+            change = asyncio.create_task(old.write(insert(1)))
+            waiting = "SELECT 1 FROM pg_locks WHERE NOT granted"
+            await wait_until(lambda: fencing.execute(waiting).fetchone())
+        with pytest.raises(DatabaseUnavailableError, match="Another node"):
+            await change
+        assert await items(old) == []
+
+
+async def test_a_frozen_agent_does_not_block_a_takeover(
+    address: str, store: PostgresClusterStore
+) -> None:
+    holder = await register(store)
+    with closing(PostgresEngine(address, "", new=False).connect(write=False)) as frozen:
+        frozen.begin(write=True)
+        lock_cluster(frozen)
+        assert await store.leases.revoke(holder, 0)
+
+
+async def test_leaders_that_deadlock_both_commit(address: str, store: PostgresClusterStore) -> None:
+    name = address.rpartition("/")[2]
+    server().run(f"ALTER DATABASE {name} SET default_transaction_isolation = serializable")
+    server().run(f"ALTER DATABASE {name} SET deadlock_timeout = 50")
+    inserted, attempts = {1: threading.Event(), 2: threading.Event()}, list[int]()
+
+    def insert_both(first: int, second: int, connection: SqlConnection) -> None:
+        attempts.append(first)
+        insert(first)(connection)
+        inserted[first].set()
+        inserted[second].wait()
+        insert(second)(connection)
+
+    async with (
+        writer(address, await register(store)) as one,
+        writer(address, await register(store)) as two,
+    ):
+        await asyncio.gather(
+            one.write(partial(insert_both, 1, 2)), two.write(partial(insert_both, 2, 1))
+        )
+        assert await items(one) == [1, 2]
+    assert len(attempts) > 2
+
+
+@pytest.mark.parametrize("arrived", [True, False])
+async def test_a_commit_in_doubt_is_not_confused_with_another_leaders(
+    address: str, store: PostgresClusterStore, arrived: bool
+) -> None:
+    loop = asyncio.get_running_loop()
+
+    def lose_commit(connection: Any) -> None:
+        insert(1)(connection)
+        if arrived:
+            connection.raw.execute("COMMIT")
+        server().run(f"SELECT pg_terminate_backend({connection.raw.info.backend_pid}, 10000)")
+        for _ in range(1 + arrived):  # With a shared number, both outcomes would be wrong.
+            asyncio.run_coroutine_threadsafe(two.write(insert(2)), loop).result()
+
+    async with (
+        writer(address, await register(store)) as one,
+        writer(address, await register(store)) as two,
+    ):
+        with nullcontext() if arrived else pytest.raises(DatabaseUnavailableError):
+            await one.write(lose_commit)
+        assert (1 in await items(two)) == arrived
+
+
+async def test_leaders_and_offline_commands_exclude_each_other(
+    address: str, store: PostgresClusterStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def is_refused() -> None:
+        with pytest.raises(StorageOpenError, match="Another Hearth"):
+            await writer(address, None).__aenter__()
+
+    holder = await register(store)
+    with monkeypatch.context() as patch:
+        patch.setattr(postgres_claim, "_LOCK_TIMEOUT_S", 0)
+        patch.setattr(postgres_claim, "LEASE_S", 3600)
+        await is_refused()
+        server().run("UPDATE hearth_leaders SET renewed_at = 'epoch'", address.rpartition("/")[2])
+        async with writer(address, holder):
+            await is_refused()
+    async with writer(address, None):
+        assert await store.leases.register("node", ONE, GENERATION) is None
+    await store.leases.take(await register(store), [0])
+    table = await store.leases.renew(holder, LeaseState.READY)
+    assert table.leases[holder].state is LeaseState.REVOKED
+    assert not any(table.assignment.is_clean)
+
+
+async def test_leases_and_the_fence_follow_a_standby() -> None:
+    first = PostgresServer()
+    second = PostgresServer(follows=first)
+    address = second.added_to(first.create())
+    store = await PostgresClusterStore.open(address)
+    holder = await register(store)
+    async with writer(address, holder) as old:
+        await wait_until(lambda: second.has_all_of(first))
+        first.delete()
+        with socket.create_server(("127.0.0.1", first.port)):
+            second.promote()
+            await insist(lambda: old.write(insert(1)))
+            assert (
+                holder
+                in (await insist(lambda: store.leases.renew(holder, LeaseState.READY))).leases
+            )
+            assert await insist(lambda: store.leases.revoke(holder, 0))
+        with pytest.raises(DatabaseUnavailableError):
+            await old.write(insert(2))
+    await store.close()
+    second.delete()
+
+
+async def insist(call: Callable[[], Awaitable[Any]]) -> Any:
+    """Repeat a call until the database answers."""
+    while True:
+        with suppress(DatabaseUnavailableError):
+            return await call()
+
+
+async def test_a_node_with_a_wrong_clock_is_rejected(store: PostgresClusterStore) -> None:
+    ahead_s = await measure_clock_skew(store)
+    check_clock(ahead_s)
+    for wrong_s, side in ((60, "ahead of"), (-60, "behind")):
+        with pytest.raises(
+            StorageOpenError, match=f"{side} the clock of the database. Set both clocks"
+        ):
+            check_clock(ahead_s + wrong_s)
+
+
+async def test_only_a_leader_leaves_notes(store: PostgresClusterStore) -> None:
+    holder = await register(store)
+    assert await store.read_note("a") == b""
+    for content in (b"first", b"second"):
+        await store.write_note("a", content, FencingToken(holder))
+    assert await store.leases.revoke(holder, 0)
+    with pytest.raises(DatabaseUnavailableError, match="Another node"):
+        await store.write_note("a", b"late", FencingToken(holder))
+    assert await store.read_note("a") == b"second"
+
+
+async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
+    address: str, store: PostgresClusterStore, tmp_path: Path
+) -> None:
+    nodes = ClusterRollback(
+        StoredMetadata(tmp_path, address), ClusterKey("the-secret-of-this-cluster")
+    )
+    (tmp_path / SNAPSHOT_DIR).mkdir(parents=True)
+    created = UpgradeRecord("", 7.0, frozenset(), frozenset(), "", "")
+    (tmp_path / SNAPSHOT_DIR / UPGRADE_FILE).write_bytes(msgspec.json.encode(created))
+    holder = await register(store)
+    with pytest.raises(StorageOpenError, match="has no snapshot"):
+        nodes.require_snapshot()
+    await store.write_note(
+        SNAPSHOT_NOTE, msgspec.json.encode(SnapshotHolder("node2", 8.0)), FencingToken(holder)
+    )
+    with pytest.raises(StorageOpenError, match="was made on node2"):
+        nodes.require_snapshot()
+    await store.write_note(
+        SNAPSHOT_NOTE, msgspec.json.encode(SnapshotHolder("node1", 7.0)), FencingToken(holder)
+    )
+    nodes.require_snapshot()
+    await store.leases.take(holder, [0])
+    await store.close()
+    assert nodes.require_stopped() == 1
+    with pytest.raises(StorageOpenError, match="Stop Hearth on all machines"):
+        nodes.require_stopped(since=0)
