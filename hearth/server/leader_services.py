@@ -9,6 +9,7 @@ from pathlib import Path
 from hearth.actions.users.auth.registration import create_one_time_link
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.errors import ApiError
+from hearth.core.messages.log import LogHealth
 from hearth.net.admin_server import AdminCallRunner
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.rate_limits import GlobalRateLimiter
@@ -65,7 +66,8 @@ class LeaderServices:
 
     def unready_reason(self) -> str | None:
         """Return why the message log rejects messages, if it does."""
-        return self._runtime.log.rejection_reason()
+        log = self._runtime.log
+        return log.rejection_reason() if isinstance(log, LogHealth) else None
 
     def start_jobs(
         self, stack: AsyncExitStack, cache_health: StoreHealth, is_in_use: Callable[[int], bool]

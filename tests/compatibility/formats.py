@@ -75,7 +75,7 @@ from hearth.net.voice.protocol import (
 )
 from hearth.net.voice.protocol import _Payload as VoicePayload
 from hearth.net.workers.connection import FrameKind
-from hearth.net.workers.leader import LeaderInfo, RefollowRequest
+from hearth.net.workers.leader import LeaderInfo, LoggedBatch, RefollowRequest
 from hearth.net.workers.log_reads import (
     CountRead,
     ExtrasRead,
@@ -218,6 +218,7 @@ FORMATS: dict[str, object] = {
     "rpc_journal_row": JournalRow,
     "rpc_newest": NewestRead,
     "rpc_newest_page": NewestPage,
+    "rpc_logged": LoggedBatch,
     "rpc_marked": MarksRead,
     "rpc_message_extras": MessageMarks,
     "rpc_page": PageRead,

@@ -3,14 +3,19 @@
 The leader sends them with each snapshot and change.
 """
 
-from collections.abc import Container, Iterable
+from collections.abc import Iterable
+from itertools import chain
 
 import msgspec
 from msgspec import Struct
 
-from hearth.core.messages.log import MessageLog
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.log import EntryKind, MessageLog
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.workers.log_reads import UNAVAILABLE
+
+PIN_CHANGES = frozenset({EntryKind.PIN, EntryKind.UNPIN, EntryKind.DELETE})
+"""The entries that can change a channel's pins."""
 
 
 class ChannelHead(Struct, array_like=True, gc=False):
@@ -25,6 +30,11 @@ class ChannelHead(Struct, array_like=True, gc=False):
 
 
 _EMPTY = ChannelHead(0, None, None)
+
+
+def channel_ids_of(snapshot: Snapshot) -> Iterable[int]:
+    """Return the channels whose heads a replica needs."""
+    return chain(snapshot.channels, snapshot.threads, snapshot.archived)
 
 
 def channel_head(log: MessageLog, channel_id: int, *, with_pins: bool = True) -> ChannelHead:
@@ -58,10 +68,10 @@ class ChannelHeadCache:
             self._heads[head.channel_id] = msgspec.structs.replace(head, pins=pins or None)
             self._recent.add(head.channel_id)
 
-    def prune(self, replicated: Container[int]) -> None:
+    def prune(self, replicas: Iterable[Snapshot]) -> None:
         """Drop the heads of channels that no replica has."""
-        recent, self._recent = self._recent, set()
-        self._heads = {i: head for i, head in self._heads.items() if i in replicated or i in recent}
+        needed, self._recent = self._recent.union(*map(channel_ids_of, replicas)), set()
+        self._heads = {i: head for i, head in self._heads.items() if i in needed}
 
     def last_id(self, channel_id: int) -> int | None:
         """Return the ID of the newest message of a channel."""

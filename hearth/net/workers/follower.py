@@ -18,9 +18,17 @@ from hearth.core.messages.files.attachments import Upload
 from hearth.core.operations import OPERATIONS, OperationResult, Principal
 from hearth.core.ports.workers import LeaderChangedError
 from hearth.core.rate_limits import RateLimitStatus
+from hearth.net.cluster.channel_heads import ChannelHead, ChannelHeadCache
 from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
-from hearth.net.workers.leader import NO_ROW, SUPPORTS_BATCHES, LeaderInfo, RefollowRequest
+from hearth.net.workers.leader import (
+    NO_ROW,
+    READS_REMOTELY,
+    SUPPORTS_BATCHES,
+    LeaderInfo,
+    LoggedBatch,
+    RefollowRequest,
+)
 from hearth.net.workers.log_reads import FetchRead
 from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
 from hearth.runtime import rpc
@@ -31,7 +39,7 @@ logger = logging.getLogger(__name__)
 
 _encode = msgspec.msgpack.encode
 _decode = msgspec.msgpack.decode
-_decode_logged = msgspec.msgpack.Decoder(tuple[int, list[bytes]]).decode
+_decode_logged = msgspec.msgpack.Decoder(LoggedBatch).decode
 
 FAILOVER_TIMEOUT_S = 30.0
 """How long calls wait for a new leader."""
@@ -71,8 +79,8 @@ class FailoverGap(Struct, frozen=True):
     """Message events that previous leaders stored but never sent."""
     unrecoverable: Collection[int] = ()
     """Aggregates with missed events that cannot be replayed."""
-    rows: tuple[int, int] | None = None
-    """Single machine only: the missed journal rows, as (exclusive start, inclusive end)."""
+    rows: dict[int, tuple[int, int]] | None = None
+    """The missed rows of each journal, as (exclusive start, inclusive end)."""
 
 
 class LeaderClient:
@@ -99,8 +107,10 @@ class LeaderClient:
         self._buffered_by_aggregate: dict[int, list[Commit]] = {}
         self._missed = False
         """Whether commits were held for a leader that has since exited."""
-        self._row = NO_ROW
-        """The last journal row whose events this worker has."""
+        self._rows: dict[int, int] = {}
+        """The last row of each journal whose events this worker has."""
+        self.heads: ChannelHeadCache | None = None
+        """Set this before connecting if the worker has no local log."""
         self._synced = asyncio.Event()
         """Set while nothing is held."""
         self._synced.set()
@@ -136,7 +146,7 @@ class LeaderClient:
                     if self._resync is not None:
                         self._backlog.limit()
                     else:
-                        self._advance_row(self.info.row)
+                        self._advance_rows(self._leader_rows())
                     self._connected.set()
                     return
             except OSError:
@@ -153,7 +163,8 @@ class LeaderClient:
         """Try once to open the connection. Raises OSError."""
         self._connection = await self._connect_local()
         self.on_join()
-        hello = SUPPORTS_BATCHES + self.number.to_bytes(2)
+        prefix = SUPPORTS_BATCHES if self.heads is None else READS_REMOTELY
+        hello = prefix + self.number.to_bytes(2)
         return _decode(await self._connection.request(FrameKind.HELLO, hello), type=LeaderInfo)
 
     async def _connect_local(self) -> RpcConnection:
@@ -190,11 +201,21 @@ class LeaderClient:
 
     def gap(self) -> FailoverGap:
         """Return what happened while this worker had no leader."""
-        complete, rows = self.info.complete and not self._missed, (self._row, self.info.row)
-        if NO_ROW in rows or self._row == self.info.row:
+        complete, own, last = (
+            self.info.complete and not self._missed,
+            self._rows,
+            self._leader_rows(),
+        )
+        rows = {i: (own.get(i, 0), last.get(i, 0)) for i, _ in own.items() ^ last.items()}
+        if not rows or NO_ROW in rows.get(0, ()):
             return FailoverGap(complete)
         # Another version may have stored messages in a form that this one cannot read.
         return FailoverGap(complete and self.info.migrations == self._migrations, rows=rows)
+
+    def _leader_rows(self) -> dict[int, int]:
+        if self.info.rows is not None:
+            return {**self.info.rows}
+        return {0: self.info.row if self.heads is None else NO_ROW}
 
     def buffered_commits(self, aggregate_id: int) -> Sequence[Commit]:
         """Return an aggregate's held-back commits."""
@@ -202,7 +223,7 @@ class LeaderClient:
 
     def mark_resynced(self) -> None:
         """Mark all replicas as synced with the current leader."""
-        self._missed, self._row = False, self.info.row
+        self._missed, self._rows = False, self._leader_rows()
 
     @property
     def has_fingerprints(self) -> bool:
@@ -341,10 +362,11 @@ class LeaderClient:
             await self._request(FrameKind.SNAPSHOT, aggregate_id.to_bytes(8))
         )
 
-    async def read(self, kind: FrameKind, data: bytes) -> bytes:
+    async def read(self, aggregate_id: int, kind: FrameKind, data: bytes) -> bytes:
         """Read the message log through the current leader. Raises `LeaderChangedError`."""
         try:
-            if self.is_synced:
+            # A resync reads too, so this doesn't require `is_synced`.
+            if self._connection.is_open and self.info.migrations == self._migrations:
                 return await self._connection.request(kind, data)
         except PeerClosedError:
             pass
@@ -425,10 +447,15 @@ class LeaderClient:
         if kind is FrameKind.COMMIT:
             self._receive(decode_commit(data))
         elif kind is FrameKind.LOGGED:
-            row, commits = _decode_logged(data)
-            for commit in commits:
+            batch = _decode_logged(data)
+            if self.heads is not None:
+                self.heads.update_heads(batch.heads)
+            for commit in batch.commits:
                 self._receive(decode_commit(commit))
-            self._run_in_order(partial(self._advance_row, row))
+            rows = {0: batch.row} if batch.rows is None else batch.rows
+            self._run_in_order(partial(self._advance_rows, rows))
+        elif kind is FrameKind.HEADS and self.heads is not None:
+            self.heads.update_heads(_decode(data, type=list[ChannelHead]))
         elif kind is FrameKind.HOLD:
             self._connected.clear()
             self._draining_connection = connection
@@ -465,8 +492,9 @@ class LeaderClient:
             self._buffered_by_aggregate.setdefault(commit.aggregate_id, []).append(commit)
             self.revoke(commit)
 
-    def _advance_row(self, row: int) -> None:
-        self._row = max(self._row, row)
+    def _advance_rows(self, rows: dict[int, int]) -> None:
+        for partition, row in rows.items():
+            self._rows[partition] = max(self._rows.get(partition, row), row)
 
     def _run_in_order(self, step: Callable[[], None]) -> None:
         """Run a callback after all commits received so far."""

@@ -18,11 +18,19 @@ from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.commits import AggregateLoaded, Commit, encode_commit
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.fingerprints import fingerprint, fingerprint_format
+from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.log import LogEntry, MessageLog
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
-from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.users.presence import MAX_PRESENCE_BATCH, SessionPresence, SessionPresences
+from hearth.net.cluster.channel_heads import (
+    PIN_CHANGES,
+    ChannelHead,
+    channel_head,
+    channel_ids_of,
+    handle_heads,
+)
 from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
 from hearth.net.voice.protocol import VoiceClientInfo
@@ -76,6 +84,9 @@ SUPPORTS_BATCHES = b"\0"
 It leaves the number's value unchanged.
 """
 
+READS_REMOTELY = b"\0\0"
+"""Replaces `SUPPORTS_BATCHES` in workers without a local log, which need channel heads."""
+
 NO_ROW = -1
 """Placeholder for leaders whose version sends no journal row."""
 
@@ -93,6 +104,17 @@ class LeaderInfo(Struct, array_like=True):
     """The leader's fingerprint format, if it sends fingerprints."""
     row: int = NO_ROW
     """On one machine: the journal row after which the worker gets every batch."""
+    rows: dict[int, int] | None = None
+    """Replaces `row` if each partition has a journal. Empty journals are omitted."""
+
+
+class LoggedBatch(Struct, array_like=True):
+    """A `LOGGED` frame. With a local log, it has only the first two fields."""
+
+    row: int
+    commits: list[bytes]
+    rows: dict[int, int] | None = None
+    heads: Sequence[ChannelHead] = ()
 
 
 class RefollowRequest(Struct, array_like=True):
@@ -114,11 +136,35 @@ class LeaderBus(MemoryBus):
         """The workers that get each message log batch as one frame, with its row."""
         self.row = 0
         """The last journal row whose events are published."""
+        self.rows: dict[int, int] | None = None
+        """Replaces `row` if the log is partitioned."""
+        self._partitioned_log: MessageLog | None = None
         self._logged: list[bytes] | None = None
+        self._batch: LoggedBatch | None = None
+
+    def start_at(self, log: MessageLog) -> None:
+        """Treat everything in the log as published."""
+        if log.is_partitioned:
+            self.row, self._partitioned_log = NO_ROW, log
+            self.rows = {each: n for each in log.journals() if (n := log.last_row(partition=each))}
+        else:
+            self.row = log.last_row()
+
+    def send_heads(self, connections: Iterable[RpcConnection], channel_ids: Iterable[int]) -> None:
+        """Send channel heads to workers, if they can't read the log themselves."""
+        log = self._partitioned_log
+        if log is not None and (heads := [channel_head(log, i) for i in channel_ids]):
+            for connection in connections:
+                if connection in self.supports_batches:
+                    connection.send(FrameKind.HEADS, _encode(heads))
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to all subscribers."""
         if self._has_followers():
+            if commit.save and self._partitioned_log is not None:
+                # A restored channel or an archived thread already has messages.
+                saved = (entity.id for entity in commit.save if isinstance(entity, Channel))
+                self.send_heads(self.connections, saved)
             # Send first, because a subscriber may publish another commit synchronously.
             self._send(commit, PRESENCE_LINGER_S if commit.is_presence else 0.0)
         super().publish(commit)
@@ -146,13 +192,23 @@ class LeaderBus(MemoryBus):
         self, log: MessageLog, results: Sequence[tuple[LogEntry, Exception | None]]
     ) -> None:
         """Buffer the commits of a written log batch until `end_batch`."""
-        self.row, self._logged = max(self.row, *(entry.row for entry, _ in results)), []
+        self._logged = []
+        if self.rows is None:
+            self.row = max(self.row, *(entry.row for entry, _ in results))
+            return
+        entries = [entry for entry, error in results if error is None]
+        rows = {log.journal_of(entry.aggregate_id): entry.row for entry, _ in results if entry.row}
+        self.rows |= rows
+        repinned = {entry.channel_id for entry in entries if entry.kind in PIN_CHANGES}
+        changed = {entry.channel_id for entry in entries}
+        heads = [channel_head(log, i, with_pins=i in repinned) for i in changed]
+        self._batch = LoggedBatch(NO_ROW, self._logged, rows, heads)
 
     def end_batch(self) -> None:
         """Send the buffered commits in one frame, so workers receive a row atomically."""
         if self._logged is None:  # The hooks also run to wake the journal's consumers.
             return
-        data, self._logged = _encode((self.row, self._logged)), None
+        data, self._logged = _encode(self._batch or (self.row, self._logged)), None
         for connection in self.connections:
             if connection in self.supports_batches:
                 connection.send(
@@ -198,7 +254,7 @@ class Leader:
         self._bus = runtime.bus
         self._connections = runtime.bus.connections
         runtime.on_loaded = runtime.bus.publish_loaded
-        runtime.bus.row = runtime.log.last_row()
+        runtime.bus.start_at(runtime.log)
         runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))
         runtime.after_batch_hooks.insert(0, runtime.bus.end_batch)
         self._gateway = gateway
@@ -366,11 +422,12 @@ class Leader:
         if kind is FrameKind.HELLO:
             connection.worker = int.from_bytes(data)
             self._connections[connection] = None
-            if data[:-2] == SUPPORTS_BATCHES:
+            rows = None if self._bus.rows is None else {**self._bus.rows}
+            if data[:-2] == (SUPPORTS_BATCHES if rows is None else READS_REMOTELY):
                 self._bus.supports_batches.add(connection)
             self._changed.set()
             hello = self._handle_hello(
-                connection, number, self._bus.row, complete=not self._may_have_committed
+                connection, number, self._bus.row, rows, complete=not self._may_have_committed
             )
             self._runtime.tasks.start(hello, name="worker")
         elif kind is FrameKind.UNFOLLOW:
@@ -382,10 +439,18 @@ class Leader:
             self._runtime.tasks.start(self._respond(connection, kind, number, data), name="worker")
 
     async def _handle_hello(
-        self, connection: RpcConnection, number: int, row: int, *, complete: bool
+        self,
+        connection: RpcConnection,
+        number: int,
+        row: int,
+        rows: dict[int, int] | None,
+        *,
+        complete: bool,
     ) -> None:
         await self._serving.wait()
-        connection.send(FrameKind.ANSWER, _encode(self._info(row, complete=complete)), number)
+        info = self._info(row, complete=complete)
+        info.rows = rows
+        connection.send(FrameKind.ANSWER, _encode(info), number)
 
     def _info(self, row: int = NO_ROW, *, complete: bool) -> LeaderInfo:
         origin = self._runtime.settings.origin
@@ -395,6 +460,7 @@ class Leader:
 
     def _follow(self, connection: RpcConnection, aggregate_id: int, snapshot: Snapshot) -> None:
         self._bus.follow(aggregate_id, connection)
+        self._bus.send_heads([connection], channel_ids_of(snapshot))
 
     async def _refollow(self, connection: RpcConnection, request: RefollowRequest) -> None:
         aggregates = self._runtime.aggregates
@@ -418,7 +484,7 @@ class Leader:
         for result in await asyncio.gather(
             *map(self._runtime.load_aggregate, aggregate_ids), return_exceptions=True
         ):
-            if isinstance(result, DatabaseUnavailableError):
+            if isinstance(result, StorageUnavailableError):
                 raise result.to_api_error()
 
     async def _respond(
@@ -449,6 +515,8 @@ class Leader:
             )
         if kind is FrameKind.READ:
             return await handle_log_read(self._runtime.log, data)
+        if kind is FrameKind.HEADS:
+            return await handle_heads(self._runtime.log, data)
         if kind is FrameKind.SNAPSHOT:
             aggregate_id = int.from_bytes(data)
             aggregate = await self._runtime.load_aggregate(aggregate_id)

@@ -1,7 +1,7 @@
 """Recovers message events that a previous leader stored but never sent to a worker."""
 
 import asyncio
-from collections.abc import Container
+from collections.abc import Container, Mapping
 
 from msgspec import Struct
 
@@ -10,6 +10,7 @@ from hearth.core.commits import Commit, encode_commit
 from hearth.core.events.base import Event
 from hearth.core.messages.events import MessageCreate, MessageDelete, MessageUpdate
 from hearth.core.messages.log import EntryKind, MessageLog
+from hearth.core.messages.models import Message
 from hearth.runtime.runtime import Runtime
 
 MAX_ROWS = 2000
@@ -25,19 +26,22 @@ class MissedChanges(Struct, array_like=True):
 
 
 async def find_missed_changes(
-    runtime: Runtime, after: int, last: int, replicas: Container[int] | None
+    runtime: Runtime, ranges: Mapping[int, tuple[int, int]], replicas: Container[int] | None
 ) -> MissedChanges | None:
-    """Return the changes of the rows after `after` up to `last`, or None if they are unknown.
+    """Return the changes of some rows of each journal, or None if they are unknown.
 
-    With `replicas`, only these aggregates count.
+    A range excludes its start and includes its end. With `replicas`, only these aggregates count.
     """
-    if not 0 <= last - after <= MAX_ROWS:
+    counts = [last - after for after, last in ranges.values()]
+    if min(counts, default=0) < 0 or sum(counts) > MAX_ROWS:
         return None
-    rows = await runtime.log.journal(after, last - after)
-    if [row.n for row in rows] != [*range(after + 1, last + 1)]:
-        return None
+    entries: list[tuple[int, int, int]] = []
+    for partition, (after, last) in ranges.items():
+        rows = await runtime.log.journal(after, last - after, partition=partition)
+        if [row.n for row in rows if row.entries] != [*range(after + 1, last + 1)]:
+            return None
+        entries += [entry for row in rows for entry in row.entries]
     missed = MissedChanges()
-    entries = [entry for row in rows for entry in row.entries]
     unknown = {entry[1] for entry in entries if runtime.cached_aggregate_id_of(entry[1]) is None}
     await asyncio.gather(*map(runtime.aggregate_id_of, unknown))
     for kind, channel_id, message_id in entries:
@@ -46,21 +50,25 @@ async def find_missed_changes(
             continue
         if kind not in (EntryKind.CREATE, EntryKind.UPDATE, EntryKind.DELETE):
             missed.homes.add(aggregate_id)
-        elif (event := _rebuild_event(runtime.log, kind, channel_id, message_id)) is not None:
+        elif (event := await _rebuild_event(runtime.log, kind, channel_id, message_id)) is not None:
             missed.commits.append(encode_commit(Commit(aggregate_id, 0, 0, events=[event])))
     return missed
 
 
-def _rebuild_event(log: MessageLog, kind: int, channel_id: int, message_id: int) -> Event | None:
+async def _rebuild_event(
+    log: MessageLog, kind: int, channel_id: int, message_id: int
+) -> Event | None:
     """Return the event of a change, or None if its message was deleted since."""
     if kind == EntryKind.DELETE:
         return MessageDelete(channel_id, message_id)
-    message = try_decode_message(log.get(channel_id, message_id))
+    message = await _fetch(log, channel_id, message_id)
     if message is None:
         return None
     referenced = None
     if message.reference is not None and message.shows_referenced:
-        referenced = try_decode_message(
-            log.get(message.reference.channel_id, message.reference.message_id)
-        )
+        referenced = await _fetch(log, message.reference.channel_id, message.reference.message_id)
     return (MessageCreate if kind == EntryKind.CREATE else MessageUpdate)(message, referenced)
+
+
+async def _fetch(log: MessageLog, channel_id: int, message_id: int) -> Message | None:
+    return try_decode_message(next(iter(await log.fetch([(channel_id, message_id)])), None))

@@ -89,7 +89,7 @@ class ReplicaSync:
         started_at = time.monotonic()
         aggregates, self._former = self._former, {}
         if gap.complete and gap.rows is not None:
-            gap = await self._with_missed(gap, *gap.rows, aggregates)
+            gap = await self._with_missed(gap, gap.rows, aggregates)
         if undecoded := {commit.aggregate_id for commit in gap.missed if commit.unknown_types}:
             gap = replace(gap, unrecoverable={*gap.unrecoverable, *undecoded})
         if gap.is_new or not gap.complete:
@@ -126,10 +126,10 @@ class ReplicaSync:
     # While commits are held back
 
     async def _with_missed(
-        self, gap: FailoverGap, after: int, last: int, aggregates: Container[int]
+        self, gap: FailoverGap, rows: Mapping[int, tuple[int, int]], aggregates: Container[int]
     ) -> FailoverGap:
-        """Add the changes of these rows. A worker on the leader's machine reads them itself."""
-        changes = await find_missed_changes(self._runtime, after, last, aggregates)
+        """Add the changes of these rows."""
+        changes = await find_missed_changes(self._runtime, rows, aggregates)
         if changes is None:
             return replace(gap, complete=False)
         return replace(

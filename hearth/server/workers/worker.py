@@ -5,12 +5,14 @@ import logging
 import os
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
+from typing import cast
 
 from hearth.config import Config
 from hearth.core.commits import Commit
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.log import MessageLog
+from hearth.net.cluster.channel_heads import ChannelHeadCache
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.app import HttpApp
 from hearth.net.voice.failover import resubmit_voice_states
@@ -67,14 +69,24 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         leader = LeaderClient(
             data / LEADER_SOCKET, number, len(load_migrations()), MemoryBus(), BackgroundTasks()
         )
+        remote_log = None
+        if config.storage.messages is not None:
+            from hearth.net.cluster.remote_log import RemoteLog
+
+            remote_log = leader.heads = RemoteLog(leader.read)
         await leader.connect()
         stack.push_async_callback(leader.close)
-        log = ReadOnlyLog(data / "messages", config.storage.map_size_bytes, leader.report_damaged)
-        stack.push_async_callback(log.close)
-        runtime = await open_worker_runtime(stack, config, leader, log)
+        if remote_log is None:
+            log = ReadOnlyLog(
+                data / "messages", config.storage.map_size_bytes, leader.report_damaged
+            )
+            stack.push_async_callback(log.close)
+            runtime = await open_worker_runtime(stack, config, leader, log)
+            # Otherwise an idle worker would keep the pre-compaction file on disk.
+            runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
+        else:
+            runtime = await open_worker_runtime(stack, config, leader, cast(MessageLog, remote_log))
         config = get_live_settings(runtime).config
-        # Otherwise an idle worker would keep the pre-compaction file on disk.
-        runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
         services = WorkerServices(config, worker, runtime, leader, number)
         gateway = services.gateway
 
@@ -142,6 +154,9 @@ class WorkerServices:
             before = set(runtime.aggregates)
             runtime.evict_idle(gateway.is_in_use)
             leader.unfollow(before - set(runtime.aggregates))
+            if isinstance(runtime.log, ChannelHeadCache):
+                replicas = runtime.aggregates.values()
+                runtime.log.prune(each.snapshot for each in replicas if each.snapshot is not None)
 
         _apply_leader_info(leader, runtime, gateway, self.rest, config)
         leader.follow(on_failover)

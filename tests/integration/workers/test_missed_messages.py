@@ -4,13 +4,17 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
 from pathlib import Path
+from typing import cast
 
 import msgspec
 import pytest
 
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.commits import decode_commit
 from hearth.core.fingerprints import fingerprint_format
+from hearth.core.messages.log import MessageLog
 from hearth.core.ports.workers import LocalPlacement
+from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers import missed_messages
 from hearth.net.workers.connection import FrameKind, RpcConnection
@@ -24,17 +28,25 @@ from tests.integration.cluster.test_followers import INVALID_SESSION, messages
 from tests.integration.support.followers import InProcessCluster, next_event
 from tests.integration.support.gateway import ANN, BOB, TEXT, GatewayEnv, MemoryClient
 from tests.support.harness import wait_until
+from tests.support.memory_log import LogData, PartitionedMemoryLog
 
 
 class Machine(InProcessCluster):
     """One leader after the other, and one worker with a client of Bob.
 
-    A process can open LMDB only once, so all of them share one log.
+    A process can open LMDB only once, so all of them share one log. A worker reads a partitioned
+    log through the leader.
     """
 
-    def __init__(self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack) -> None:
+    def __init__(
+        self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack, store: str = "lmdb"
+    ) -> None:
         super().__init__(gateway_env, folder, stack)
-        self.log = LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
+        self.log = (
+            LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
+            if store == "lmdb"
+            else PartitionedMemoryLog(LogData(), range(PARTITIONS))
+        )
         stack.push_async_callback(self.log.close)
         stack.push_async_callback(self._owning.aclose)
         self.line = LeaderClient(self.path, 1, 1, MemoryBus(), BackgroundTasks())
@@ -68,8 +80,11 @@ class Machine(InProcessCluster):
         line = self.line
         self.stack.push_async_callback(line.tasks.close)
         self.stack.push_async_callback(line.close)
+        line.heads = RemoteLog(line.read) if self.log.is_partitioned else None
         await line.connect()
-        runtime = self.make_runtime(self.log, line.bus, line, line.tasks)
+        runtime = self.make_runtime(
+            cast(MessageLog, line.heads or self.log), line.bus, line, line.tasks
+        )
         self.gateway = Gateway(runtime, scale=1000.0)
         line.follow(ReplicaSync(runtime, self.gateway, line, voice_grace_s=0.0).resync)
         client = MemoryClient(self.gateway)
@@ -91,10 +106,12 @@ class Machine(InProcessCluster):
         )
 
 
-@pytest.fixture
-async def machine(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[Machine]:
+@pytest.fixture(params=["lmdb", "partitioned"])
+async def machine(
+    request: pytest.FixtureRequest, gateway_env: GatewayEnv, tmp_path: Path
+) -> AsyncIterator[Machine]:
     async with AsyncExitStack() as stack:
-        created = Machine(gateway_env, tmp_path, stack)
+        created = Machine(gateway_env, tmp_path, stack, request.param)
         await created.replace_leader(others=0)
         yield created
 
@@ -118,6 +135,22 @@ async def test_a_new_leader_tells_what_former_ones_only_stored(
     before = [("UPDATE", "1"), ("DELETE", None), ("CREATE", "three")]
     assert messages(bob) == before + owners * [("CREATE", "more")]
     assert INVALID_SESSION not in bob.ops()
+
+
+async def test_a_worker_knows_the_newest_message_and_the_pins(machine: Machine) -> None:
+    first = await machine.say("before the worker")
+    await machine.gateway_env.call("create_pin", ANN, channel_id=TEXT, message_id=first)
+    await machine.connect()
+    log = machine.gateway.runtime.log
+    second = await machine.say("while it follows")
+    await machine.level()
+    assert (log.last_id(TEXT), log.is_pinned(TEXT, first)) == (second, True)
+    await machine.cut()
+    await machine.gateway_env.call("delete_message", ANN, channel_id=TEXT, message_id=first)
+    third = await machine.say("never sent")
+    await machine.replace_leader()
+    await machine.level()
+    assert (log.last_id(TEXT), log.last_pin_ms(TEXT)) == (third, None)
 
 
 async def test_no_leader_repeats_a_message(machine: Machine) -> None:
