@@ -1,5 +1,7 @@
 """Forwarded messages as they are stored and shown (Discord reference, "Message snapshot")."""
 
+from typing import Any
+
 from msgspec import Raw, Struct, UnsetType
 
 from hearth.core.messages.expressions.stickers import StickerItemObject
@@ -32,7 +34,7 @@ class ForwardedObject(Struct, gc=False, kw_only=True):
     embeds: Raw
     flags: int
     attachments: tuple[AttachmentObject, ...]
-    components: Raw | tuple[()]
+    components: Raw | tuple[Any, ...]
     sticker_items: list[StickerItemObject] | UnsetType
 
 

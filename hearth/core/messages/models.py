@@ -264,7 +264,7 @@ class MessageObject(Struct, gc=False, kw_only=True):
     embeds: Raw
     flags: int
     attachments: tuple[AttachmentObject, ...] = ()
-    components: Raw | tuple[()] = ()
+    components: Raw | tuple[Any, ...] = ()
     pinned: bool = False
     reactions: list[ReactionObject] | UnsetType = UNSET
     sticker_items: list[StickerItemObject] | UnsetType = UNSET
