@@ -85,6 +85,11 @@ def encode_count(name: str, caller: Principal, params: dict[str, int | str]) -> 
     return _encode(RpcRequest(name, caller, params, None, None, None, only_count=True))
 
 
+def has_nonce(body: Struct | None) -> bool:
+    """Return whether a request has an enforced nonce, which makes it safe to repeat."""
+    return bool(getattr(body, "enforce_nonce", False) and getattr(body, "nonce", None))
+
+
 async def handle_call(
     runtime: Runtime,
     frame: bytes,

@@ -20,7 +20,7 @@ Choose the write method by where the data lives:
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from contextlib import suppress
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 
 from msgspec import Struct
 
@@ -213,6 +213,8 @@ class Runtime:
         """Called before `on_loaded`, to add derived state to the snapshot."""
         self.on_loaded: Callable[[Aggregate], None] = lambda aggregate: None
         """Called with each newly loaded aggregate, before its first commit."""
+        self.commit_guard: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
+        """Surrounds each transaction of an aggregate and its publication. May raise `ApiError`."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None
         """Confirm or drop an `UNCONFIRMED` replica."""
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
@@ -500,15 +502,16 @@ class Runtime:
 
         async def store_and_publish() -> ApiError | None:
             try:
-                await self.write([*save, *store_only], delete)
+                async with self.commit_guard(aggregate.id):
+                    await self.write([*save, *store_only], delete)
+                    removed = [*delete, *hide]
+                    all_saved = with_capped_bots(aggregate.snapshot, save, removed)
+                    all_events = with_left_threads(aggregate.snapshot, removed, events)
+                    self._publish(aggregate, epoch, all_saved, removed, all_events)
             except ApiError as exc:
                 return exc  # Raising would log an expected error as a failed task.
             finally:
                 self.partitions.writes[partition] -= 1
-            removed = [*delete, *hide]
-            all_saved = with_capped_bots(aggregate.snapshot, save, removed)
-            all_events = with_left_threads(aggregate.snapshot, removed, events)
-            self._publish(aggregate, epoch, all_saved, removed, all_events)
             return None
 
         # Even if the caller is canceled, memory must end up matching the database.

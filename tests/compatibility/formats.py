@@ -40,10 +40,11 @@ from hearth.core.users.presence import PresenceObject
 from hearth.core.users.relationships import RelationshipType
 from hearth.core.users.settings import ReadStateObject
 from hearth.net.admin_server import AdminRequest
-from hearth.net.cluster.feed import Logged
+from hearth.net.cluster.bus.records import Entry as BusEntry
+from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.jobs import ClearSearch, Find, Push, ReadPage
-from hearth.net.cluster.leader import WorkerJoinRequest, WorkerJoinResponse
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
+from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
 from hearth.net.gateway.protocol import Identify as GatewayIdentify
 from hearth.net.gateway.protocol import Resume as GatewayResume
 from hearth.net.gateway.protocol import _IdentifyFields, _Qos
@@ -151,10 +152,14 @@ FORMATS: dict[str, object] = {
     "cli_finding": Finding,
     "cli_request": AdminRequest,
     "cli_restore": RestoreResult,
-    "cluster_batch": Logged,
+    "bus_checkpoint": BusCheckpoint,
+    "bus_entry": BusEntry,
     "cluster_clear_search_job": ClearSearch,
     "cluster_identity": ServerIdentity,
-    "cluster_join": WorkerJoinRequest,
+    "cluster_process": ProcessIdentity,
+    "cluster_replica_seed": ReplicaSeed,
+    "cluster_request": Request,
+    "cluster_response": Response,
     "cluster_load": WorkerLoad,
     "cluster_packet": GossipPacket,
     "cluster_preview": LinkPreview,
@@ -165,7 +170,7 @@ FORMATS: dict[str, object] = {
     "cluster_status": ClusterStatus,
     "cluster_tls_request": TlsSyncRequest,
     "cluster_view": ClusterView,
-    "cluster_welcome": WorkerJoinResponse,
+    "cluster_leader_welcome": Welcome,
     "dce_head": DceHeader,
     "dce_message": DceMessage,
     "fcm_account": ServiceAccount,

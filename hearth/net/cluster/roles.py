@@ -7,7 +7,7 @@ from aiohttp import web
 
 from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, ApiError
 from hearth.core.serialization import encode
-from hearth.net.cluster.follower import ISOLATED_STATUS, ClusterLeaderClient
+from hearth.net.cluster.client import ISOLATED_STATUS, ClusterClient
 from hearth.net.rest.app import ROLES, HttpApp
 from hearth.net.rest.fast_connection import PendingResponse
 from hearth.net.rest.responses import JSON
@@ -28,12 +28,12 @@ _ROLE_BY_PATH = {
 class RoleFilter:
     """Filters requests to `rest` by this node's `roles`. An isolated node rejects them all."""
 
-    def __init__(self, rest: HttpApp, roles: Collection[str], leader: ClusterLeaderClient) -> None:
+    def __init__(self, rest: HttpApp, roles: Collection[str], client: ClusterClient) -> None:
         self._rest, self._roles, self._isolated, self._discovery = (
             rest,
             roles,
-            leader.isolated,
-            leader.discovery,
+            client.isolated,
+            client.discovery,
         )
 
     def _accepts_websockets(self) -> bool:

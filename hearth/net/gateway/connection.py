@@ -11,6 +11,7 @@ from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
 from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
 from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.ready import ReadyData
 from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
@@ -421,7 +422,12 @@ class GatewayConnection(WebSocketConnection):
     async def process(self, request: Identify | Resume | GatewayCommand) -> None:
         """Handle IDENTIFY, RESUME or a command."""
         if isinstance(request, Identify):
-            await self._log_in(request)
+            try:
+                await self._log_in(request)
+            except ApiError as exc:
+                if exc.error.status != 503 or isinstance(exc, StorageFullError):
+                    raise
+                self.request_reconnect()  # A leader or the broker is away.
         elif isinstance(request, Resume):
             await self._resume(request)
         elif self.session is not None and not await self._run_command(self.session, request):
@@ -499,6 +505,8 @@ class GatewayConnection(WebSocketConnection):
             # Libraries also send `compress` beside a transport compression, where it has no effect.
             self.coding = ZLIB
         with hub.pending_sessions.watch(session) as pending:
+            if hub.follow_user is not None:
+                await hub.follow_user(caller.user_id)
             login_data = await _load_login_data(runtime, caller.user_id, bot=bot)
             guild_ids = [
                 guild_id for guild_id in login_data.guild_ids if in_shard(guild_id, request.shard)
@@ -519,8 +527,8 @@ class GatewayConnection(WebSocketConnection):
                 )
             if pending.revoked:
                 self.close(protocol.AUTHENTICATION_FAILED)
-            elif gateway.closing:
-                # This process is handing over its sessions, and must not start new ones.
+            elif gateway.closing or pending.has_gap:
+                # A process that is handing over its sessions must not start new ones.
                 self.request_reconnect()
             if self.transport.is_closing():
                 return
@@ -620,8 +628,7 @@ async def _load_login_data(runtime: Runtime, user_id: int, *, bot: bool) -> Read
     """Load a user's login data, after flushing buffered read states."""
     if bot:
         return await runtime.metadata.ready_data(user_id, bot=True)
-    if runtime.read_states.has_unwritten(user_id):
-        await runtime.read_states.flush()
+    await runtime.read_states.flush_user(user_id)
     return await runtime.metadata.ready_data(user_id)
 
 

@@ -93,6 +93,8 @@ class Hub:
         """Set in a cluster."""
         self.members: MemberSource | None = None
         """Set in a cluster."""
+        self.follow_user: Callable[[int], Awaitable[None]] | None = None
+        """In a cluster: subscribes to the events of a pending session's user. Raises `ApiError`."""
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0
@@ -165,6 +167,13 @@ class Hub:
         else:
             del self.by_user[session.user_id]
             self.dms.release(session.user_id)
+
+    def invalidate_user(self, user_id: int) -> None:
+        """Make a user's sessions and logins start over, because they have missed events."""
+        for pending in self.pending_sessions.for_user(user_id):
+            pending.has_gap = True
+        for session in self.by_user.get(user_id, ()):
+            self._invalidate(session)
 
     def _leave_guild(self, session: Session, guild_id: int) -> None:
         self.subscriptions.unsubscribe(session, guild_id)
@@ -402,6 +411,13 @@ class Hub:
                         self._revoke(session)
 
     # New members
+
+    def receive_join(self, notice: Commit) -> None:
+        """Follow a guild or DM that a user has joined. The actual commit may arrive as well."""
+        aggregate = self.runtime.aggregates.get(notice.aggregate_id)
+        if aggregate is not None or not self._defer_new_dm(notice):
+            self._add_new_members(notice)
+            self._track_recipients(notice, aggregate)
 
     def _add_new_members(self, commit: Commit) -> None:
         for entity in commit.save:

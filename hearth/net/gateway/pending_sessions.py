@@ -24,6 +24,8 @@ class PendingSession:
         """Whether the user's READY data has changed."""
         self.presences: dict[int, Presence | None] = {}
         """Presences of friends that changed."""
+        self.has_gap = False
+        """Whether changes may have gone unrecorded, so that the session must not join."""
         self.revoked = False
         """Whether the session's token was revoked."""
 

@@ -85,6 +85,7 @@ async def load_user_data(
     )
     guild_ids = {aggregate.id for aggregate in aggregates}
     channel_ids = [dm.channel.id for dm in login_data.private]
+    await runtime.read_states.flush_mentions([*guild_ids, *channel_ids])
     return ReadyUserData(
         personal=personal,
         settings=settings_from_state(personal),

@@ -56,31 +56,25 @@ class FrameKind(IntEnum):
     KEEP = 17
     """Protect a file from garbage collection."""
     JOIN = 18
-    """The cluster version of HELLO. The kinds from here to LEFT, except LOGGED, are
-    cluster-only.
-    """
+    """The cluster version of HELLO. `net.cluster.protocol` defines what follows it."""
     LOGGED = 19
     """The commits of one message log batch, and its last row in the journal."""
     HEADS = 20
-    """The newest messages and the pins of channels. As a request: send those of some channels."""
-    DIGEST = 21
-    """Return a digest of the sessions that the requesting worker has announced."""
-    PRESENT = 22
-    """Compare all sessions of a worker with those that it has announced."""
+    """Return the newest messages and the pins of some channels."""
     VIEW = 23
     """The node agent tells its workers where the leader is."""
     LOAD = 24
     """A worker reports its status to the node agent."""
-    LEFT = 25
-    """A user's last connection to this worker has closed."""
     READ = 26
     """Read the message log. `log_reads` defines the payload."""
-    JOB = 27
-    """Run a job for the cluster leader. `net.cluster.jobs` defines the payload."""
     FOLLOW = 28
     """Load aggregates of which the worker has replicas, and follow them again."""
-    POSITION = 29
-    """The position in a cluster's feed, after frames that did not concern this worker."""
+    COPY = 40
+    """Fetch an aggregate once, possibly with only some of its members."""
+    MISSED = 41
+    """Return the messages that were lost with the previous coordinator's broker."""
+    SYNC = 42
+    """Respond after applying the invalidations that the caller has seen."""
 
 
 _KINDS = {int(kind): kind for kind in FrameKind}

@@ -331,7 +331,7 @@ class LeaderClient:
         """
         frame = rpc.encode_call(name, caller, params, body, query, reason, uploads)
         operation = OPERATIONS.get(name)
-        retry = operation is None or operation.method in ("", "GET") or _is_idempotent(body)
+        retry = operation is None or operation.method in ("", "GET") or rpc.has_nonce(body)
         is_presence = name in ("set_session_presences", "set_session_presence")
         try:
             linger_s = PRESENCE_LINGER_S if is_presence else 0.0
@@ -594,8 +594,3 @@ class LeaderClient:
                 item()
         self._synced.set()
         self._send_damaged(self._damaged)
-
-
-def _is_idempotent(body: Struct | None) -> bool:
-    """Return whether a request is idempotent."""
-    return bool(getattr(body, "enforce_nonce", False) and getattr(body, "nonce", None))

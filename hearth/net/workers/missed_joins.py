@@ -1,21 +1,23 @@
 """Detects guild and DM joins that a previous leader stored but never published."""
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
-from hearth.net.workers.follower import LeaderClient
 
 PUBLISH_GRACE_S = 0.5
 """How long the leader may take to publish a change that is already in the database."""
 
 
 class MissedJoinDetector:
-    """Sends GUILD_CREATE for a missed guild, and makes sessions re-identify for a missed DM."""
+    """Sends GUILD_CREATE for a missed guild, and makes sessions re-identify for a missed DM.
 
-    def __init__(self, gateway: Gateway, leader: LeaderClient) -> None:
-        self._gateway, self._leader = gateway, leader
+    `catch_up` waits until everything published for some users has arrived.
+    """
+
+    def __init__(self, gateway: Gateway, catch_up: Callable[[set[int]], Awaitable[None]]) -> None:
+        self._gateway, self._catch_up = gateway, catch_up
 
     def mark_all_unverified(self) -> None:
         """Mark all users as unverified. A fresh set keeps a running `find` from clearing them."""
@@ -41,8 +43,7 @@ class MissedJoinDetector:
                     await hub.add_to_guild(session, aggregate_id)
         if unfollowed := await self._unfollowed_dms(batch):
             await asyncio.sleep(PUBLISH_GRACE_S)
-            # The response is ordered after all commits.
-            await self._leader.refollow([], is_urgent=True)
+            await self._catch_up(batch)
             for user_id, _ in unfollowed & await self._unfollowed_dms(batch):
                 for session in hub.by_user.get(user_id, ()):
                     self._gateway.invalidate(session)

@@ -59,7 +59,8 @@ class ReplicaSync:
         runtime.confirm_replica = lambda aggregate: self._confirm([aggregate], is_urgent=True)
         self._former: dict[int, Aggregate] = {}
         """The replicas that are older than the current connection."""
-        self._joins = MissedJoinDetector(gateway, leader)
+        # The leader's response is ordered after all its commits.
+        self._joins = MissedJoinDetector(gateway, lambda _: leader.refollow([], is_urgent=True))
         gateway.hub.unverified.verify = self._joins.verify
         leader.on_join = self._on_join
         runtime.bus.subscribe(self._receive)
@@ -94,7 +95,7 @@ class ReplicaSync:
             gap = replace(gap, unrecoverable={*gap.unrecoverable, *undecoded})
         if gap.is_new or not gap.complete:
             self._users_stale = True
-            await self._reload_tokens()
+            await reload_tokens(gateway)
         versions = await self._leader_versions(aggregates, gap)
         # No await follows, so all replicas switch to this leader atomically.
         if gap.is_new:
@@ -136,16 +137,6 @@ class ReplicaSync:
             gap, missed=[*map(decode_commit, changes.commits)], unrecoverable=changes.homes
         )
 
-    async def _reload_tokens(self) -> None:
-        """Reload tokens, because a leader may have revoked some without publishing it."""
-        runtime, gateway = self._runtime, self._gateway
-        runtime.clear_caches()
-        sessions = list(gateway.sessions.values())
-        valid = await runtime.metadata.token_hashes({session.user_id for session in sessions})
-        for session in sessions:
-            if session.token not in valid:
-                gateway.revoke(session)
-
     async def _leader_versions(
         self, aggregates: Mapping[int, Aggregate], gap: FailoverGap
     ) -> dict[int, int | None]:
@@ -159,7 +150,7 @@ class ReplicaSync:
             if self._runtime.aggregates.get(aggregate_id) is aggregates[aggregate_id]
         ]
         versions: list[int | None] = []
-        for batch in _batches(due, BATCH_SIZE):
+        for batch in batches(due, BATCH_SIZE):
             versions += await asyncio.gather(
                 *(self._leader_version(aggregate, gap) for aggregate in batch)
             )
@@ -177,9 +168,9 @@ class ReplicaSync:
             for commit in self._leader.buffered_commits(aggregate.id)
             if 0 < commit.version <= remote.n
         ]
-        if stored_parts(_replay(aggregate.snapshot, buffered)) != stored_parts(remote):
+        if stored_parts(replay_commits(aggregate.snapshot, buffered)) != stored_parts(remote):
             return None
-        _adopt_thread_state(
+        adopt_thread_state(
             aggregate.snapshot, [t.count for t in remote.threads.values()], remote.archived
         )
         return buffered[0].version - 1 if buffered else remote.n
@@ -213,7 +204,7 @@ class ReplicaSync:
         if aggregate is None or aggregate.snapshot is None or aggregate.version > loaded.n:
             return
         if fingerprint(aggregate.snapshot) == loaded.fingerprint:
-            _adopt_thread_state(aggregate.snapshot, loaded.counts, {})
+            adopt_thread_state(aggregate.snapshot, loaded.counts, {})
             self._keep_or_drop(aggregate, loaded.n)
         else:
             logger.info("replica differs home=%d", aggregate.id)
@@ -242,7 +233,7 @@ class ReplicaSync:
         """Reload tokens and users. Commits that arrive meanwhile share one more pass."""
         while self._needs_reload:
             self._needs_reload = False
-            await retry_until_available(self._reload_tokens)
+            await retry_until_available(partial(reload_tokens, self._gateway))
             await retry_until_available(self._runtime.users.reload)
 
     async def _confirm(self, aggregates: Sequence[Aggregate], *, is_urgent: bool = False) -> None:
@@ -262,9 +253,9 @@ class ReplicaSync:
         await self._leader.wait_for_backlog()
         await announce_sessions(gateway, [*gateway.sessions])
         self._leader.has_announced = True
-        for user_ids in _batches([*gateway.hub.unverified.users], BATCH_SIZE):
+        for user_ids in batches([*gateway.hub.unverified.users], BATCH_SIZE):
             await retry_until_available(partial(self._joins.find, user_ids))
-        for guilds in _batches(
+        for guilds in batches(
             [aggregate for aggregate in aggregates if aggregate.visibility is not None],
             GUILD_BATCH_SIZE,
         ):
@@ -273,7 +264,7 @@ class ReplicaSync:
         if self._users_stale:
             await retry_until_available(self._runtime.users.reload)
             self._users_stale = False
-        for dms in _batches(
+        for dms in batches(
             [aggregate for aggregate in aggregates if aggregate.visibility is None], BATCH_SIZE
         ):
             await retry_until_available(partial(self._confirm, dms))
@@ -282,11 +273,23 @@ class ReplicaSync:
         )
 
 
-def _batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+async def reload_tokens(gateway: Gateway) -> None:
+    """Reload tokens, because a leader may have revoked some without publishing it."""
+    gateway.runtime.clear_caches()
+    sessions = list(gateway.sessions.values())
+    tokens = [session.token for session in sessions]
+    valid = await gateway.runtime.metadata.token_hashes({session.user_id for session in sessions})
+    for session, token in zip(sessions, tokens, strict=True):
+        if token not in valid and session.token == token:  # It may have been rotated meanwhile.
+            gateway.revoke(session)
+
+
+def batches(items: Sequence[T], size: int) -> Iterator[Sequence[T]]:
+    """Yield consecutive slices of at most `size` items."""
     return (items[start : start + size] for start in range(0, len(items), size))
 
 
-def _adopt_thread_state(
+def adopt_thread_state(
     snapshot: Snapshot, counts: Iterable[ThreadCount], archived: dict[int, Thread]
 ) -> None:
     """Adopt the leader's counters and archived threads, which don't warrant a re-identify."""
@@ -298,7 +301,7 @@ def _adopt_thread_state(
     }
 
 
-def _replay(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
+def replay_commits(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
     """Return a snapshot's stored state after some commits, without modifying it."""
     members, recipients = dict(snapshot.members), dict(snapshot.recipients)
     after = replace(snapshot, members=members, recipients=recipients, users={}, presences={})
@@ -309,7 +312,7 @@ def _replay(snapshot: Snapshot, commits: Iterable[Commit]) -> Snapshot:
 
 async def announce_sessions(gateway: Gateway, session_ids: Sequence[str]) -> None:
     """Announce session presences to the leader in batches, so messages aren't delayed."""
-    for batch_ids in _batches(session_ids, BATCH_SIZE):
+    for batch_ids in batches(session_ids, BATCH_SIZE):
         batch = map(gateway.sessions.get, batch_ids)
         present = [candidate for candidate in batch if candidate is not None and candidate.present]
         if tasks := [gateway.announce(candidate) for candidate in present]:

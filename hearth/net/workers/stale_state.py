@@ -76,7 +76,7 @@ class StaleStateReaper:
         Call this before it gets the first commit of the new leader.
         """
         if (aggregate := self._unscanned.pop(aggregate_id, None)) is not None:
-            self._voice += _voice_entities(aggregate)
+            self._voice += voice_entities(aggregate)
             if aggregate.snapshot is not None and aggregate.snapshot.presences:
                 self._presences.append((aggregate, dict(aggregate.snapshot.presences)))
 
@@ -89,7 +89,7 @@ class StaleStateReaper:
                 await asyncio.sleep(0)
         voice, presences = self._voice, self._presences
         self._unscanned, self._voice, self._presences = {}, [], []
-        self._remove([*filter(self._is_stale, voice)])
+        remove_stale(self._runtime, voice)
         await confirmed.wait()
         await asyncio.sleep(OFFLINE_DELAY_S - self._voice_grace_s)
         removed = [
@@ -112,13 +112,6 @@ class StaleStateReaper:
         if is_gone and user_id not in self._router.online_friends:
             offline = [FriendPresence(friend, user_id, None) for friend in friends]
             publish_locally(runtime, runtime.null_aggregate, offline)
-
-    def _is_stale(self, stale: StaleEntity) -> bool:
-        aggregate, entity = stale
-        if self._runtime.aggregates.get(aggregate.id) is not aggregate:
-            return False
-        table, key_field = SNAPSHOT_TABLES[type(entity)]
-        return getattr(aggregate.snapshot, table).get(getattr(entity, key_field)) is entity
 
     def _stale_presences(
         self, aggregate: Aggregate, entries: Mapping[int, SharedPresence]
@@ -162,7 +155,19 @@ def publish_locally(
         receiver(aggregate, aggregate.visibility, commit)
 
 
-def _voice_entities(aggregate: Aggregate) -> Iterator[StaleEntity]:
+def remove_stale(runtime: Runtime, stale: Iterable[StaleEntity]) -> None:
+    """Remove the objects that no leader has replaced since they were recorded."""
+    for aggregate, entity in stale:
+        table, key_field = SNAPSHOT_TABLES[type(entity)]
+        if (
+            runtime.aggregates.get(aggregate.id) is aggregate
+            and getattr(aggregate.snapshot, table).get(getattr(entity, key_field)) is entity
+        ):
+            publish_locally(runtime, aggregate, _removal_events(entity), [entity])
+
+
+def voice_entities(aggregate: Aggregate) -> Iterator[StaleEntity]:
+    """Yield a replica's voice objects, which exist only in memory."""
     for table in _VOICE_TABLES if aggregate.snapshot is not None else ():
         if entries := getattr(aggregate.snapshot, table):
             yield from zip(repeat(aggregate), entries.values())

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
@@ -70,6 +70,14 @@ class ReadStateBuffer:
             for (user_id, state_channel_id), state in states.items()
             if state_channel_id == channel_id
         }
+
+    async def flush_user(self, user_id: int) -> None:
+        """Write a user's read states, which a login is about to read."""
+        if self.has_unwritten(user_id):
+            await self.flush()
+
+    async def flush_mentions(self, aggregate_ids: Iterable[int]) -> None:
+        """Have other leaders count these aggregates' mentions. One machine has no others."""
 
     async def flush(self) -> None:
         """Write all pending read states."""

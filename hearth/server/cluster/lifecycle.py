@@ -17,13 +17,12 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.cluster.agent import NodeAgent
 from hearth.server.cluster.broker import share_counters
-from hearth.server.cluster.leader import LeaderNetwork, open_leader_network
+from hearth.server.cluster.leader import NodeNetwork, open_leader_network
 from hearth.server.cluster.membership import restart_agent
 from hearth.server.cluster.partition_host import RuntimeHost, retry_during_outage
 from hearth.server.http import load_certificate, raise_open_file_limit
 from hearth.server.leader_services import LeaderServices, warn_if_network_share
 from hearth.server.operator.stored_settings import get_live_settings
-from hearth.server.run import LEADER_SOCKET
 from hearth.server.shutdown import StopSignal
 from hearth.server.storage.cache import check_cache
 from hearth.server.storage.retry import LEADER_TIMEOUT_S, enter_with_retry
@@ -32,7 +31,6 @@ from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
 from hearth.server.voice import start_voice_placement
 from hearth.server.workers.supervisor import Worker
 from hearth.store.cassandra.log import CassandraLog
-from hearth.store.sql.migrate import load_migrations
 from hearth.util.metrics import Metrics
 
 logger = logging.getLogger(__name__)
@@ -94,7 +92,7 @@ class _Leader:
         runtime: Runtime,
         metrics: Metrics,
         agent: NodeAgent,
-        network: LeaderNetwork,
+        network: NodeNetwork,
         worker: Worker,
         on_claim_link: Callable[[str], None],
     ) -> None:
@@ -102,15 +100,7 @@ class _Leader:
         self._runtime, self._log, self._metrics = runtime, runtime.log, metrics
         self._agent, self._network, self._on_claim_link = agent, network, on_claim_link
         services = self._services = LeaderServices(runtime, metrics, worker)
-        self._rpc = network.create_leader(
-            runtime,
-            services.gateway,
-            services.config.server.data / LEADER_SOCKET,
-            migrations=len(load_migrations()),
-            count=services.rate_limiter.count,
-            metrics=metrics.render,
-            unready=services.unready_reason,
-        )
+        self._rpc = network.create_service(services, metrics)
         services.collect_metrics = self._rpc.collect_metrics
         self._https: HttpsManager | None = None
 
@@ -123,7 +113,7 @@ class _Leader:
         runtime.settings.origin = config.http.public_url or agent.url
         if config.storage.counters is not None:
             share_counters(runtime, network.broker, self._metrics)
-        await self._rpc.open(0)
+        await self._rpc.open()
         start_voice_placement(config, runtime, agent.name)
         if agent.is_first:
             await migrate_emoji_images(runtime)

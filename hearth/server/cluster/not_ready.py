@@ -25,7 +25,7 @@ Proxies retry on another node after a refused connection, but not after a 503.
 
 
 async def serve_unavailable_during(
-    work: Awaitable[None],
+    work: Awaitable[object],
     config: Config,
     worker: Worker,
     listen_delay_s: float,
@@ -41,7 +41,7 @@ async def serve_unavailable_during(
 
 
 async def _serve_until(
-    work: Awaitable[None], config: Config, worker: Worker, on_waiting: Callable[[list[str]], None]
+    work: Awaitable[object], config: Config, worker: Worker, on_waiting: Callable[[list[str]], None]
 ) -> None:
     limits = config.http
     http = HttpServer(

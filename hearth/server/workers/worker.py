@@ -3,15 +3,16 @@
 import asyncio
 import logging
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import AsyncExitStack
-from typing import cast
+from typing import Protocol, cast
 
 from hearth.config import Config
 from hearth.core.commits import Commit
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.log import MessageLog
+from hearth.core.ports.workers import Placement
 from hearth.net.cluster.channel_heads import ChannelHeadCache
 from hearth.net.gateway.connection import Gateway
 from hearth.net.rest.app import HttpApp
@@ -86,16 +87,12 @@ async def serve_worker(config: Config, worker: Worker) -> None:
             runtime.tasks.start(run_periodically(1.0, log.refresh), name="log-refresh")
         else:
             runtime = await open_worker_runtime(stack, config, leader, cast(MessageLog, remote_log))
+        runtime.read_states = _RemoteReadStates(runtime, leader)
         config = get_live_settings(runtime).config
-        services = WorkerServices(config, worker, runtime, leader, number)
+        services = WorkerServices(config, worker, runtime, leader)
         gateway = services.gateway
-
-        async def resume_calls() -> None:
-            # A leader that exits cleanly saves the voice states, and they may have changed since.
-            if leader.has_crashed and leader.gap().complete:
-                await resubmit_voice_states(gateway)
-
-        services.failover_hooks.append(resume_calls)
+        transfers = leader.transfers = SessionTransfers(gateway, number, leader)
+        _follow_leader(config, services, leader)
         # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker)
         listeners = await create_listeners(
@@ -110,28 +107,40 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         gateway.closing = True
         is_full_shutdown = not stop.is_worker_only and await leader.wait_for_shutdown()
         if not is_full_shutdown:
-            await services.transfers.hand_over_all(leader.hand_over)
+            await transfers.hand_over_all(leader.hand_over)
         await gateway.close()
         if is_full_shutdown:
             await save_sessions(config, gateway, number)
 
 
-class WorkerServices:
-    """A worker's gateway and HTTP API. `number` identifies it in session transfers."""
+class Upstream(Placement, Protocol):
+    """A worker's connection to the leader of its machine, or to its cluster."""
 
-    def __init__(
-        self, config: Config, worker: Worker, runtime: Runtime, leader: LeaderClient, number: int
-    ) -> None:
+    number: int
+    bus: MemoryBus
+    tasks: BackgroundTasks
+
+    async def retain_blob(self, hash: bytes) -> None:
+        """Protect a file from garbage collection."""
+        ...
+
+    async def unready_reason(self) -> str | None:
+        """Return why this machine is not ready, if it isn't."""
+        ...
+
+    async def collect_metrics(self) -> str:
+        """Return the metrics of all processes of this machine."""
+        ...
+
+
+class WorkerServices:
+    """A worker's gateway and HTTP API."""
+
+    def __init__(self, config: Config, worker: Worker, runtime: Runtime, leader: Upstream) -> None:
         metrics = self.metrics = Metrics()
         gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
         live = get_live_settings(runtime)
         live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
-        self.transfers = leader.transfers = SessionTransfers(gateway, number, leader)
-        BotCallRecovery(gateway, leader.find_session)
-        self.failover_hooks: list[Callable[[], Awaitable[None]]] = []
-        """Awaited after reconnecting to a leader, before replicas are resynced."""
-        leader.metrics, leader.revoke = metrics.render, runtime.tokens.apply_commit
-        runtime.activity.hooks.append(leader.report_lost_client)
         # The leader enforces all rate limits.
         server_hooks = ServerHooks(
             lambda caller: None, leader.unready_reason, leader.collect_metrics
@@ -141,26 +150,37 @@ class WorkerServices:
         )
         register_worker_metrics(metrics, runtime, gateway, self.http, worker)
         self.http.media = media_handover(config.server.data / MEDIA_SOCKET)
-        replicas = ReplicaSync(runtime, gateway, leader, VOICE_GRACE_S)
+        self.rest.same_address = config.voice.same_address
+        self.rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
 
-        async def on_failover() -> None:
-            for hook in self.failover_hooks:
-                await hook()
-            runtime.tasks.start(live.catch_up(), name="settings")
-            await replicas.resync()
-            _apply_leader_info(leader, runtime, gateway, self.rest, config)
 
-        def evict_idle() -> None:
-            before = set(runtime.aggregates)
-            runtime.evict_idle(gateway.is_in_use)
-            leader.unfollow(before - set(runtime.aggregates))
-            if isinstance(runtime.log, ChannelHeadCache):
-                replicas = runtime.aggregates.values()
-                runtime.log.prune(each.snapshot for each in replicas if each.snapshot is not None)
+def _follow_leader(config: Config, services: WorkerServices, leader: LeaderClient) -> None:
+    """Keep a worker's replicas and sessions going with this leader and its successors."""
+    gateway, runtime = services.gateway, services.gateway.runtime
+    BotCallRecovery(gateway, leader.find_session)
+    leader.metrics, leader.revoke = services.metrics.render, runtime.tokens.apply_commit
+    runtime.activity.hooks.append(leader.report_lost_client)
+    replicas = ReplicaSync(runtime, gateway, leader, VOICE_GRACE_S)
 
-        _apply_leader_info(leader, runtime, gateway, self.rest, config)
-        leader.follow(on_failover)
-        start_sweeps(runtime, gateway, self.http, evict_idle)
+    async def on_failover() -> None:
+        # A leader that exits cleanly saves the voice states, and they may have changed since.
+        if leader.has_crashed and leader.gap().complete:
+            await resubmit_voice_states(gateway)
+        runtime.tasks.start(get_live_settings(runtime).catch_up(), name="settings")
+        await replicas.resync()
+        _apply_leader_info(leader, runtime, gateway, services.rest, config)
+
+    def evict_idle() -> None:
+        before = set(runtime.aggregates)
+        runtime.evict_idle(gateway.is_in_use)
+        leader.unfollow(before - set(runtime.aggregates))
+        if isinstance(runtime.log, ChannelHeadCache):
+            replicas = runtime.aggregates.values()
+            runtime.log.prune(each.snapshot for each in replicas if each.snapshot is not None)
+
+    _apply_leader_info(leader, runtime, gateway, services.rest, config)
+    leader.follow(on_failover)
+    start_sweeps(runtime, gateway, services.http, evict_idle)
 
 
 def _apply_leader_info(
@@ -176,14 +196,11 @@ def _apply_leader_info(
         path = config.server.data / VOICE_SOCKET
         return LeaderVoiceRelay(transport, path, encode_preamble(client), on_close)
 
-    if config.cluster.address is None:  # In a cluster, rooms are not in the leader.
-        rest.voice = relay if info.has_voice else None
-    rest.same_address = config.voice.same_address
-    rest.voice_ip = next((ip for ip in config.voice.addresses if "." in ip), "")
+    rest.voice = relay if info.has_voice else None
 
 
 async def open_worker_runtime(
-    stack: AsyncExitStack, config: Config, leader: LeaderClient, log: MessageLog
+    stack: AsyncExitStack, config: Config, leader: Upstream, log: MessageLog
 ) -> Runtime:
     """Return the runtime of a worker whose leader has opened the stores. `stack` closes them."""
     data, clock, number = config.server.data, SystemClock(), leader.number
@@ -218,7 +235,6 @@ async def open_worker_runtime(
         settings=build_runtime_settings(config, await asyncio.to_thread(load_secret_key, data)),
     )
     files.attach(runtime, config.storage)
-    runtime.read_states = _RemoteReadStates(runtime, leader)
     runtime.operator.settings = await LiveSettings.open(config, runtime)
     start_gifs(runtime)
     return runtime

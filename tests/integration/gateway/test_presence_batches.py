@@ -15,14 +15,12 @@ from hearth.core.users.presence import (
     SessionPresence,
     SessionPresences,
 )
-from hearth.net.cluster.leader_discovery import ClusterView
-from hearth.net.cluster.presence_digests import repair
 from hearth.net.gateway import audience
 from hearth.net.workers import follower
 from hearth.runtime import rpc
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from tests.integration.support.followers import InProcessCluster, in_process_cluster, next_event
+from tests.integration.support.followers import InProcessMachine, in_process_machine, next_event
 from tests.integration.support.gateway import (
     ANN,
     BOB,
@@ -40,8 +38,8 @@ FAR = 9000
 
 
 @pytest.fixture
-async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as created:
+async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessMachine]:
+    async with in_process_machine(gateway_env, tmp_path) as created:
         yield created
 
 
@@ -67,7 +65,7 @@ async def send(runtime: Runtime, *changes: SessionPresence) -> None:
     )
 
 
-async def test_changes_of_one_moment_keep_their_order(group: InProcessCluster) -> None:
+async def test_changes_of_one_moment_keep_their_order(group: InProcessMachine) -> None:
     worker, other = await group.follower(), await group.follower(2)
     watcher, bob = await other.connect(ANN), await worker.connect(BOB)
     await other.reconnect()
@@ -86,15 +84,13 @@ async def test_changes_of_one_moment_keep_their_order(group: InProcessCluster) -
 
 @pytest.mark.parametrize("is_earlier", [False, True], ids=["same owner", "earlier owner"])
 async def test_an_announcement_never_undoes_a_command(
-    group: InProcessCluster,
+    group: InProcessMachine,
     monkeypatch: pytest.MonkeyPatch,
-    caplog: pytest.LogCaptureFixture,
     is_earlier: bool,
 ) -> None:
     if is_earlier:
         known = {name: item for name, item in OPERATIONS.items() if name != "set_session_presences"}
         monkeypatch.setattr(rpc, "OPERATIONS", known)
-    caplog.set_level("INFO")
     worker = await group.follower()
     bob = await worker.connect(BOB)
     for steps, status in enumerate(["idle", "dnd"] * 3):
@@ -109,12 +105,11 @@ async def test_an_announcement_never_undoes_a_command(
         await announced
         await wait_until(lambda: bob.pipe.reading)
         assert shown(group.runtime) == {BOB: status}
-    await repair(worker.gateway, worker.line)
-    assert "presences compared" not in caplog.text, "the owner knows the worker of the session"
+    assert bob.session.id in group.owner._sessions, "the leader knows the worker of the session"
 
 
 async def test_a_replica_loses_a_presence_that_a_new_leader_had_for_a_moment(
-    group: InProcessCluster,
+    group: InProcessMachine,
 ) -> None:
     worker = await group.follower()
     bob = await worker.connect(BOB)
@@ -132,7 +127,7 @@ async def test_a_replica_loses_a_presence_that_a_new_leader_had_for_a_moment(
     "way", ["invisible", "refused once", "leaves", "was invisible", "stays invisible"]
 )
 async def test_a_new_leader_tells_of_users_who_went_before_it_began(
-    group: InProcessCluster, way: str, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, way: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     for one, other in ((BOB, CAT), (CAT, BOB)):
         await group.gateway_env.call("create_relationship", one, {}, user_id=other)
@@ -148,7 +143,7 @@ async def test_a_new_leader_tells_of_users_who_went_before_it_began(
     await worker.reconnect()
     ann.take()
     cat.take()
-    worker.member.publish(ClusterView(None, group.epoch))
+    worker.line.gate.clear()
     await group.replace_leader()
     await wait_until(lambda: not worker.line.is_synced)
     if way == "refused once":
@@ -168,7 +163,7 @@ async def test_a_new_leader_tells_of_users_who_went_before_it_began(
     assert shown(worker.runtime) == {ANN: "online"}
 
 
-async def test_a_new_leader_shows_only_the_presences_that_differ(group: InProcessCluster) -> None:
+async def test_a_new_leader_shows_only_the_presences_that_differ(group: InProcessMachine) -> None:
     worker = await group.follower()
     ann, bob = await worker.connect(ANN), await worker.connect(BOB)
     await worker.cut()

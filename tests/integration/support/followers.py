@@ -1,7 +1,6 @@
-"""An in-process cluster: a leader and its workers, connected by real sockets.
+"""One machine's leader and workers in the test's process, connected by real sockets.
 
-The test replaces the lease: it decides when a leader stops and when a worker finds out. Clients
-stay connected while their worker is partitioned, so they get what a resume would deliver.
+The test decides when a leader stops, and when each worker finds the next one.
 """
 
 import asyncio
@@ -12,16 +11,12 @@ from typing import Any, Self
 
 import msgspec
 
-from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.ids import SnowflakeGenerator
 from hearth.core.ports.workers import LocalPlacement
-from hearth.net.cluster.encryption import ClusterKey
-from hearth.net.cluster.feed import Feed
-from hearth.net.cluster.follower import ClusterLeaderClient
-from hearth.net.cluster.job_dispatch import NodeHelpers, Rules
-from hearth.net.cluster.leader import ClusterLeader, WorkerJoinRequest
-from hearth.net.cluster.leader_discovery import ClusterView, DiscoveryClient, DiscoveryServer
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.follower import LeaderClient
+from hearth.net.workers.leader import Leader, LeaderBus, LeaderInfo
 from hearth.net.workers.resync import ReplicaSync
 from hearth.net.workers.session_transfer import SessionTransfers
 from hearth.runtime.bus import MemoryBus
@@ -31,58 +26,56 @@ from hearth.util.tasks import BackgroundTasks
 from tests.integration.support.gateway import ANN, TEXT, GatewayEnv, MemoryClient
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 
-LOCAL_ADDRESS = NodeAddress("127.0.0.1", 7000)
-KEY = ClusterKey("the-secret-of-this-cluster")
+INVALID_SESSION = 9
+
+
+class _GatedClient(LeaderClient):
+    """Looks for a leader only while `gate` is set."""
+
+    gate: asyncio.Event
+
+    async def _handshake(self) -> LeaderInfo:
+        if not self.gate.is_set():
+            raise ConnectionRefusedError
+        return await super()._handshake()
 
 
 class Follower:
-    """One worker and its node agent."""
+    """One worker."""
 
-    def __init__(self, group: "InProcessCluster", number: int, migrations: int) -> None:
-        self.group, path = group, group.folder / f"{number}.sock"
-        self.member = DiscoveryServer(path, lambda job: asyncio.sleep(0, b""))
-        me = WorkerJoinRequest(f"node{number}", LOCAL_ADDRESS, ("gateway",), "", number, migrations)
-        line = self.line = ClusterLeaderClient(
-            group.path, me, DiscoveryClient(path, me.name, KEY), MemoryBus(), BackgroundTasks()
+    def __init__(self, group: "InProcessMachine", number: int, migrations: int) -> None:
+        self.group = group
+        line = self.line = _GatedClient(
+            group.path, number, migrations, MemoryBus(), BackgroundTasks()
         )
-        self.runtime = group.make_runtime(line.log, line.bus, line, line.tasks)
+        line.gate = asyncio.Event()
+        self.runtime = group.make_runtime(group.log, line.bus, line, line.tasks)
         self.gateway = Gateway(self.runtime, scale=1000.0)
-        self.gateway.on_user_left, line.revoke = (
-            line.report_user_left,
-            self.runtime.tokens.apply_commit,
-        )
+        line.revoke = self.runtime.tokens.apply_commit
         line.transfers = SessionTransfers(self.gateway, number, line)
 
     async def start(self) -> Self:
         """Connect to the leader."""
         line, stack = self.line, self.group.stack
-        await self.member.open()
-        stack.callback(self.member.close)
-        stack.push_async_callback(wait_until, lambda: not self.member.loads)
+        stack.push_async_callback(wait_until, lambda: line._task is None or line._task.done())
         stack.push_async_callback(line.tasks.close)
         stack.push_async_callback(line.close)
-        line.tasks.start(line.discovery.run(), name="guide")
-        self.member.publish(ClusterView(LOCAL_ADDRESS, self.group.epoch))
+        line.gate.set()
         await line.connect()
         line.follow(ReplicaSync(self.runtime, self.gateway, line, voice_grace_s=0.0).resync)
         return self
 
     async def cut(self) -> None:
-        """Cut the worker off."""
-        self.member.publish(ClusterView(LOCAL_ADDRESS, self.group.epoch, cut_off=True))
-        await wait_until(lambda: self.line.isolated.is_set() and not self.line._synced.is_set())
+        """Cut the worker off, as if the leader had crashed."""
+        self.line.gate.clear()
+        self.line._connection.abort()
+        await wait_until(lambda: not self.line._synced.is_set())
 
     async def reconnect(self) -> None:
         """Let the worker find the current leader, and wait until its clients have all events."""
-        self.member.publish(ClusterView(LOCAL_ADDRESS, self.group.epoch))
-
-        def has_all() -> bool:
-            feed = self.group.feed
-            for wire in feed.connections:
-                feed.tell_position(wire)
-            return self.line._position == feed.position
-
-        await wait_until(has_all)
+        self.line.gate.set()
+        await self.line._request(FrameKind.UNREADY)  # The answer follows all commits.
+        await self.line.wait_synced()
         await wait_until(
             lambda: not any(session.unsent for session in self.gateway.sessions.values())
         )
@@ -102,13 +95,16 @@ class Follower:
         return client
 
 
-class InProcessCluster:
+class InProcessMachine:
     """Successive leaders on the stores of `gateway_env`, and workers that `stack` closes."""
 
     def __init__(self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack) -> None:
         self.gateway_env, self.folder, self.stack = gateway_env, folder, stack
         self.path = folder / "owner.sock"
         self.epoch = 0
+        # A process can open LMDB only once, so all runtimes share one log.
+        self.log = LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
+        stack.push_async_callback(self.log.close)
         self._owning = AsyncExitStack()
         stack.push_async_callback(self._owning.aclose)
 
@@ -125,25 +121,23 @@ class InProcessCluster:
         """Stop the leader and start a new one, on which `gateway_env.call` then runs."""
         await self._owning.aclose()
         self.epoch += 1
-        self.feed, tasks = Feed(self.epoch), BackgroundTasks()
-        log = LmdbLog(self.folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
-        runtime = self.runtime = self.make_runtime(log, self.feed, LocalPlacement(), tasks)
+        self.log._subscribers.clear()
+        tasks = BackgroundTasks()
+        runtime = self.runtime = self.make_runtime(self.log, LeaderBus(), LocalPlacement(), tasks)
         self.gateway_env.runtimes.append(runtime)
-        owner = self.owner = ClusterLeader(
+        owner = self.owner = Leader(
             runtime,
             Gateway(runtime, scale=1000.0),
             self.path,
-            LOCAL_ADDRESS,
-            NodeHelpers(Rules(0, b"", b""), lambda: (0, 0)),
-            lambda: (),
             migrations=migrations,
             count=lambda who: None,
             metrics=str,
             unready=lambda: None,
         )
-        for close in (log.close, tasks.close, owner.close):
+        for close in (tasks.close, owner.close):
             self._owning.push_async_callback(close)
         await owner.open(0)
+        owner._may_have_committed = False  # Tests reconnect the workers before they commit.
         owner.start_serving()
 
     async def follower(self, number: int = 1, migrations: int = 1) -> Follower:
@@ -159,12 +153,12 @@ class InProcessCluster:
 
 
 @asynccontextmanager
-async def in_process_cluster(
+async def in_process_machine(
     gateway_env: GatewayEnv, folder: Path
-) -> AsyncIterator[InProcessCluster]:
+) -> AsyncIterator[InProcessMachine]:
     """Yield a first leader without workers."""
     async with AsyncExitStack() as stack:
-        created = InProcessCluster(gateway_env, folder, stack)
+        created = InProcessMachine(gateway_env, folder, stack)
         await created.replace_leader()
         yield created
 
@@ -172,6 +166,11 @@ async def in_process_cluster(
 def id_of(reply: Any) -> int:
     """Return the ID in the reply of an operation."""
     return int(msgspec.json.decode(msgspec.json.encode(reply))["id"])
+
+
+def messages(client: MemoryClient) -> list[tuple[str, Any]]:
+    """Return the events of messages since the last call, with their texts."""
+    return [(t[8:], d.get("content")) for t, d in client.take() if t.startswith("MESSAGE_")]
 
 
 async def next_event(client: MemoryClient, name: str) -> Any:

@@ -10,7 +10,7 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.net.workers import backlog
 from hearth.runtime.dispatch import dispatch
-from tests.integration.support.followers import Follower, InProcessCluster, in_process_cluster
+from tests.integration.support.followers import Follower, InProcessMachine, in_process_machine
 from tests.integration.support.gateway import ANN, GUILD_ID, GatewayEnv
 from tests.support.harness import wait_until
 
@@ -20,15 +20,15 @@ CALLS, AT_ONCE = 10, 2
 @pytest.fixture
 async def group(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> AsyncIterator[InProcessCluster]:
+) -> AsyncIterator[InProcessMachine]:
     monkeypatch.setattr(backlog, "MAX_IN_FLIGHT", AT_ONCE)
     monkeypatch.setattr(backlog, "CHECK_INTERVAL_S", 3600.0)
-    async with in_process_cluster(gateway_env, tmp_path) as created:
+    async with in_process_machine(gateway_env, tmp_path) as created:
         yield created
 
 
 async def piled_up(
-    group: InProcessCluster,
+    group: InProcessMachine,
 ) -> tuple[Follower, list[asyncio.Task[object]], asyncio.Lock]:
     """Return a worker with requests for a new leader. These wait until the lock is released."""
     worker, rename = await group.follower(), OPERATIONS["update_guild"]
@@ -47,7 +47,7 @@ async def piled_up(
     return worker, calls, lock
 
 
-async def test_a_new_leader_gets_a_few_requests_at_a_time_in_order(group: InProcessCluster) -> None:
+async def test_a_new_leader_gets_a_few_requests_at_a_time_in_order(group: InProcessMachine) -> None:
     worker, calls, lock = await piled_up(group)
     names: list[str] = []
     group.runtime.bus.subscribe(lambda c: names.extend(e.name for e in c.save if e.id == GUILD_ID))
@@ -60,7 +60,7 @@ async def test_a_new_leader_gets_a_few_requests_at_a_time_in_order(group: InProc
 
 
 async def test_slow_requests_hold_the_others_up_only_for_a_while(
-    group: InProcessCluster, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(backlog, "CHECK_INTERVAL_S", 1.0)
     _, calls, lock = await piled_up(group)
@@ -69,7 +69,7 @@ async def test_slow_requests_hold_the_others_up_only_for_a_while(
     await asyncio.gather(*calls)
 
 
-async def test_unsent_requests_outlast_another_takeover(group: InProcessCluster) -> None:
+async def test_unsent_requests_outlast_another_takeover(group: InProcessMachine) -> None:
     worker, calls, _ = await piled_up(group)
     worker.line._connection.abort()
     await group.replace_leader()

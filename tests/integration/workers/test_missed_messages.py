@@ -22,33 +22,27 @@ from hearth.net.workers.follower import LeaderClient
 from hearth.net.workers.leader import Leader, LeaderBus
 from hearth.net.workers.resync import ReplicaSync
 from hearth.runtime.bus import MemoryBus
-from hearth.store.messages.log import LmdbLog
 from hearth.util.tasks import BackgroundTasks
-from tests.integration.cluster.test_followers import INVALID_SESSION, messages
-from tests.integration.support.followers import InProcessCluster, next_event
+from tests.integration.support.followers import (
+    INVALID_SESSION,
+    InProcessMachine,
+    messages,
+    next_event,
+)
 from tests.integration.support.gateway import ANN, BOB, TEXT, GatewayEnv, MemoryClient
 from tests.support.harness import wait_until
 from tests.support.memory_log import LogData, PartitionedMemoryLog
 
 
-class Machine(InProcessCluster):
-    """One leader after the other, and one worker with a client of Bob.
-
-    A process can open LMDB only once, so all of them share one log. A worker reads a partitioned
-    log through the leader.
-    """
+class Machine(InProcessMachine):
+    """One leader after the other, and one worker with a client of Bob."""
 
     def __init__(
         self, gateway_env: GatewayEnv, folder: Path, stack: AsyncExitStack, store: str = "lmdb"
     ) -> None:
         super().__init__(gateway_env, folder, stack)
-        self.log = (
-            LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
-            if store == "lmdb"
-            else PartitionedMemoryLog(LogData(), range(PARTITIONS))
-        )
-        stack.push_async_callback(self.log.close)
-        stack.push_async_callback(self._owning.aclose)
+        if store != "lmdb":  # A worker reads this log through the leader.
+            self.log = PartitionedMemoryLog(LogData(), range(PARTITIONS))
         self.line = LeaderClient(self.path, 1, 1, MemoryBus(), BackgroundTasks())
 
     async def replace_leader(self, migrations: int = 1, others: int | None = 1) -> None:

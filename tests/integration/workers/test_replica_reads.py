@@ -25,9 +25,9 @@ from hearth.store.messages.reader import ReadOnlyLog
 from hearth.store.messages.tables import message_key
 from tests.integration.support.followers import (
     Follower,
-    InProcessCluster,
+    InProcessMachine,
     id_of,
-    in_process_cluster,
+    in_process_machine,
     next_event,
 )
 from tests.integration.support.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv
@@ -36,13 +36,13 @@ from tests.support.services import postgres
 
 
 @pytest.fixture
-async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as created:
+async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessMachine]:
+    async with in_process_machine(gateway_env, tmp_path) as created:
         yield created
 
 
 @pytest.fixture
-async def worker(group: InProcessCluster) -> Follower:
+async def worker(group: InProcessMachine) -> Follower:
     created = await group.follower()
     await created.runtime.load_aggregate(GUILD_ID)
     return created
@@ -78,7 +78,7 @@ def test_only_reads_run_anywhere() -> None:
 
 
 async def test_a_worker_shows_messages_as_the_leader_does(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     do, first = group.gateway_env.call, await group.say("one")
     at = {"channel_id": TEXT, "message_id": first}
@@ -102,7 +102,7 @@ async def test_a_worker_shows_messages_as_the_leader_does(
         assert data(local) == data(await read(group.runtime, name, **params)) != []
 
 
-async def test_an_archived_thread_keeps_its_newest_message(group: InProcessCluster) -> None:
+async def test_an_archived_thread_keeps_its_newest_message(group: InProcessMachine) -> None:
     do, first = group.gateway_env.call, await group.say("one")
     await do("create_thread_from_message", ANN, {"name": "t"}, channel_id=TEXT, message_id=first)
     inner = await group.say("inner", first)
@@ -117,7 +117,7 @@ async def test_an_archived_thread_keeps_its_newest_message(group: InProcessClust
 
 
 async def test_a_read_waits_for_changes_that_are_on_their_way(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     transport = worker.line._connection._transport
     assert transport is not None
@@ -132,13 +132,13 @@ async def test_a_read_waits_for_changes_that_are_on_their_way(
     assert caught.value.rate_limit is not None
 
 
-async def test_all_workers_share_one_limit(group: InProcessCluster, worker: Follower) -> None:
+async def test_all_workers_share_one_limit(group: InProcessMachine, worker: Follower) -> None:
     other = await group.follower(2)
     limits = [(await read(item.runtime)).limit for item in (worker, other, worker)]
     assert [limit.limit - limit.remaining for limit in limits if limit] == [1, 2, 3]
 
 
-async def test_reads_of_members_bring_a_replica(group: InProcessCluster) -> None:
+async def test_reads_of_members_bring_a_replica(group: InProcessMachine) -> None:
     runtime = (await group.follower()).runtime
     for _ in range(2 * replica_demand.REPLICATE_AFTER_READS):
         with pytest.raises(ApiError):
@@ -153,14 +153,14 @@ async def test_reads_of_members_bring_a_replica(group: InProcessCluster) -> None
     assert not ran_in_owner(await read(runtime))
 
 
-async def test_a_leader_of_another_version_runs_reads_itself(group: InProcessCluster) -> None:
+async def test_a_leader_of_another_version_runs_reads_itself(group: InProcessMachine) -> None:
     await group.replace_leader(migrations=2)
     worker = await group.follower(migrations=1)
     await worker.runtime.load_aggregate(GUILD_ID)
     assert ran_in_owner(await read(worker.runtime))
 
 
-async def test_a_read_outlasts_a_broken_wire(group: InProcessCluster, worker: Follower) -> None:
+async def test_a_read_outlasts_a_broken_wire(group: InProcessMachine, worker: Follower) -> None:
     """The wire breaks at each question of a read in turn."""
     await group.say("one")
     in_owner = []
@@ -185,7 +185,7 @@ def test_each_part_of_a_snapshot_is_compared_with_a_new_leader() -> None:
 
 
 async def test_a_replica_does_not_outlast_a_change_that_it_missed(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     await worker.cut()
     rule = {"name": "r", "event_type": 1, "trigger_type": 1, "actions": [{"type": 1}]}
@@ -199,7 +199,7 @@ async def test_a_replica_does_not_outlast_a_change_that_it_missed(
 
 
 async def test_a_replica_takes_the_counters_of_threads_from_a_new_leader(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     do, first = group.gateway_env.call, await group.say("one")
     await do("create_thread_from_message", ANN, {"name": "t"}, channel_id=TEXT, message_id=first)
@@ -218,7 +218,7 @@ async def test_a_replica_takes_the_counters_of_threads_from_a_new_leader(
 
 
 async def test_the_leader_reads_for_a_worker_without_its_database(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     await group.gateway_env.call("ban_user_from_guild", ANN, {}, guild_id=GUILD_ID, user_id=BOB)
     before = await read(worker.runtime, "list_guild_bans", ANN, guild_id=GUILD_ID)
@@ -233,7 +233,7 @@ async def test_the_leader_reads_for_a_worker_without_its_database(
 
 
 async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
-    group: InProcessCluster,
+    group: InProcessMachine,
 ) -> None:
     chat = Channel(id=5000, guild_id=None, type=ChannelType.GROUP_DM, name="g", owner_id=ANN)
     ann, bob = (Recipient(channel_id=chat.id, user_id=i, joined_at_ms=1) for i in (ANN, BOB))
@@ -254,7 +254,7 @@ async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
     assert (await next_event(client, "MESSAGE_CREATE"))["content"] == "later"
 
 
-async def test_removed_pins_leave_the_list(group: InProcessCluster, worker: Follower) -> None:
+async def test_removed_pins_leave_the_list(group: InProcessMachine, worker: Follower) -> None:
     do, ids = group.gateway_env.call, [await group.say(item) for item in "abc"]
     for id in ids:
         await do("create_pin", ANN, channel_id=TEXT, message_id=id)
@@ -265,7 +265,7 @@ async def test_removed_pins_leave_the_list(group: InProcessCluster, worker: Foll
 
 
 async def test_the_leader_learns_of_damage_that_a_worker_finds(
-    group: InProcessCluster, tmp_path: Path
+    group: InProcessMachine, tmp_path: Path
 ) -> None:
     damaged = await group.say("one")
     await group.replace_leader()

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from hearth.net.cluster.leader import SESSION_HANDOVER_TIMEOUT_S
 from hearth.net.workers.leader import DRAIN_TIMEOUT_S
+from hearth.server.cluster.lifecycle import SHUTDOWN_TIMEOUT_S
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from tests.support.paths import ROOT
 
@@ -43,9 +43,8 @@ def test_the_units_match_each_other():
     assert "--data /var/lib/hearth" in command
     assert service["Service"]["StateDirectory"] == ["hearth hearth-backups"]
     # A node that hands its sessions over must not be interrupted.
-    assert (
-        int(service["Service"]["TimeoutStopSec"][0])
-        > HANDOVER_TIMEOUT_S + SESSION_HANDOVER_TIMEOUT_S + DRAIN_TIMEOUT_S
+    assert int(service["Service"]["TimeoutStopSec"][0]) > HANDOVER_TIMEOUT_S + max(
+        SHUTDOWN_TIMEOUT_S, DRAIN_TIMEOUT_S
     )
 
 

@@ -15,9 +15,9 @@ from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.runtime.runtime import IDLE_TTL_S
 from tests.integration.support.followers import (
     Follower,
-    InProcessCluster,
+    InProcessMachine,
     id_of,
-    in_process_cluster,
+    in_process_machine,
     next_event,
 )
 from tests.integration.support.gateway import (
@@ -36,23 +36,23 @@ INVALID_SESSION = 9
 
 
 @pytest.fixture
-async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessCluster]:
-    async with in_process_cluster(gateway_env, tmp_path) as created:
+async def group(gateway_env: GatewayEnv, tmp_path: Path) -> AsyncIterator[InProcessMachine]:
+    async with in_process_machine(gateway_env, tmp_path) as created:
         yield created
 
 
 @pytest.fixture
-async def worker(group: InProcessCluster) -> Follower:
+async def worker(group: InProcessMachine) -> Follower:
     return await group.follower()
 
 
 @pytest.fixture
-async def chat(group: InProcessCluster) -> int:
+async def chat(group: InProcessMachine) -> int:
     """Return a private channel of Ann and Bob. No presence lets a leader load it."""
     return id_of(await group.gateway_env.call("create_dm", ANN, {"recipient_id": str(BOB)}))
 
 
-async def busy_owner(group: InProcessCluster, worker: Follower) -> asyncio.Lock:
+async def busy_owner(group: InProcessMachine, worker: Follower) -> asyncio.Lock:
     """Go on with a leader that loads nothing in the background until the lock is released."""
     await group.replace_leader()
     await group.owner._load_lock.acquire()
@@ -65,13 +65,13 @@ async def away(*_: object, **__: object) -> None:
     raise DatabaseUnavailableError("The database does not answer.", 1)
 
 
-async def rename(group: InProcessCluster) -> None:
+async def rename(group: InProcessMachine) -> None:
     await group.gateway_env.call("update_guild", ANN, {"name": "Other"}, guild_id=GUILD_ID)
 
 
 @pytest.mark.parametrize("owners", [1, 2])
 async def test_messages_do_not_wait_for_other_homes(
-    group: InProcessCluster, worker: Follower, chat: int, owners: int
+    group: InProcessMachine, worker: Follower, chat: int, owners: int
 ) -> None:
     bob = await worker.connect(BOB)
     for _ in range(owners):
@@ -86,7 +86,7 @@ async def test_messages_do_not_wait_for_other_homes(
 
 
 async def test_a_lost_permission_holds_for_the_first_message(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     bob = await worker.connect(BOB)
     await worker.cut()
@@ -95,6 +95,7 @@ async def test_a_lost_permission_holds_for_the_first_message(
         "update_guild_role", ANN, nothing, guild_id=GUILD_ID, role_id=GUILD_ID
     )
     await group.replace_leader()
+    await worker.reconnect()
     await group.say("secret")
     await worker.confirmed()
     assert "MESSAGE_CREATE" not in bob.names()
@@ -103,7 +104,7 @@ async def test_a_lost_permission_holds_for_the_first_message(
 
 @pytest.mark.parametrize("lost", ["kick", "deletion"])
 async def test_no_read_uses_an_unconfirmed_replica(
-    group: InProcessCluster, worker: Follower, lost: str
+    group: InProcessMachine, worker: Follower, lost: str
 ) -> None:
     await worker.runtime.load_aggregate(GUILD_ID)
     await worker.cut()
@@ -117,7 +118,7 @@ async def test_no_read_uses_an_unconfirmed_replica(
 
 
 async def test_no_login_uses_an_unconfirmed_replica(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     await worker.runtime.load_aggregate(GUILD_ID)
     await worker.cut()
@@ -130,7 +131,7 @@ async def test_no_login_uses_an_unconfirmed_replica(
 
 @pytest.mark.parametrize("lost", ["nothing", "name", "deletion"])
 async def test_quiet_homes_are_compared_in_the_background(
-    group: InProcessCluster, worker: Follower, lost: str
+    group: InProcessMachine, worker: Follower, lost: str
 ) -> None:
     copy = await worker.runtime.load_aggregate(GUILD_ID)
     await worker.cut()
@@ -145,7 +146,7 @@ async def test_quiet_homes_are_compared_in_the_background(
 
 
 async def test_a_lost_join_and_a_lost_name_arrive(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     await group.gateway_env.guild(3000, CAT)
     cat = await worker.connect(CAT)
@@ -160,24 +161,8 @@ async def test_a_lost_join_and_a_lost_name_arrive(
     assert worker.runtime.user(BOB).global_name == "Robert"
 
 
-async def test_a_replica_outlasts_the_leader_forgetting_its_home(
-    group: InProcessCluster, worker: Follower, chat: int
-) -> None:
-    bob = await worker.connect(BOB)
-    await group.say("one", chat)
-    await next_event(bob, "MESSAGE_CREATE")
-    await worker.cut()
-    await wait_until(lambda: not group.owner.is_in_use(chat))
-    group.gateway_env.clock.seconds += IDLE_TTL_S + 1
-    group.runtime.evict_idle(group.owner.is_in_use)
-    assert chat not in group.runtime.aggregates
-    await group.say("two", chat)
-    await worker.confirmed()
-    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "two"
-
-
 async def test_users_stay_online_while_the_leader_loads_guilds(
-    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
     await group.gateway_env.guild(3000, CAT)
@@ -194,7 +179,7 @@ async def test_users_stay_online_while_the_leader_loads_guilds(
 
 
 async def test_a_presence_of_the_new_leader_is_no_leftover(
-    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(stale_state, "OFFLINE_DELAY_S", 0.0)
     worker.line._resync.__self__._reaper._voice_grace_s = 0.5
@@ -207,7 +192,7 @@ async def test_a_presence_of_the_new_leader_is_no_leftover(
 
 @pytest.mark.parametrize("differs", [False, True])
 async def test_versions_with_other_fields_compare_whole_snapshots(
-    group: InProcessCluster,
+    group: InProcessMachine,
     worker: Follower,
     chat: int,
     monkeypatch: pytest.MonkeyPatch,
@@ -226,7 +211,7 @@ async def test_versions_with_other_fields_compare_whole_snapshots(
 
 
 async def test_a_replica_from_the_new_leader_needs_no_fingerprint(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     compare, early = worker.line._resync, []
 
@@ -242,7 +227,7 @@ async def test_a_replica_from_the_new_leader_needs_no_fingerprint(
 
 @pytest.mark.parametrize("way", ["resume", "stop"])
 async def test_a_session_that_moves_early_gets_a_lost_join(
-    group: InProcessCluster, worker: Follower, way: str
+    group: InProcessMachine, worker: Follower, way: str
 ) -> None:
     await group.gateway_env.guild(3000, CAT)
     other, session = await group.follower(2), (await worker.connect(CAT)).session
@@ -259,7 +244,7 @@ async def test_a_session_that_moves_early_gets_a_lost_join(
 
 
 async def test_a_session_does_not_move_while_its_joins_cannot_be_checked(
-    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await group.gateway_env.guild(3000, CAT)
     other, session = await group.follower(2), (await worker.connect(CAT)).session
@@ -277,7 +262,7 @@ async def test_a_session_does_not_move_while_its_joins_cannot_be_checked(
 
 
 async def test_a_session_is_checked_after_a_takeover_in_the_middle_of_its_move(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     await group.gateway_env.guild(3000, CAT)
     other, session = await group.follower(2), (await worker.connect(CAT)).session
@@ -297,7 +282,7 @@ async def test_a_session_is_checked_after_a_takeover_in_the_middle_of_its_move(
 
 
 async def test_a_failed_check_keeps_no_other_session_from_leaving(
-    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     other, ann = await group.follower(2), (await worker.connect(ANN)).session
     await worker.connect(BOB)
@@ -309,7 +294,7 @@ async def test_a_failed_check_keeps_no_other_session_from_leaving(
 
 
 async def test_a_worker_gives_up_if_sessions_only_end(
-    group: InProcessCluster, worker: Follower, monkeypatch: pytest.MonkeyPatch
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(session_transfer, "BATCH_SIZE", 1)
     await group.gateway_env.guild(3000, CAT)
@@ -325,7 +310,7 @@ async def test_a_worker_gives_up_if_sessions_only_end(
 
 
 async def test_a_second_login_does_not_hide_a_lost_dm(
-    group: InProcessCluster, worker: Follower
+    group: InProcessMachine, worker: Follower
 ) -> None:
     bob = await worker.connect(BOB)
     await worker.cut()
@@ -341,7 +326,7 @@ async def test_a_second_login_does_not_hide_a_lost_dm(
 
 
 async def test_a_login_that_ends_an_older_session_keeps_its_dms(
-    group: InProcessCluster, worker: Follower, chat: int
+    group: InProcessMachine, worker: Follower, chat: int
 ) -> None:
     first = (await worker.connect(BOB)).session
     await group.runtime.write([Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1, open=True)])
@@ -358,7 +343,7 @@ async def test_a_login_that_ends_an_older_session_keeps_its_dms(
 
 
 async def test_a_session_does_not_move_with_a_dm_that_it_has_lost(
-    group: InProcessCluster, worker: Follower, chat: int
+    group: InProcessMachine, worker: Follower, chat: int
 ) -> None:
     session = (await worker.connect(BOB)).session
     await group.runtime.write([], [Recipient(channel_id=chat, user_id=BOB, joined_at_ms=1)])

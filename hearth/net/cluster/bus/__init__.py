@@ -1,0 +1,1 @@
+"""The cluster bus, which carries commits from leaders to workers through the broker."""

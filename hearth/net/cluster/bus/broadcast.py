@@ -1,0 +1,66 @@
+"""Applies the broadcast topic, which keeps the caches of every leader and worker valid."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+
+from hearth.core.commits import Commit, decode_commit
+from hearth.core.ports.broker import Position, Topic
+from hearth.net.cluster.bus.records import Entry, Invalidated, Progress, TakenOver, epoch_of
+from hearth.net.workers.stale_state import retry_until_available
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+
+class BroadcastListener:
+    """Passes invalidations to `deliver`, except those of the local `producer`."""
+
+    def __init__(
+        self, runtime: Runtime, deliver: Callable[[Commit], None], producer: int | None = None
+    ) -> None:
+        self._runtime, self._deliver, self._producer = runtime, deliver, producer
+        self.epochs: dict[int, int] = {}
+        """The epoch in which each partition was last taken from a failed leader."""
+        self.on_takeover: Callable[[TakenOver], None] = lambda record: None
+        self.on_progress: Callable[[Progress], None] = lambda record: None
+        self.loss_hooks: list[Callable[[], None]] = []
+        self.reload_hooks: list[Callable[[], Awaitable[None]]] = []
+        """Reload from SQL what a missed invalidation may have changed."""
+        self._is_reload_due = False
+        self._reloading: asyncio.Task[None] | None = None
+
+    def on_entry(self, topic: Topic, position: Position, entry: Entry) -> None:
+        for record in entry.records:
+            if isinstance(record, Invalidated) and record.producer != self._producer:
+                commit = decode_commit(record.commit)
+                self._deliver(commit)
+                # This topic has no fence, so a replaced leader's last batch may undo newer changes.
+                is_late = 0 < epoch_of(record.sequence) < self.epochs.get(record.partition, 0)
+                if is_late or commit.unknown_types:
+                    self.refresh_soon()
+            elif isinstance(record, TakenOver):
+                self.epochs |= record.epochs
+                self.refresh_soon()
+                self.on_takeover(record)
+            elif isinstance(record, Progress):
+                self.on_progress(record)
+
+    def on_loss(self, topic: Topic) -> None:
+        logger.warning("the broker has lost events; caches and sessions start over")
+        self.refresh_soon()
+        for hook in self.loss_hooks:
+            hook()
+
+    def refresh_soon(self) -> None:
+        """Clear the caches that grant access now, and reload the others in the background."""
+        self._runtime.clear_caches()
+        self._is_reload_due = True
+        if self._reloading is None or self._reloading.done():
+            self._reloading = self._runtime.tasks.start(self._reload(), name="bus-reload")
+
+    async def _reload(self) -> None:
+        while self._is_reload_due:
+            self._is_reload_due = False
+            for reload in (*self.reload_hooks, self._runtime.users.reload):
+                await retry_until_available(reload)

@@ -1,0 +1,276 @@
+"""Closes the gap that a leader leaves when it fails between storing a change and publishing it.
+
+Each partition has a checkpoint in the broker. A new leader fences the old one, reads the journal
+from the checkpoint on, and publishes the rows that the streams lack. An in-memory broker dies with
+its leader, so there the workers keep the checkpoints, and ask for what they have missed.
+"""
+
+import asyncio
+import logging
+import time
+from collections import defaultdict
+from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence, Set
+from contextlib import asynccontextmanager, suppress
+from functools import partial
+from typing import TypeVar
+
+import msgspec
+from msgspec import Struct
+from msgspec.structs import replace
+
+from hearth.core.cluster.partitions import PartitionGrant, partition_of
+from hearth.core.errors import ApiError
+from hearth.core.ports.broker import RETENTION_S, Broker
+from hearth.core.ports.cache import CacheEntry
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.leader_bus import ClusterBus
+from hearth.net.cluster.bus.publisher import bus_unavailable
+from hearth.net.cluster.bus.records import (
+    BROADCAST,
+    Interrupted,
+    Progress,
+    Replayed,
+    TakenOver,
+    aggregate_topic,
+    read_entry,
+)
+from hearth.net.cluster.bus.replay import read_changes, rebuild_events
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+T = TypeVar("T")
+
+logger = logging.getLogger(__name__)
+
+GROUP = "published"
+
+SAVE_INTERVAL_S = 1.0
+
+SAVE_TIMEOUT_S = 10.0
+"""How long a commit waits for its checkpoint before it is rejected."""
+
+CHECKPOINT_TTL_S, REFRESH_INTERVAL_S = 86_400.0, 3600.0
+
+RETRY_DELAY_S = 0.25
+
+
+class Checkpoint(Struct, array_like=True):
+    """What a partition's next leader has to check."""
+
+    row: int
+    """The journal is published at least up to this row."""
+    committing: list[int]
+    """Aggregates that may have an unpublished SQL transaction."""
+
+
+class BusRecovery:
+    """Keeps a leader's checkpoints. `is_durable` says whether the broker outlives the leader."""
+
+    def __init__(
+        self, runtime: Runtime, bus: ClusterBus, broker: Broker, *, is_durable: bool
+    ) -> None:
+        self._runtime, self._bus, self._broker = runtime, bus, broker
+        self._is_durable = is_durable
+        self._inherited_rows: dict[int, int] = {}
+        """The last row that earlier leaders wrote, by partition."""
+        self._inherited: dict[int, Checkpoint] = {}
+        """Checkpoints that must not advance until their `_unpublished` records are out."""
+        self._unpublished: dict[int, list[Replayed | Interrupted]] = {}
+        self._lost_at: dict[int, float] = {}
+        """When partitions were found to be unrecoverable."""
+        self._committing: list[int] = []
+        self._changed: set[int] = set()
+        self._lock = asyncio.Lock()
+        self._wake = asyncio.Event()
+        bus.on_row = self._changed.add
+        runtime.on_loaded = self._on_loaded
+        if is_durable:
+            runtime.commit_guard = self._guard_commit
+        partitions = runtime.partitions
+        partitions.acquiring.insert(0, self._acquire)
+        partitions.acquired.append(self._on_acquired)
+        partitions.releasing.append(lambda released: runtime.tasks.wait("bus-replay"))
+        partitions.released.append(self._on_released)
+
+    # Checkpoints
+
+    async def run(self) -> None:
+        """Save the checkpoints that have changed, until canceled."""
+        refreshed_at = time.monotonic()
+        while True:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(SAVE_INTERVAL_S):
+                    await self._wake.wait()
+            self._wake.clear()
+            if time.monotonic() - refreshed_at > REFRESH_INTERVAL_S:
+                refreshed_at = time.monotonic()
+                self.save_all_soon()
+            await self.flush()
+
+    def save_all_soon(self) -> None:
+        """Rewrite all checkpoints, because the broker may have lost them."""
+        self._changed.update(self._bus.rows)
+        self._wake.set()
+
+    async def flush(self) -> None:
+        """Wait until the broker has all records and checkpoints."""
+        await self._bus.publisher.flush()
+        await _retry(self._save)
+
+    async def _save(self) -> None:
+        async with self._lock:
+            checkpoints = {p: self._checkpoint(p) for p in self._changed if p in self._bus.rows}
+            self._changed.clear()
+            try:
+                if checkpoints:
+                    await self._bus.publisher.flush()
+                    await self._store(checkpoints)
+            except BaseException:
+                self._changed.update(checkpoints)
+                raise
+
+    async def _store(self, checkpoints: Mapping[int, Checkpoint]) -> None:
+        if self._is_durable:
+            values = [
+                CacheEntry(_name(partition), msgspec.msgpack.encode(checkpoint), CHECKPOINT_TTL_S)
+                for partition, checkpoint in checkpoints.items()
+            ]
+            await self._broker.put(GROUP, values)
+        elif rows := {partition: each.row for partition, each in checkpoints.items() if each.row}:
+            self._bus.publisher.add(BROADCAST, Progress(0, rows))
+
+    def _checkpoint(self, partition: int) -> Checkpoint:
+        base = self._inherited.get(partition) or Checkpoint(self._bus.rows[partition], [])
+        committing = [each for each in self._committing if partition_of(each) == partition]
+        return Checkpoint(base.row, base.committing + committing)
+
+    @asynccontextmanager
+    async def _guard_commit(self, aggregate_id: int) -> AsyncGenerator[None]:
+        """Keep an aggregate in its checkpoint from before a transaction until it is published."""
+        if not self._bus.publisher.is_available:
+            raise bus_unavailable()
+        self._committing.append(aggregate_id)
+        self._changed.add(partition_of(aggregate_id))
+        try:
+            try:
+                async with asyncio.timeout(SAVE_TIMEOUT_S):
+                    await self._save()
+            except (TimeoutError, StorageUnavailableError):
+                raise bus_unavailable() from None
+            yield
+        finally:
+            self._committing.remove(aggregate_id)
+            self._changed.add(partition_of(aggregate_id))
+            self._wake.set()
+
+    # Takeover
+
+    async def _acquire(self, grants: Sequence[PartitionGrant]) -> None:
+        log, bus = self._runtime.log, self._bus
+        epochs = {grant.partition: grant.epoch for grant in grants}
+        rows = {each: log.last_row(partition=log.journal_of(each)) for each in epochs}
+        self._inherited_rows |= rows
+        await _retry(partial(self._broker.fence, epochs))
+        failed = {grant.partition: grant.epoch for grant in grants if not grant.is_clean}
+        if failed and self._is_durable:
+            saved = await _retry(partial(self._broker.get, GROUP, [*map(_name, failed)]))
+            attempts = (partial(self._recover, *each) for each in zip(failed, saved, strict=True))
+            recovered = await asyncio.gather(*map(_retry, attempts))
+            lost = [each for each, is_ok in zip(failed, recovered, strict=True) if not is_ok]
+            self._lost_at |= dict.fromkeys(lost, time.monotonic())
+            bus.publisher.add(BROADCAST, TakenOver(0, failed, lost))
+            logger.info(
+                "bus recovered partitions=%d unrecoverable=%d aggregates=%d",
+                len(failed),
+                len(lost),
+                len(self._unpublished),
+            )
+        bus.epochs |= epochs
+        bus.rows |= rows
+        self._changed.update(epochs)
+        await self.flush()
+
+    async def _recover(self, partition: int, saved: bytes | None) -> bool:
+        """Find a partition's unpublished changes. Return False if they are unknown."""
+        if saved is None:
+            return False
+        checkpoint = msgspec.msgpack.decode(saved, type=Checkpoint)
+        last = self._inherited_rows[partition]
+        changes = await read_changes(self._runtime, partition, checkpoint.row, last)
+        if changes is None:
+            return False
+        found: dict[int, list[Replayed | Interrupted]] = {
+            aggregate_id: [Interrupted(0)] for aggregate_id in checkpoint.committing
+        }
+        for aggregate_id, rows in changes.items():
+            topic = aggregate_topic(aggregate_id)
+            [position] = await self._broker.positions([topic])
+            tail = await read_entry(self._broker, topic, position)
+            published = 0 if tail is None else tail.row
+            if records := await rebuild_events(self._runtime.log, aggregate_id, rows, published):
+                found.setdefault(aggregate_id, []).extend(records)
+        if found:
+            self._unpublished |= found
+            self._inherited[partition] = checkpoint
+        return True
+
+    def _on_acquired(self, partitions: Set[int]) -> None:
+        for partition in self._inherited.keys() & partitions:
+            self._runtime.tasks.start(self._replay(partition), name="bus-replay")
+
+    async def _replay(self, partition: int) -> None:
+        """Load the aggregates with unpublished records, which follow their fingerprints."""
+        for aggregate_id in [each for each in self._unpublished if partition_of(each) == partition]:
+            await _retry(partial(self._runtime.load_aggregate, aggregate_id))
+            self._unpublished.pop(aggregate_id, None)  # It may have been deleted.
+        del self._inherited[partition]
+        self._changed.add(partition)
+
+    def _on_loaded(self, aggregate: Aggregate) -> None:
+        bus, records = self._bus, self._unpublished.pop(aggregate.id, [])
+        bus.publish_loaded(aggregate)
+        lost_at = self._lost_at.get(partition_of(aggregate.id))
+        if lost_at is not None and time.monotonic() - lost_at < RETENTION_S:
+            records.append(Interrupted(0))
+        for record in records:
+            bus.add(aggregate.id, replace(record, sequence=bus.next_sequence(aggregate.id)))
+
+    def _on_released(self, partitions: Set[int]) -> None:
+        for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:
+            for partition in partitions:
+                table.pop(partition, None)
+
+    async def find_missed(self, rows: Mapping[int, int]) -> dict[int, list[Replayed]]:
+        """Return what earlier leaders stored after a worker's last row of each aggregate."""
+        behind = defaultdict[int, dict[int, int]](dict)
+        for aggregate_id, row in rows.items():
+            if row < self._inherited_rows[partition_of(aggregate_id)]:
+                behind[partition_of(aggregate_id)][aggregate_id] = row
+        missed: dict[int, list[Replayed]] = {}
+
+        async def find(partition: int) -> None:
+            after, last = min(behind[partition].values()), self._inherited_rows[partition]
+            changes = await read_changes(self._runtime, partition, after, last)
+            for aggregate_id, row in behind[partition].items():
+                if changes is None:
+                    missed[aggregate_id] = [Replayed(0, last, None)]
+                elif records := await rebuild_events(
+                    self._runtime.log, aggregate_id, changes.get(aggregate_id, {}), row
+                ):
+                    missed[aggregate_id] = records
+
+        await asyncio.gather(*map(find, behind))
+        return missed
+
+
+def _name(partition: int) -> bytes:
+    return b"%d" % partition
+
+
+async def _retry(work: Callable[[], Awaitable[T]]) -> T:
+    """Repeat `work` until the stores respond."""
+    while True:
+        try:
+            return await work()
+        except (ApiError, StorageUnavailableError):
+            await asyncio.sleep(RETRY_DELAY_S)

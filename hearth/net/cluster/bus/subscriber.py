@@ -1,0 +1,319 @@
+"""Delivers each entry of the followed topics once and in order, or reports that some are lost.
+
+Pub/sub is the fast path. Whenever it skips an offset or loses its connection, the topic is
+*synced*: subscribed again, and read from its stream. Topics are synced together, in rounds.
+"""
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from contextlib import suppress
+from itertools import islice
+from math import inf
+from typing import Protocol
+
+from hearth.core.errors import ApiError
+from hearth.core.ports.broker import Broker, Position, Topic
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, RETRY_DELAY_S, bus_unavailable
+from hearth.net.cluster.bus.records import BROADCAST, Entry, decode_entry
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+HEARTBEAT_INTERVAL_S = 1.0
+
+MAX_STALENESS_S = 3.0
+"""How long caches are trusted after the broadcast topic was last synced."""
+
+SWEEP_HEARTBEATS = 600
+"""Every topic is synced within this many heartbeats, which also keeps its stream from expiring."""
+
+DELIVERY_TIMEOUT_S = 0.1
+"""How long to wait for an entry that is known to exist before reading it from the stream."""
+
+SUBSCRIBE_BATCH_SIZE, READ_BATCH_SIZE = 1000, 64
+
+
+class TopicListener(Protocol):
+    """Consumes one kind of topic."""
+
+    def on_entry(self, topic: Topic, position: Position, entry: Entry) -> None:
+        """Handle the next entry."""
+        ...
+
+    def on_loss(self, topic: Topic) -> None:
+        """Discard what depends on a topic, because entries were skipped."""
+        ...
+
+
+class _Cursor:
+    __slots__ = ("position", "restarts", "start")
+
+    def __init__(self) -> None:
+        self.position: Position | None = None
+        self.start: Position | None = None
+        """The position after which every entry was delivered."""
+        self.restarts = False
+        """Whether the next generation continues this one."""
+
+
+class Subscriber:
+    """One process's subscriptions. Waiting calls fail once an outage has lasted `grace_s`."""
+
+    def __init__(self, broker: Broker, grace_s: float = OUTAGE_GRACE_S) -> None:
+        self.broker = broker
+        self._grace_s = grace_s
+        self._subscription = broker.subscription(self._on_entry, self._mark_behind)
+        self.listeners: dict[str, TopicListener] = {}
+        """The listener for each kind of topic."""
+        self.bridge_restart: Callable[[], Awaitable[None]] | None = None
+        """Recovers what was lost with an in-memory broker, so that topics can carry on."""
+        self.received_bytes = 0
+        self.losses = 0
+        self._cursors = {BROADCAST: _Cursor()}
+        self._due = {BROADCAST}
+        """The topics for the next round."""
+        self._behind: set[Topic] = set()
+        """Topics that may have missed entries."""
+        self._round_waiters: list[asyncio.Future[None]] = []
+        self._entry_waiters: dict[Topic, asyncio.Event] = {}
+        self._wake = asyncio.Event()
+        self._synced_at = -inf
+        self._failing_since: float | None = None
+
+    def start(self, tasks: BackgroundTasks) -> None:
+        """Follow the broadcast topic, and whatever else is asked for, until `tasks` closes."""
+        tasks.start(self._run_rounds(), name="bus-sync")
+        tasks.start(self._run_heartbeats(), name="bus-heartbeat")
+
+    def __len__(self) -> int:
+        return len(self._cursors)
+
+    @property
+    def is_current(self) -> bool:
+        """Whether this process is known to receive the broadcast topic."""
+        is_recent = time.monotonic() - self._synced_at < MAX_STALENESS_S
+        return is_recent and BROADCAST not in self._behind
+
+    @property
+    def is_down(self) -> bool:
+        """Whether the broker has been failing for longer than calls wait for it."""
+        since = self._failing_since
+        return since is not None and time.monotonic() - since >= self._grace_s
+
+    @property
+    def has_gaps(self) -> bool:
+        """Whether some topic is waiting for missed entries."""
+        return bool(self._behind)
+
+    def topics(self, kind: str) -> list[Topic]:
+        """Return the followed topics of one kind."""
+        return [topic for topic in self._cursors if topic.kind == kind]
+
+    def position(self, topic: Topic) -> Position | None:
+        """Return the position of a topic's last delivered entry."""
+        cursor = self._cursors.get(topic)
+        return None if cursor is None else cursor.position
+
+    def start_of(self, topic: Topic) -> Position | None:
+        """Return the position after which all of a topic's entries were delivered."""
+        cursor = self._cursors.get(topic)
+        return None if cursor is None else cursor.start
+
+    async def follow(self, topic: Topic) -> None:
+        """Deliver every entry that is published after this returns. Raises a 503."""
+        cursor = self._cursors.setdefault(topic, _Cursor())
+        if cursor.position is None or topic in self._behind:
+            await self.sync([topic])
+
+    def unfollow(self, topics: Iterable[Topic]) -> None:
+        """Stop delivering these topics."""
+        followed = [topic for topic in topics if self._cursors.pop(topic, None)]
+        for topic in followed:
+            self._behind.discard(topic)
+            self._notify(topic)
+        if followed:
+            self._subscription.unsubscribe(followed)
+
+    async def sync(self, topics: Iterable[Topic]) -> None:
+        """Deliver all that the broker has for these followed topics. Raises a 503."""
+        done = asyncio.get_running_loop().create_future()
+        self._round_waiters.append(done)
+        self._schedule(topics)
+        await done
+
+    async def require_current(self) -> None:
+        """Raise a 503 unless the caches of this process can be trusted."""
+        if not self.is_current:
+            await self.sync([BROADCAST])
+
+    async def wait_until_current(self) -> None:
+        """Like `require_current`, but wait out an outage."""
+        while not self.is_current:
+            with suppress(ApiError):
+                await self.sync([BROADCAST])
+
+    async def catch_up(self, topic: Topic, target: Position) -> None:
+        """Wait until a followed topic has reached `target`, or reported a loss. Raises a 503."""
+        while (cursor := self._cursors.get(topic)) is not None:
+            position = cursor.position
+            if position is not None and position.generation == target.generation:
+                if position.offset >= target.offset:
+                    return
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(DELIVERY_TIMEOUT_S):
+                        await self._entry_waiters.setdefault(topic, asyncio.Event()).wait()
+                    continue
+            await self.sync([topic])
+            return
+
+    # Delivery
+
+    def _on_entry(self, topic: Topic, position: Position, data: bytes) -> None:
+        self.received_bytes += len(data)
+        cursor = self._cursors.get(topic)
+        if cursor is None:
+            return
+        last = cursor.position
+        if last is None or last.generation != position.generation:
+            self._mark_behind([topic])
+        elif position.offset == last.offset + 1:
+            self._deliver(topic, cursor, position, data)
+        elif position.offset > last.offset:
+            self._mark_behind([topic])
+
+    def _deliver(self, topic: Topic, cursor: _Cursor, position: Position, data: bytes) -> None:
+        cursor.position = position
+        entry, listener = decode_entry(data), self.listeners.get(topic.kind)
+        if entry is None:
+            self._skip_to(topic, cursor, position)
+        elif listener is not None:
+            try:
+                listener.on_entry(topic, position, entry)
+            except Exception:
+                logger.exception("bus entry failed kind=%s id=%d", *topic)
+                self._skip_to(topic, cursor, position)
+        self._notify(topic)
+
+    def _skip_to(self, topic: Topic, cursor: _Cursor, position: Position) -> None:
+        cursor.position = cursor.start = position
+        self.losses += 1
+        if (listener := self.listeners.get(topic.kind)) is not None:
+            listener.on_loss(topic)
+
+    def _notify(self, topic: Topic) -> None:
+        if (waiting := self._entry_waiters.pop(topic, None)) is not None:
+            waiting.set()
+
+    # Syncing
+
+    def _mark_behind(self, topics: Sequence[Topic]) -> None:
+        self._behind.update(topics)
+        self._schedule(topics)
+
+    def _schedule(self, topics: Iterable[Topic]) -> None:
+        self._due.update(topics)
+        self._wake.set()
+
+    async def _run_heartbeats(self) -> None:
+        """Find lost tails, which no later entry reveals."""
+        while True:
+            topics = [*self._cursors]
+            remaining, step = iter(topics), len(topics) // SWEEP_HEARTBEATS + 1
+            while batch := [*islice(remaining, step)]:
+                with suppress(StorageUnavailableError):  # The round reports the outage.
+                    await self._subscription.ping()
+                self._schedule([BROADCAST, *batch])
+                await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+    async def _run_rounds(self) -> None:
+        try:
+            while True:
+                await self._wake.wait()
+                self._wake.clear()
+                await self._run_round()
+        finally:
+            await self._subscription.close()
+
+    async def _run_round(self) -> None:
+        due, self._due = self._due, set()
+        waiters, self._round_waiters = self._round_waiters, []
+        started_at = time.monotonic()
+        try:
+            topics = iter(due)
+            while batch := [*islice(topics, SUBSCRIBE_BATCH_SIZE)]:
+                await self._sync_batch(batch)
+        except Exception as error:
+            if self._failing_since is None:
+                self._failing_since = started_at
+                is_bug = not isinstance(error, StorageUnavailableError)
+                logger.warning("events are delayed reason=%s", error, exc_info=is_bug)
+            for waiter in (waiter for waiter in waiters if not waiter.done()):
+                if self.is_down:
+                    waiter.set_exception(bus_unavailable())
+                else:
+                    self._round_waiters.append(waiter)
+            self._mark_behind([*(due & self._cursors.keys())])
+            await asyncio.sleep(RETRY_DELAY_S)
+            return
+        self._failing_since = None
+        self._behind -= due - self._due
+        if BROADCAST in due:
+            self._synced_at = started_at
+        for waiter in waiters:
+            if not waiter.done():
+                waiter.set_result(None)
+
+    async def _sync_batch(self, topics: list[Topic]) -> None:
+        if self.bridge_restart is not None:
+            topics.append(BROADCAST)  # Its generation tells a new broker from an expired stream.
+        cursors = {topic: self._cursors[topic] for topic in topics if topic in self._cursors}
+        if not cursors:
+            return
+        targets = dict(zip(cursors, await self._subscription.subscribe([*cursors]), strict=True))
+        if unfollowed := [topic for topic in cursors if topic not in self._cursors]:
+            self._subscription.unsubscribe(unfollowed)
+        if BROADCAST in targets:
+            await self._check_restart(targets[BROADCAST])
+            # Revocations come first, so that an ended session gets none of the missed events.
+            await self._fill(BROADCAST, cursors[BROADCAST], targets.pop(BROADCAST))
+        for topic, target in targets.items():
+            if cursors[topic].position is None:
+                cursors[topic].position = cursors[topic].start = target
+        behind = (topic for topic, target in targets.items() if cursors[topic].position != target)
+        while batch := [*islice(behind, READ_BATCH_SIZE)]:
+            fills = (self._fill(topic, cursors[topic], targets[topic]) for topic in batch)
+            for error in await asyncio.gather(*fills, return_exceptions=True):
+                if error is not None:
+                    raise error
+
+    async def _check_restart(self, target: Position) -> None:
+        cursor = self._cursors[BROADCAST]
+        if cursor.position is None:
+            cursor.position = target
+        elif cursor.position.generation != target.generation and self.bridge_restart is not None:
+            await self.bridge_restart()
+            for each in self._cursors.values():
+                each.restarts = each.position is not None
+            self._mark_behind([*self._cursors])
+
+    async def _fill(self, topic: Topic, cursor: _Cursor, target: Position) -> None:
+        """Read a topic's stream up to `target`. Pub/sub may deliver the same entries meanwhile."""
+        if cursor.restarts:
+            cursor.position = cursor.start = Position(target.generation, 0)
+            cursor.restarts = False
+        while self._cursors.get(topic) is cursor and (after := cursor.position) is not None:
+            if after.generation != target.generation:
+                entries = None
+            elif after.offset >= target.offset:
+                return
+            else:
+                entries = await self.broker.read(topic, after)
+            if self._cursors.get(topic) is not cursor:
+                return
+            if not entries and cursor.position == after:
+                self._skip_to(topic, cursor, target)
+            for offset, data in enumerate(entries or (), after.offset + 1):
+                self._on_entry(topic, Position(after.generation, offset), data)

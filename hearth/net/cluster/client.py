@@ -1,0 +1,205 @@
+"""Connects a worker to its cluster: calls go to the leaders, and commits come from the bus."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from hearth.core.cluster.partitions import COORDINATOR_PARTITION
+from hearth.core.errors import ApiError
+from hearth.core.ports.broker import Broker, Position, Topic
+from hearth.net.cluster.bus.broadcast import BroadcastListener
+from hearth.net.cluster.bus.failover import FailoverChecks
+from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S
+from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER
+from hearth.net.cluster.bus.replicas import ReplicaFeed
+from hearth.net.cluster.bus.subscriber import Subscriber
+from hearth.net.cluster.bus.users import UserFeed
+from hearth.net.cluster.leader_discovery import Discovery
+from hearth.net.cluster.link import LeaderLink
+from hearth.net.cluster.protocol import ProcessIdentity, Welcome
+from hearth.net.cluster.read_states import ClusterReadStates
+from hearth.net.cluster.remote_log import RemoteLog
+from hearth.net.cluster.router import FAILOVER_TIMEOUT_S, Router
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.connection import FrameKind
+from hearth.runtime.bus import MemoryBus
+from hearth.util.tasks import BackgroundTasks
+
+logger = logging.getLogger(__name__)
+
+ISOLATED_STATUS = "another node serves"
+"""The response of `/readyz` on an isolated node. Proxies look for this text."""
+
+ISOLATION_TIMEOUT_S = 15.0
+"""Time without a leader or the broker after which a worker sends its clients to other nodes."""
+
+POLL_INTERVAL_S = 1.0
+
+STATUS_TIMEOUT_S = 5.0
+
+RETRY_DELAY_S = 0.05
+
+
+class ClusterClient:
+    """One worker's side of the cluster. A leader on the same node listens at `path`.
+
+    `is_durable` says whether the broker outlives the leaders.
+    """
+
+    def __init__(
+        self,
+        identity: ProcessIdentity,
+        discovery: Discovery,
+        path: Path,
+        broker: Broker,
+        *,
+        is_durable: bool,
+    ) -> None:
+        self.identity, self.discovery, self.broker = identity, discovery, broker
+        self.number, self.is_durable = identity.number, is_durable
+        self.bus, self.tasks = MemoryBus(), BackgroundTasks()
+        # An in-memory broker is away during every failover, which calls wait for.
+        self.subscriber = Subscriber(broker, OUTAGE_GRACE_S if is_durable else FAILOVER_TIMEOUT_S)
+        self.router = Router(identity, discovery, path, self.subscriber, self.tasks)
+        self.leader_for, self.leaders = self.router.leader_for, self.router.leaders
+        pages = broker if is_durable else None
+        self.log = RemoteLog(self.router.read, self._aggregate_id_of, pages)
+        self.isolated = self.router.isolated
+        """Set while this worker is cut off, or has long been without leaders or the broker."""
+        self.isolation_hooks: list[Callable[[], None]] = []
+        self.lag_s: float | None = None
+        """The latest round-trip time to the nearest leader."""
+        self._unready_reason: str | None = None
+        self._healthy_at = 0.0
+        self._gateway: Gateway
+        self._users: UserFeed
+        self.replicas: ReplicaFeed
+        self.broadcast: BroadcastListener
+
+    async def connect(self) -> None:
+        """Wait for the broker, and until all leaders have what this version needs."""
+        has_warned = False
+        while True:
+            links = [self.router.links[holder_id] for holder_id in self.router.serving]
+            await asyncio.gather(*(k.connect(POLL_INTERVAL_S) for k in links if not k.welcome))
+            welcomes = [link.welcome for link in links if link.welcome is not None]
+            if not all(welcome.is_compatible for welcome in welcomes):
+                if not has_warned:
+                    logger.warning("waiting for a leader that runs this node's version")
+                has_warned = True
+            elif (link := self.router.link_for(COORDINATOR_PARTITION)) and link.welcome:
+                break
+            await asyncio.sleep(RETRY_DELAY_S)
+        self._welcome = link.welcome
+        for unused in {*links} - {self._nearest_leader()}:
+            unused.abort()
+        self.subscriber.start(self.tasks)
+        await self.subscriber.wait_until_current()
+
+    def attach(self, gateway: Gateway) -> None:
+        """Start feeding a gateway, whose runtime must use this client's bus, log and router."""
+        self._gateway, self._healthy_at = gateway, time.monotonic()
+        runtime, hub = gateway.runtime, gateway.hub
+        router, subscriber = self.router, self.subscriber
+        self.replicas = ReplicaFeed(hub, self.log, router, subscriber)
+        self._users = UserFeed(hub, subscriber, self.replicas)
+        self.broadcast = BroadcastListener(runtime, self.bus.publish)
+        subscriber.listeners = {
+            AGGREGATE: self.replicas,
+            USER: self._users,
+            BROADCAST.kind: self.broadcast,
+        }
+        checks = FailoverChecks(gateway, router, subscriber, self.broadcast, self.replicas)
+        if not self.is_durable:
+            subscriber.bridge_restart = checks.bridge_restart
+        router.replicas, hub.follow_user = self.replicas, self._users.follow
+        runtime.read_states = ClusterReadStates(runtime, router, subscriber, self.replicas)
+        self._apply_welcome(self._welcome)
+        self.broadcast.refresh_soon()  # The runtime has read its settings in the meantime.
+        self.discovery.hooks.append(self._on_view_changed)
+
+    async def close(self) -> None:
+        """Close the connections to the leaders."""
+        self.router.close()
+        await self.tasks.close()
+
+    def evict_idle(self) -> None:
+        """Drop idle replicas, and stop following what no session needs."""
+        self._gateway.runtime.evict_idle(self._gateway.is_in_use)
+        self.replicas.sweep()
+        self._users.sweep()
+
+    def position(self, topic: Topic) -> Position | None:
+        """Return the last entry of a topic that the hub has seen."""
+        if topic.kind != AGGREGATE:
+            return self.subscriber.position(topic)
+        replica = self.replicas.followed.get(topic.id)
+        return None if replica is None else replica.position
+
+    async def wait_synced(self) -> None:
+        """Wait until this worker receives the bus."""
+        await self.subscriber.wait_until_current()
+
+    async def retain_blob(self, hash: bytes) -> None:
+        """Protect a file from the coordinator's garbage collection."""
+        await self.router.request(COORDINATOR_PARTITION, FrameKind.KEEP, hash)
+
+    async def _aggregate_id_of(self, channel_id: int) -> int | None:
+        return await self._gateway.runtime.aggregate_id_of(channel_id)
+
+    # Health
+
+    async def unready_reason(self) -> str | None:
+        """Return why this node is not ready. It stays ready during a failover, while calls wait."""
+        return ISOLATED_STATUS if self.isolated.is_set() else self._unready_reason
+
+    async def collect_metrics(self) -> str:
+        """Return the metrics of this node. Without a leader, they are those of this worker."""
+        link = self._nearest_leader()
+        text = await self._ask(link, FrameKind.REPORT) if link and link.connection else None
+        return text or self.router.metrics()
+
+    async def check_health(self) -> None:
+        """Poll the nearest leader, and begin or end isolation. Call this every second."""
+        started_at, link = time.monotonic(), self._nearest_leader()
+        reason = None if link is None else await self._ask(link, FrameKind.UNREADY)
+        now = time.monotonic()
+        self._unready_reason = reason or None
+        self.lag_s = None if reason is None else now - started_at
+        if link is not None and link.welcome is not None:
+            self._apply_welcome(link.welcome)
+        if reason is not None and self.subscriber.is_current and not self.discovery.view.cut_off:
+            self._healthy_at = now
+            self.isolated.clear()
+        elif now - self._healthy_at > ISOLATION_TIMEOUT_S:
+            self._isolate()
+
+    def _nearest_leader(self) -> LeaderLink | None:
+        """Return the leader that all workers of this node report to."""
+        links = map(self.router.links.__getitem__, reversed(self.router.serving))
+        local = next((link for link in links if link.holder.address == self.identity.address), None)
+        return local or self.router.link_for(COORDINATOR_PARTITION)
+
+    async def _ask(self, link: LeaderLink, kind: FrameKind) -> str | None:
+        with suppress(ApiError, TimeoutError):
+            async with asyncio.timeout(STATUS_TIMEOUT_S):
+                return (await self.router.request(link, kind)).payload.decode()
+        return None
+
+    def _apply_welcome(self, welcome: Welcome) -> None:
+        self._gateway.runtime.settings.origin = welcome.origin
+        self._gateway.has_voice = welcome.has_voice
+
+    def _on_view_changed(self) -> None:
+        if self.discovery.view.cut_off:
+            self._isolate()
+
+    def _isolate(self) -> None:
+        if not self.isolated.is_set():
+            logger.warning("clients are sent to other nodes worker=%d", self.number)
+            self.isolated.set()
+            for hook in self.isolation_hooks:
+                hook()

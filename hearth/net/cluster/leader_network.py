@@ -1,0 +1,99 @@
+"""Connects a leader's runtime to the rest of its cluster."""
+
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+from hearth.core.ports.broker import Broker
+from hearth.net.cluster.bus.broadcast import BroadcastListener
+from hearth.net.cluster.bus.leader_bus import ClusterBus
+from hearth.net.cluster.bus.publisher import Publisher, bus_unavailable
+from hearth.net.cluster.bus.records import BROADCAST
+from hearth.net.cluster.bus.recovery import BusRecovery
+from hearth.net.cluster.bus.subscriber import Subscriber
+from hearth.net.cluster.leader_discovery import Discovery
+from hearth.net.cluster.protocol import ProcessIdentity
+from hearth.net.cluster.router import LocalLeader, Router
+from hearth.runtime.partitions import LedPartitions
+from hearth.runtime.runtime import Runtime
+from hearth.util.tasks import BackgroundTasks
+
+PUBLISH_TIMEOUT_S = 20.0
+"""How long a call whose change is already stored waits for the broker before it gets a 503."""
+
+
+class LeaderNetwork:
+    """The `bus` and `placement` for a leader's runtime.
+
+    `is_durable` says whether the broker outlives this process. `on_fatal` must end the process.
+    """
+
+    def __init__(
+        self,
+        identity: ProcessIdentity,
+        holder_id: int,
+        partitions: LedPartitions,
+        discovery: Discovery,
+        path: Path,
+        broker: Broker,
+        *,
+        is_durable: bool,
+        on_fatal: Callable[[str], None],
+    ) -> None:
+        self.holder_id, self.discovery, self.broker = holder_id, discovery, broker
+        self._is_durable = is_durable
+        self._tasks = BackgroundTasks()
+        self.bus = ClusterBus(Publisher(broker, on_fatal))
+        self.subscriber = Subscriber(broker)
+        local = LocalLeader(holder_id, partitions, self.publish)
+        self.placement = Router(identity, discovery, path, self.subscriber, self._tasks, local)
+        self.recovery: BusRecovery
+        self.broadcast: BroadcastListener
+        self._tasks.start(self.bus.publisher.run(), name="bus-publish")
+
+    def attach(self, runtime: Runtime) -> None:
+        """Connect the runtime. Call this before it acquires a partition."""
+        self.bus.attach(runtime)
+        self.recovery = BusRecovery(runtime, self.bus, self.broker, is_durable=self._is_durable)
+        self.broadcast = BroadcastListener(runtime, self.bus.deliver, self.bus.publisher.producer)
+        self.broadcast.loss_hooks.append(self.recovery.save_all_soon)
+        self.subscriber.listeners[BROADCAST.kind] = self.broadcast
+        runtime.tasks.start(self.recovery.run(), name="bus-checkpoints")
+        runtime.tasks.start(self._subscribe(runtime), name="bus-subscribe")
+
+    async def _subscribe(self, runtime: Runtime) -> None:
+        """Follow the broadcast topic, and reload what the runtime has cached before that."""
+        if not self._is_durable:
+            await runtime.partitions.coordinating.wait()  # Until then, another broker is in use.
+        self.subscriber.start(runtime.tasks)
+        await self.subscriber.wait_until_current()
+        self.broadcast.refresh_soon()
+
+    async def publish(self) -> None:
+        """Wait until the broker has all commits so far. Raises a 503."""
+        publisher = self.bus.publisher
+        if publisher.buffered_bytes:
+            try:
+                async with asyncio.timeout(PUBLISH_TIMEOUT_S):
+                    await publisher.flush()
+            except TimeoutError:
+                raise bus_unavailable() from None
+        # Requests and responses carry the subscriber's position, which must cover own broadcasts.
+        position = publisher.positions.get(BROADCAST)
+        if position is not None and self.subscriber.position(BROADCAST) is not None:
+            await self.subscriber.catch_up(BROADCAST, position)
+            if publisher.positions.get(BROADCAST) == position:
+                del publisher.positions[BROADCAST]
+
+    async def flush(self) -> None:
+        """Publish all commits and checkpoints, however long it takes. Precedes a clean release."""
+        await self.recovery.flush()
+
+    def is_broker_unavailable(self) -> bool:
+        """Return whether this leader rejects calls because of the broker."""
+        return self.subscriber.is_down or not self.bus.publisher.is_available
+
+    async def close(self) -> None:
+        """Stop publishing, and close the connections to other leaders."""
+        self.placement.close()
+        await self._tasks.close()

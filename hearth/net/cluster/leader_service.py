@@ -1,0 +1,342 @@
+"""A leader's RPC service, for the workers and the other leaders of all nodes."""
+
+import asyncio
+import logging
+import time
+from collections.abc import Awaitable, Callable, Iterable, Set
+from contextlib import suppress
+from pathlib import Path
+from typing import TypeVar
+
+import msgspec
+from msgspec import Struct
+
+from hearth.actions.messages.consumers.journal import throttle_since
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.guilds.partial import replica_snapshot
+from hearth.core.operations import OPERATIONS, Principal
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.models import Token
+from hearth.net.cluster.bus.leader_bus import revoked_tokens
+from hearth.net.cluster.bus.publisher import bus_unavailable
+from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
+from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
+from hearth.net.cluster.channel_heads import handle_heads
+from hearth.net.cluster.leader_network import LeaderNetwork
+from hearth.net.cluster.protocol import (
+    ProcessIdentity,
+    ReplicaSeed,
+    Request,
+    Response,
+    Status,
+    Welcome,
+)
+from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.net.workers.log_reads import handle_log_read
+from hearth.net.workers.voice_relay import listen_unix, unlink_socket
+from hearth.runtime import rpc
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+from hearth.util.metrics import merge_metrics
+
+T = TypeVar("T")
+
+logger = logging.getLogger(__name__)
+
+_encode = msgspec.msgpack.Encoder().encode
+_decode = msgspec.msgpack.decode
+_decode_request = msgspec.msgpack.Decoder(Request).decode
+
+ACQUIRE_TIMEOUT_S = 1.0
+"""How long a request waits here for a partition that is still opening."""
+
+DRAIN_TIMEOUT_S = 20.0
+"""How long running requests get to finish before this leader exits."""
+
+PEER_TIMEOUT_S = 3.0
+"""How long a connected process gets to answer. It may be frozen."""
+
+MAX_BACKGROUND_LOADS = 8
+
+
+class _MovedError(Exception):
+    """This process does not lead the request's aggregate."""
+
+
+class LeaderService:
+    """Listens at `path` for this node's processes. Other nodes connect through `accept`.
+
+    `count` charges a request to its user's rate limit, `metrics` returns this process's metrics,
+    and `unready` returns why it cannot store messages.
+    """
+
+    def __init__(
+        self,
+        network: LeaderNetwork,
+        runtime: Runtime,
+        gateway: Gateway,
+        path: Path,
+        *,
+        count: Callable[[Principal], None],
+        metrics: Callable[[], str],
+        unready: Callable[[], str | None],
+    ) -> None:
+        self._network, self._runtime, self._gateway, self._path = network, runtime, gateway, path
+        self._count, self._metrics, self._unready = count, metrics, unready
+        self._identity = network.placement.identity
+        self.peers: dict[RpcConnection, ProcessIdentity] = {}
+        self._server: asyncio.Server | None = None
+        self._serving = asyncio.Event()
+        self._is_draining = False
+        self._acquired = asyncio.Event()
+        self._served_epochs: dict[int, int] = {}
+        self._background_loads = asyncio.Semaphore(MAX_BACKGROUND_LOADS)
+        runtime.partitions.acquired.append(self._on_acquired)
+
+    async def open(self) -> None:
+        """Start listening. Callers wait for `start_serving`."""
+        self._server = await listen_unix(self._path, self.accept)
+
+    def accept(self, node: str = "") -> RpcConnection:
+        """Return the protocol for a new connection."""
+        return RpcConnection(self._on_frame, self._on_close)
+
+    def start_serving(self) -> None:
+        """Start answering requests."""
+        self._serving.set()
+
+    async def drain(self) -> None:
+        """Finish the running requests, and have callers hold new ones for the next leader.
+
+        A request that crossed the closing of its connection would have an unknown outcome.
+        """
+        self._is_draining = True
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self._runtime.tasks.wait("request"), DRAIN_TIMEOUT_S)
+        await _ask_all(self.peers, FrameKind.HOLD)
+
+    async def close(self) -> None:
+        """Stop listening, and close all connections."""
+        self._is_draining = True
+        if self._server is not None:
+            self._server.close()
+            unlink_socket(self._path)
+        await asyncio.gather(*(connection.close() for connection in [*self.peers]))
+
+    def is_in_use(self, aggregate_id: int) -> bool:
+        """Return False: replicas outlast an eviction here, so workers pin nothing."""
+        return False
+
+    async def collect_metrics(self, node: ProcessIdentity | None = None) -> str:
+        """Return the merged metrics of a node, by default this one."""
+        address = (node or self._identity).address
+        workers = [c for c, peer in self.peers.items() if peer.address == address and peer.number]
+        texts = [self._metrics()] if address == self._identity.address else []
+        texts += map(bytes.decode, await _ask_all(workers, FrameKind.METRICS))
+        return merge_metrics(texts)
+
+    # Connections
+
+    def _on_frame(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        if self._is_draining and connection not in self.peers:
+            connection.abort()
+        else:
+            self._runtime.tasks.start(self._respond(connection, kind, number, data), name="request")
+
+    def _on_close(self, connection: RpcConnection) -> None:
+        self.peers.pop(connection, None)
+
+    async def _respond(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        try:
+            if kind is FrameKind.JOIN:
+                response = await self._join(connection, _decode(data, type=ProcessIdentity))
+            else:
+                response = await self._serve(connection, kind, _decode_request(data))
+        except _MovedError:
+            response = Response(Status.MOVED)
+        except (ApiError, StorageFullError):
+            response = Response(Status.UNAVAILABLE)
+        except Exception:
+            logger.exception("request failed kind=%s", kind.name)
+            connection.send(FrameKind.FAILED, b"", number)
+            return
+        connection.send(FrameKind.ANSWER, _encode(response), number)
+
+    async def _join(self, connection: RpcConnection, peer: ProcessIdentity) -> Welcome:
+        if connection.is_open:
+            self.peers[connection] = msgspec.structs.replace(peer, calls=())
+        await self._serving.wait()
+        migrations = self._identity.migrations
+        return Welcome(
+            self._network.holder_id,
+            self._runtime.settings.origin,
+            self._gateway.has_voice,
+            migrations,
+            peer.migrations <= migrations and OPERATIONS.keys() >= {*peer.calls},
+        )
+
+    # Requests
+
+    async def _serve(
+        self, connection: RpcConnection, kind: FrameKind, request: Request
+    ) -> Response:
+        network, aggregate_id = self._network, request.aggregate_id
+        bus, subscriber = network.bus, network.subscriber
+        if aggregate_id is not None and not self._runtime.leads(aggregate_id):
+            await self._wait_for_partition(aggregate_id)
+        if kind in (FrameKind.CALL, FrameKind.SYNC) and not subscriber.is_down:
+            self._require_led(aggregate_id)
+            if request.broadcast is not None:
+                await subscriber.catch_up(BROADCAST, request.broadcast)
+            await subscriber.require_current()
+        # No await follows before the dispatcher counts the call, so a handover waits for it.
+        self._require_led(aggregate_id)
+        epoch = 0 if aggregate_id is None else bus.epochs[partition_of(aggregate_id)]
+        added, topic = bus.publisher.added, aggregate_topic(aggregate_id or 0)
+        payload = await self._handle(connection, kind, aggregate_id or 0, request.payload)
+        if bus.publisher.added != added or bus.publisher.has_unsent(topic):
+            await network.publish()
+        position = bus.publisher.positions.get(topic)
+        return Response(Status.OK, payload, subscriber.position(BROADCAST), position, epoch)
+
+    async def _wait_for_partition(self, aggregate_id: int) -> None:
+        """Hold a request while its partition opens, which spares its caller from polling."""
+        link = self._network.placement.link_for(aggregate_id)
+        is_assigned = link is not None and link.holder.id == self._network.holder_id
+        epoch = self._network.discovery.view.partitions.epochs[partition_of(aggregate_id)]
+        if is_assigned and epoch > self._served_epochs.get(partition_of(aggregate_id), 0):
+            with suppress(TimeoutError):
+                async with asyncio.timeout(ACQUIRE_TIMEOUT_S):
+                    while not self._runtime.leads(aggregate_id):
+                        await self._acquired.wait()
+
+    def _on_acquired(self, partitions: Set[int]) -> None:
+        self._served_epochs |= self._runtime.partitions.epochs
+        self._acquired.set()
+        self._acquired = asyncio.Event()
+
+    def _require_led(self, aggregate_id: int | None) -> None:
+        led = self._runtime.partitions
+        if self._is_draining or (
+            aggregate_id is not None
+            and (not led.leads(aggregate_id) or partition_of(aggregate_id) in led.draining)
+        ):
+            raise _MovedError
+
+    async def _handle(
+        self, connection: RpcConnection, kind: FrameKind, aggregate_id: int, payload: bytes
+    ) -> bytes:
+        runtime = self._runtime
+        match kind:
+            case FrameKind.CALL:
+                return await self._call(payload)
+            case FrameKind.READ:
+                return await handle_log_read(runtime.log, payload)
+            case FrameKind.HEADS:
+                return await handle_heads(runtime.log, payload)
+            case FrameKind.SNAPSHOT:
+                return _encode(self._seed(await self._load(aggregate_id)))
+            case FrameKind.COPY:
+                aggregate = await self._load(aggregate_id)
+                members = _decode(payload, type=set[int] | None)
+                return rpc.encode_snapshot(aggregate.snapshot, aggregate.version, members)
+            case FrameKind.FOLLOW:
+                await self._load_for_replica(aggregate_id, is_urgent=_decode(payload, type=bool))
+            case FrameKind.MISSED:
+                if not runtime.partitions.has_all:
+                    raise _MovedError
+                rows = _decode(payload, type=dict[int, int])
+                return _encode(await self._network.recovery.find_missed(rows))
+            case FrameKind.FLUSH:
+                await runtime.read_states.flush()
+                await catch_up(runtime)
+            case FrameKind.KEEP:
+                await runtime.blobs.touch(payload)
+            case FrameKind.UNREADY:
+                return (self._unready() or "").encode()
+            case FrameKind.REPORT:
+                return (await self.collect_metrics(self.peers.get(connection))).encode()
+            case FrameKind.SYNC:
+                pass  # The envelope's position is the whole request.
+            case _:
+                raise ValueError(f"unexpected kind {kind}")
+        return b""
+
+    async def _call(self, frame: bytes) -> bytes:
+        revoked: list[Token] = []
+        revoked_tokens.set(revoked)
+        result = await rpc.handle_call(self._runtime, frame, self._admit)
+        if revoked:
+            await self._network.publish()
+            await self._wait_for_other_leaders()
+        return result
+
+    def _admit(self, request: rpc.RpcRequest, body: Struct | None) -> None:
+        """Reject a call that this leader cannot authenticate or publish, and count the others."""
+        caller, tokens, network = request.who, self._runtime.tokens, self._network
+        # The server's own calls go on, so that an outage of the broker doesn't cut off voice.
+        if caller.kind not in ("system", "operator") and network.is_broker_unavailable():
+            raise bus_unavailable()
+        if caller.token in tokens.revoked:
+            raise ApiError(UNAUTHORIZED)
+        if caller.token:
+            tokens.used.add(caller.token)
+        operation = OPERATIONS.get(request.name)
+        if caller.user_id and (operation is None or operation.method):
+            self._count(caller)
+
+    async def _wait_for_other_leaders(self) -> None:
+        """Make a revocation hold everywhere before it is acknowledged.
+
+        A leader that doesn't answer in time must read the broadcast topic before its next call.
+        """
+        router, own_id = self._network.placement, self._network.holder_id
+        others = [
+            link for id, link in router.links.items() if id in router.serving and id != own_id
+        ]
+        await _gather((router.request(link, FrameKind.SYNC) for link in others), MAX_STALENESS_S)
+
+    async def _load(self, aggregate_id: int) -> Aggregate:
+        aggregate = await self._runtime.load_aggregate(aggregate_id, members=())
+        is_copy = aggregate.snapshot and self._runtime.aggregates.get(aggregate_id) is not aggregate
+        if is_copy or not self._runtime.leads(aggregate_id):
+            raise _MovedError
+        return aggregate
+
+    async def _load_for_replica(self, aggregate_id: int, *, is_urgent: bool) -> None:
+        """Load an aggregate for its fingerprint. Loads that nobody waits for are throttled."""
+        if is_urgent or aggregate_id in self._runtime.aggregates:
+            await self._load(aggregate_id)
+            return
+        async with self._background_loads:
+            started_at = time.monotonic()
+            await self._load(aggregate_id)
+            await throttle_since(started_at)
+
+    def _seed(self, aggregate: Aggregate) -> ReplicaSeed:
+        bus, snapshot = self._network.bus, replica_snapshot(aggregate.snapshot)
+        return ReplicaSeed(
+            rpc.encode_snapshot(snapshot, bus.qualify(aggregate.id, aggregate.version)),
+            bus.next_sequence(aggregate.id),
+            bus.rows[partition_of(aggregate.id)],
+            [] if snapshot is None else bus.heads(snapshot),
+        )
+
+
+async def _ask_all(connections: Iterable[RpcConnection], kind: FrameKind) -> list[bytes]:
+    requests = [connection.request(kind) for connection in connections if connection.is_open]
+    return await _gather(requests, PEER_TIMEOUT_S)
+
+
+async def _gather(requests: Iterable[Awaitable[T]], timeout_s: float) -> list[T]:
+    """Return the results of the requests that succeed in time."""
+    limited = (asyncio.wait_for(request, timeout_s) for request in requests)
+    results = await asyncio.gather(*limited, return_exceptions=True)
+    return [result for result in results if not isinstance(result, BaseException)]

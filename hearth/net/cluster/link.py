@@ -1,0 +1,87 @@
+"""The connection to one run of one leader, opened on first use."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+
+import msgspec
+
+from hearth.core.cluster.partitions import LeaseHolder
+from hearth.net.cluster.protocol import ProcessIdentity, Welcome
+from hearth.net.workers.connection import FrameKind, RemoteError, RpcConnection
+from hearth.util.tasks import BackgroundTasks
+
+RETRY_DELAY_S = 0.1
+"""The least time between two attempts to connect."""
+
+Dialer = Callable[[LeaseHolder, RpcConnection], Awaitable[None]]
+
+
+class LeaderLink:
+    """Connects `identity` to `holder`. `metrics` returns the metrics of this process."""
+
+    def __init__(
+        self,
+        holder: LeaseHolder,
+        identity: ProcessIdentity,
+        dial: Dialer,
+        metrics: Callable[[], str],
+        tasks: BackgroundTasks,
+    ) -> None:
+        self.holder = holder
+        self.welcome: Welcome | None = None
+        self._identity, self._dial, self._metrics, self._tasks = identity, dial, metrics, tasks
+        self._connection: RpcConnection | None = None
+        self._attempt: asyncio.Task[None] | None = None
+        self._is_stopping = False
+
+    @property
+    def connection(self) -> RpcConnection | None:
+        """The connection, if it accepts requests now."""
+        connection = self._connection
+        return connection if connection and connection.is_open and not self._is_stopping else None
+
+    async def connect(self, timeout_s: float) -> RpcConnection | None:
+        """Return the connection, or None if it isn't ready in time. Callers share one attempt."""
+        if self.connection is None and not self._is_stopping:
+            if self._attempt is None or self._attempt.done():
+                self._attempt = self._tasks.start(self._open(), name="link")
+            await asyncio.wait((self._attempt,), timeout=timeout_s)
+        return self.connection
+
+    def abort(self) -> None:
+        """Fail the requests in flight. A frozen leader would never answer them."""
+        if self._attempt is not None:
+            self._attempt.cancel()
+        if self._connection is not None:
+            self._connection.abort()
+
+    async def _open(self) -> None:
+        connection = RpcConnection(self._on_frame, lambda connection: None)
+        try:
+            await self._dial(self.holder, connection)
+            data = await connection.request(FrameKind.JOIN, msgspec.msgpack.encode(self._identity))
+            welcome = msgspec.msgpack.decode(data, type=Welcome)
+            if welcome.holder_id == self.holder.id:  # A successor has the same address.
+                self.welcome, self._connection = welcome, connection
+                return
+        except (OSError, RemoteError):
+            pass
+        finally:
+            if self._connection is not connection:
+                connection.abort()
+        await asyncio.sleep(RETRY_DELAY_S)
+
+    def _on_frame(
+        self, connection: RpcConnection, kind: FrameKind, number: int, data: bytes
+    ) -> None:
+        if kind is FrameKind.METRICS:
+            connection.send(FrameKind.ANSWER, self._metrics().encode(), number)
+        elif kind is FrameKind.HOLD:
+            self._is_stopping = True
+            self._tasks.start(self._confirm_idle(connection, number), name="hold")
+        else:
+            connection.send(FrameKind.FAILED, b"", number)
+
+    async def _confirm_idle(self, connection: RpcConnection, number: int) -> None:
+        await connection.wait_idle()
+        connection.send(FrameKind.ANSWER, b"", number)
