@@ -375,7 +375,8 @@ async def test_invalid_parameters_are_rejected(app: AppHarness) -> None:
     await app.expect_error(INVALID_FORM, "guild_search", BOB, query=between, guild_id=GUILD)
 
 
-async def test_a_search_without_a_ready_index_gets_202(app: AppHarness) -> None:
+async def test_a_search_without_a_ready_index_gets_202(solo_app: AppHarness) -> None:
+    app = solo_app
     await say(app, ANN, "x")
     app.take_events()
     request = {"query": {"content": "x"}, "guild_id": GUILD}

@@ -455,6 +455,7 @@ async def test_failures_are_explained_and_tried_again(
     )
     await say(app, ANN, f"one <@{BOB}>")
     assert await phones.new() == []
+    assert await phones.why(BOB) == ["failed mention"]
     (shown,) = await app.call("list_notification_decisions", BOB)
     assert (shown["result"], shown["detail"]) == ("failed", DELIVERY_ERRORS["unsubscribed"])
     assert shown["detail_name"] == "unsubscribed"
@@ -530,7 +531,7 @@ async def test_damaged_preferences_do_not_stop_others(
     await app.leader.write([UserSetting(user_id=CAT, kind=PREFERENCES_SETTING_KIND, data=b"{")])
     await say(app, ANN, f"<@{BOB}>")
     await say(app, ANN, "hello", channel)
-    assert await phones.new() == [(BOB, "ann: @bob"), (BOB, "hello")]
+    assert sorted(await phones.new()) == [(BOB, "ann: @bob"), (BOB, "hello")]
 
 
 async def test_a_user_who_cannot_be_looked_up_is_given_up(
@@ -644,7 +645,7 @@ async def test_a_push_that_is_tried_again_has_the_present_text(
     assert await phones.new(5) == []
     await app.call("delete_message", ANN, channel_id=channel, message_id=second)
     del phones.answers[address]
-    fresh = phones.notifier.decision_log.get_unsaved
+    fresh = phones.notifiers[app.leaders.index(app.leader_of(channel))].decision_log.get_unsaved
     await wait_until(lambda: any(item.rule == "deleted" for item in fresh(BOB)))
     assert await phones.new() == []
     assert await phones.why(BOB) == ["never deleted", "sent dm"]

@@ -41,11 +41,12 @@ class ReassignmentPlan(NamedTuple):
 
 
 async def sweep_all(runtime: Runtime) -> None:
-    """Apply all pending claim changes in all guilds."""
+    """Apply all pending claim changes in the guilds that this process leads."""
     for guild_id in dict.fromkeys(
         sweep.guild_id for sweep in await runtime.metadata.list_author_sweeps()
     ):
-        await dispatch(runtime, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
+        if runtime.jobs.covers(guild_id):
+            await dispatch(runtime, OPERATIONS["sweep_authors"], SYSTEM, {"guild_id": guild_id})
 
 
 @operation(name="sweep_authors")

@@ -1,0 +1,96 @@
+"""Each notification and email is sent once while partitions move between leaders."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+import pytest
+
+from hearth.actions.notifications.push import outbox
+from hearth.actions.users.email_queue import enqueue_email, send_due_emails
+from hearth.core.notifications.email.ports import OutgoingEmail
+from hearth.runtime.runtime import Runtime
+from tests.actions.notifications import test_delivery, test_email_digests
+from tests.actions.notifications.test_delivery import DeviceEnv, dm, line_up, say
+from tests.actions.notifications.test_email_digests import DigestEnv
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+
+phones, post = test_delivery.phones, test_email_digests.post
+
+
+@pytest.fixture
+async def app() -> AsyncIterator[AppHarness]:
+    cluster = await AppHarness.build(2)
+    yield cluster
+    await cluster.close()
+
+
+async def move_guild(phones: DeviceEnv, to: Runtime) -> None:
+    await phones.app.move(GUILD, to)
+    await phones.notifier.recover()
+
+
+@pytest.mark.parametrize("delay_s", [60, 600])
+@pytest.mark.parametrize("how", ["handover", "round trip", "crash"])
+async def test_the_next_leader_sends_only_what_was_waiting(
+    app: AppHarness, phones: DeviceEnv, how: str, delay_s: int
+) -> None:
+    await phones.restart()
+    await app.call("update_notification_preferences", CAT, {"delay_s": delay_s})
+    await say(app, ANN, f"<@{BOB}>")
+    assert await phones.new() == [(BOB, "ann: @bob")]
+    former = app.leader
+    if how == "crash":
+        await phones.notifier.save(all_users=False)
+        former.partitions.releasing.clear()
+        phones.notifiers.pop()
+    await move_guild(phones, app.coordinator)
+    assert await phones.new(10) == []
+    if how == "round trip":
+        await move_guild(phones, former)
+    assert await phones.new(delay_s) == [(CAT, "ann: @bob")]
+    assert await phones.new(delay_s) == []
+
+
+async def test_a_push_behind_a_slow_one_is_left_to_the_next_leader(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(outbox, "CLOSE_TIMEOUT_S", 0)
+    await phones.restart()
+    await line_up(app, phones, [f"one <@{BOB}>", f"two <@{BOB}>"])
+    await move_guild(phones, app.coordinator)
+    phones.open.set()
+    assert [text for _, text in await phones.new() if "two" in text] == ["ann: two @bob"]
+
+
+async def test_the_badge_counts_the_channels_of_all_leaders(
+    app: AppHarness, phones: DeviceEnv
+) -> None:
+    async def badges() -> list[int]:
+        return [notice.badge for _, notice in await phones.notices()]
+
+    channel_id = await dm(app, ANN, BOB)
+    mention_id = await say(app, ANN, f"<@{BOB}>")
+    assert await badges() == [1]
+    await say(app, ANN, "hello", channel_id)
+    assert await badges() == [2]
+    await app.call("ack_message", BOB, channel_id=TEXT, message_id=mention_id)
+    assert await badges() == [1]
+
+
+async def test_a_digest_follows_its_user(app: AppHarness, post: DigestEnv) -> None:
+    former = app.leader_of(CAT)
+    await post.say(ANN, f"<@{CAT}>")
+    assert await post.later(5) == []
+    await app.move(CAT, app.coordinator)
+    assert [to for to, _ in await post.later(20)] == ["cat"]
+    await app.move(CAT, former)
+    assert await post.later(90) == []
+
+
+async def test_only_the_users_leader_sends_a_queued_email(app: AppHarness, post: DigestEnv) -> None:
+    email = OutgoingEmail(to="cat@mail.test", subject="Hello", text="Hello", html="Hello")
+    await enqueue_email(app.coordinator, CAT, email, hours=1)
+    await app.leader_of(CAT).email.wakeup.wait()
+    sent = await asyncio.gather(*map(send_due_emails, app.leaders))
+    assert sent == [int(leader.leads(CAT)) for leader in app.leaders]
+    assert len(post.box.letters) == 1
