@@ -59,7 +59,7 @@ async def test_a_push_behind_a_slow_one_is_left_to_the_next_leader(
     await line_up(app, phones, [f"one <@{BOB}>", f"two <@{BOB}>"])
     await move_guild(phones, app.coordinator)
     phones.open.set()
-    assert [text for _, text in await phones.new() if "two" in text] == ["ann: two @bob"]
+    assert [text for _, text in await phones.new() if "two" in text] == ["ann: two @bob and 1 more"]
 
 
 async def test_the_badge_counts_the_channels_of_all_leaders(

@@ -5,7 +5,9 @@ It therefore has the user's leader complete each one first. That is best effort:
 a wrong badge is better than none.
 """
 
+import asyncio
 from contextlib import suppress
+from typing import Any
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -18,6 +20,9 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
 from hearth.runtime.state.notifications import ChannelBadge
+
+CALL_TIMEOUT_S = 2.0
+"""Shorter than a failover, because each waiting call blocks one of the outbox's slots."""
 
 MAX_BADGE_USERS, MAX_BADGE_CHANNELS = 50_000, 100
 
@@ -33,11 +38,8 @@ class DevicePush(Struct):
 async def prepare_push(runtime: Runtime, push: DevicePush) -> Notification | None:
     """Return the notification to send to a device, or None to skip it."""
     if runtime.has_peers:
-        params = {"user_id": push.device.user_id}
-        with suppress(ApiError):
-            return (
-                await dispatch(runtime, OPERATIONS["complete_push"], SYSTEM, params, push)
-            ).value
+        with suppress(ApiError, TimeoutError):
+            return await _call_users_leader(runtime, "complete_push", push)
     return runtime.notifications.trays.prepare(push.device, push.notification, runtime.wall_ms())
 
 
@@ -46,9 +48,14 @@ async def confirm_push(runtime: Runtime, push: DevicePush) -> None:
     if runtime.leads(push.device.user_id):
         runtime.notifications.trays.mark_delivered(push.device, push.notification)
         return
+    with suppress(ApiError, TimeoutError):
+        await _call_users_leader(runtime, "record_push", push)
+
+
+async def _call_users_leader(runtime: Runtime, name: str, push: DevicePush) -> Any:
     params = {"user_id": push.device.user_id}
-    with suppress(ApiError):
-        await dispatch(runtime, OPERATIONS["record_push"], SYSTEM, params, push)
+    async with asyncio.timeout(CALL_TIMEOUT_S):
+        return (await dispatch(runtime, OPERATIONS[name], SYSTEM, params, push)).value
 
 
 @operation(name="complete_push")

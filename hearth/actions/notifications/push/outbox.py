@@ -266,10 +266,7 @@ class PushOutbox:
                 queue.in_flight[key] = device.user_id
                 delivery = await self._deliver(transport, device, job)
                 del queue.in_flight[key]
-                if delivery.result == "sent" and not job.settled:
-                    job.settled = True
-                    self._on_outcome(job, "sent", transport, "")
-                elif delivery.result == "later":
+                if delivery.result == "later":
                     job.retry_device_ids.add(device.id)
                     job.wait_s = max(job.wait_s, delivery.wait_s)
                 job.reason = delivery.reason or job.reason
@@ -302,12 +299,19 @@ class PushOutbox:
         if job.is_released:
             return _DROPPED
         if notification is None:
+            self._settle(job, transport)
             return DeliveryResult(result="sent")
         delivery = await self._send(transport, device, notification)
         if delivery.result == "sent":
             self._runtime.jobs.completed["push"] += 1
+            self._settle(job, transport)
             await confirm_push(self._runtime, DevicePush(device, notification))
         return delivery
+
+    def _settle(self, job: PushJob, transport: str) -> None:
+        if not job.settled:
+            job.settled = True
+            self._on_outcome(job, "sent", transport, "")
 
     async def _send(
         self, transport: str, device: Device, notification: Notification

@@ -99,7 +99,7 @@ class NotificationQueries(BaseQueries):
         self, after: int, limit: int
     ) -> list[tuple[int, list[Decision]]]:
         def read(connection: SqlConnection) -> list[tuple[int, list[Decision]]]:
-            waiting = f"{connection.to_hex('data')} LIKE '%{b'waiting'.hex()}%'"
+            waiting = f"lower({connection.to_hex('data')}) LIKE '%{b'waiting'.hex()}%'"
             clause = f"WHERE user_id > ? AND {waiting} ORDER BY user_id LIMIT ?"
             return [
                 (row.user_id, [d for d in _decode_decisions(row.data) if d.result == "waiting"])
