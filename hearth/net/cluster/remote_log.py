@@ -75,7 +75,7 @@ class RemoteLog(ChannelHeadCache):
         if before is not None or after is not None or not version:
             read = PageRead(channel_id, limit, before, after)
             return await self._ask(channel_id, read, list[bytes])
-        page = self._pages and await self._pages.get(channel_id, version, limit)
+        page = await self._pages.get(channel_id, version, limit) if self._pages else None
         if page is None:
             page = await self._ask(channel_id, NewestRead(channel_id, limit), NewestPage)
             if self._pages is not None:

@@ -57,6 +57,7 @@ class DmReplicas:
         `channel_ids` are their IDs if they are known already.
         """
         if self._runtime.is_leader:
+            await self._runtime.log.load_heads(channel_ids or ())  # READY needs nothing else.
             return
         if user_id in self.unverified.users:
             await self.unverified.verify([user_id])

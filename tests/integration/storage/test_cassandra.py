@@ -1,4 +1,4 @@
-"""A real server with its messages in Cassandra: failures, lost disks, moves and rejections."""
+"""A real server with its messages in Cassandra: failures, moves and rejections."""
 
 import asyncio
 import json
@@ -53,7 +53,7 @@ async def contents(client: Client, channel: int) -> list[str]:
     return [item["content"] for item in reversed(page.body)]
 
 
-async def test_messages_survive_the_loss_of_the_disk(server: Server, ann: Client) -> None:
+async def test_messages_survive_a_crash_without_a_local_copy(server: Server, ann: Client) -> None:
     _, channel = server.guild("Den", "ann")
     place = f"/channels/{channel}/messages"
     first = (await ann.post(place, {"content": "one"})).body["id"]
@@ -63,14 +63,14 @@ async def test_messages_survive_the_loss_of_the_disk(server: Server, ann: Client
     assert (await ann.put(f"{place}/pins/{second}")).status == 204
     before = (await ann.get(place)).body
     server.kill()
-    shutil.rmtree(server.data / "messages")
+    assert not (server.data / "messages").exists()
     server.start()
     assert (await ann.get(place)).body == before
     assert (await ann.post(place, {"content": "three"})).status == 200
 
 
 async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> None:
-    """Reading goes on meanwhile. Later, messages are stored again without a restart."""
+    """Cached pages stay readable. Later, messages are stored again without a restart."""
     async with TcpProxy(cassandra.port()) as tcp_proxy:
         address = cassandra.reset_keyspace().replace(str(tcp_proxy.far), str(tcp_proxy.near))
         server = await asyncio.to_thread(
@@ -94,7 +94,11 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
             async with http.get(f"{server.url}/readyz") as ready:
                 assert ready.status == 200
             async with http.get(f"{server.url}/metrics") as metrics:
-                assert '\nhearth_storage_away{data="messages"} 1\n' in await metrics.text()
+                text = await metrics.text()
+        assert '\nhearth_storage_away{data="messages"} 1\n' in text
+        assert '\nhearth_cassandra_queries_total{kind="read"} ' in text
+        uncached = await ann.get(f"{place}/{int(kept[0]) - 1}")
+        assert (uncached.status, uncached.headers["Retry-After"]) == (AWAY, "2")
 
         tcp_proxy.reconnect()
 
@@ -106,11 +110,10 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
 
         async with asyncio.timeout(WITHIN_S):
             await poll_until(stored)
-        # A new copy has the same messages, and none of those that were rejected.
+        # A new process has the same messages, and none of those that were rejected.
         await asyncio.to_thread(server.kill)
         # The workers end a moment after their launcher.
         await wait_until(lambda: not cassandra.is_listening(server.port, server.host))
-        shutil.rmtree(server.data / "messages")
         await asyncio.to_thread(server.start)
         assert [item["id"] for item in (await ann.get(place)).body] == kept[::-1]
         assert await contents(ann, channel) == ["before", "after"]
@@ -159,8 +162,6 @@ async def test_kills_lose_and_double_no_message(server: Server, ann: Client, see
         while sum(map(len, acknowledged.values())) < count:  # noqa: ASYNC110
             await asyncio.sleep(0.01)
         await asyncio.to_thread(server.kill)
-        if chance.random() < 0.5:
-            shutil.rmtree(server.data / "messages")
         await asyncio.to_thread(server.start)
     done = True
     await asyncio.gather(*writers)
@@ -231,7 +232,7 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     assert (await contents(ann, channel))[-4:] == before
     assert (await ann.post(place, {"content": "5"})).status == 200
     server.stop()
-    shutil.rmtree(data / "messages")
+    assert not (data / "messages").exists()
     back = on_cassandra("messages", "copy", "--to", "disk", "--data", data, url=url)
     assert "5 messages copied" in back
     del server.env["HEARTH_STORAGE_MESSAGES"]
@@ -240,18 +241,10 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     assert on_cassandra("admin", "--data", data, "check") == "All is well.\n"
     server.stop()
 
-    # A cluster that has lost messages is noticed, and this disk still has them.
-    on_cassandra("messages", "copy", "--to", url, "--data", data)
-    cassandra.shared_connection().all("DELETE FROM {}.changes WHERE part = 0")
-    assert "This disk has them" in refusal(data, url)
-    again = on_cassandra("messages", "copy", "--to", "disk", "--data", data, url=url)
-    assert again.split()[:2] == back.split()[:2]
-    assert again.partition("content: ")[2] == back.partition("content: ")[2]
-
     # The keyspace can be filled again: by a restore, which copies the messages too.
     restored = tmp_path / "restored"
     on_cassandra("admin", "--data", restored, "restore", backup, url=url)
-    shutil.rmtree(restored / "messages")
+    assert not (restored / "messages").exists()
     server.data, server.env["HEARTH_STORAGE_MESSAGES"] = restored, url
     server.start()
     assert (await contents(ann, channel))[-4:] == before

@@ -1,0 +1,434 @@
+"""What only the log on Cassandra has: takeovers, ambiguous writes, caches and query counts."""
+
+import asyncio
+import random
+import secrets
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from contextlib import closing, suppress
+from copy import copy
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
+from hearth.core.messages.log import ADDITIONS, EntryKind, LogEntry, MessageLog, NotLoadedError
+from hearth.core.messages.models import Message
+from hearth.core.messages.record import decode_record, encode_record
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.channel_heads import channel_head
+from hearth.net.cluster.remote_log import RemoteLog
+from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.log_reads import handle_log_read
+from hearth.store.broker.memory import MemoryBroker
+from hearth.store.cassandra import id_index, write_ahead, writer
+from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.log import CassandraLog
+from hearth.store.cassandra.session import Statement, unavailable_error
+from hearth.store.cassandra.tables import BUCKET_BITS, TABLES
+from hearth.util.clock import SystemClock
+from tests.support.harness import wait_until
+from tests.support.memory_log import LogData, PartitionedMemoryLog
+from tests.support.services import cassandra
+from tests.support.sizes import size
+
+pytestmark = pytest.mark.slow
+
+GUILD, OTHER_GUILD, CHANNEL, ANN = 1, 2, 10, 7
+"""The guilds' IDs are also their partitions."""
+
+BATCH, RECORD = "last_batch = ? WHERE", "SET value"
+"""Parts of the statements before and after a commit."""
+
+Open = Callable[..., Awaitable[CassandraLog]]
+
+
+def resolve(outcome: Iterable[tuple[LogEntry, Exception | None]]) -> None:
+    for entry, error in outcome:
+        assert isinstance(entry.context, asyncio.Future)
+        entry.context.set_result(error)
+
+
+@pytest.fixture
+async def open_log(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Open]:
+    """Open logs on an empty keyspace. They notice a fence or a recovery only when told to."""
+    monkeypatch.setattr(writer, "PROBE_INTERVAL_S", 3600)
+    cassandra.reset_keyspace()
+    logs: list[CassandraLog] = []
+
+    async def create(*partitions: int, **options: Any) -> CassandraLog:
+        logs.append(log := await cassandra.open_log(*partitions, **options))
+        log.subscribe(resolve)
+        await log.open_aggregate(GUILD)
+        return log
+
+    yield create
+    for log in logs:
+        await log.close()
+
+
+def entry(
+    kind: EntryKind, id: int, text: str = "", channel: int = CHANNEL, **more: Any
+) -> LogEntry:
+    value = None
+    if kind in ADDITIONS or kind is EntryKind.UPDATE:
+        message = Message(id=id, channel_id=channel, author_id=ANN, type=0, content=text)
+        value = encode_record(message)
+    return LogEntry(kind, channel, id, value, **{"aggregate_id": GUILD, **more})
+
+
+def put(log: MessageLog, change: LogEntry) -> asyncio.Future[Exception | None]:
+    future = change.context = asyncio.get_running_loop().create_future()
+    log.put(change)
+    return future
+
+
+def post(log: MessageLog, id: int, text: str = "", **more: Any) -> asyncio.Future[Exception | None]:
+    return put(log, entry(EntryKind.CREATE, id, text, **more))
+
+
+async def put_all(log: MessageLog, changes: Iterable[LogEntry]) -> None:
+    assert not any(await asyncio.gather(*(put(log, change) for change in changes)))
+
+
+async def texts(log: MessageLog | RemoteLog) -> list[str]:
+    return [decode_record(record).content for record in reversed(await log.page(CHANNEL, 50))]
+
+
+def grants(*partitions: int) -> list[PartitionGrant]:
+    return [PartitionGrant(partition, 1, is_clean=False) for partition in partitions]
+
+
+class Freeze:
+    """Stops a log before its next write, or after its next read, that contains `part`."""
+
+    def __init__(self, log: CassandraLog, part: str) -> None:
+        self.reached, self.thaw = asyncio.Event(), asyncio.Event()
+        write, select = log.session.write, log.session.select
+
+        async def pause(*statements: str) -> None:
+            if not self.reached.is_set() and any(part in cql for cql in statements):
+                self.reached.set()
+                await self.thaw.wait()
+
+        async def late_write(*statements: Statement) -> None:
+            await pause(*(cql for cql, _ in statements))
+            await write(*statements)
+
+        async def late_select(cql: str, *values: Any, kind: str = "read") -> Any:
+            rows = await select(cql, *values, kind=kind)
+            await pause(cql)
+            return rows
+
+        log.session.write, log.session.select = late_write, late_select
+
+
+def time_out(patch: pytest.MonkeyPatch, log: CassandraLog, part: str) -> None:
+    """Fail the requests that contain `part`, although those statements alone take effect."""
+    write = log.session.write
+
+    async def failing(*statements: Statement) -> None:
+        matching = [statement for statement in statements if part in statement[0]]
+        await write(*(matching or statements))
+        if matching:
+            raise unavailable_error("Timeout.")
+
+    patch.setattr(write_ahead, "RETRY_TIMEOUT_S", 0)
+    patch.setattr(log.session, "write", failing)
+
+
+async def recover(log: CassandraLog) -> None:
+    log._writer._request_probe()
+    await wait_until(lambda: not log.is_upstream_unavailable())
+
+
+# Takeovers
+
+
+@pytest.mark.parametrize("has_fence", [True, False])
+async def test_only_the_fence_saves_acknowledged_messages(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch, has_fence: bool
+) -> None:
+    if not has_fence:
+        monkeypatch.setattr(write_ahead, "check_fence", lambda *_: asyncio.sleep(0))
+    fenced = asyncio.Event()
+    old = await open_log(GUILD, on_fenced=fenced.set)
+    await post(old, 1, "first")
+    freeze, late = Freeze(old, BATCH), post(old, 2, "late")
+    await freeze.reached.wait()
+    await post(await open_log(GUILD), 3, "next")
+    freeze.thaw.set()
+    is_acknowledged = await late is None
+    assert await texts(await open_log(GUILD)) == ["first", "next"]
+    assert (is_acknowledged, fenced.is_set()) == (not has_fence, has_fence)
+
+
+async def test_a_late_batch_never_appears_after_an_idle_leader(open_log: Open) -> None:
+    old = await open_log(GUILD)
+    await open_log(GUILD)
+    assert isinstance(await post(old, 1, "late"), StorageUnavailableError)
+    assert await texts(await open_log(GUILD)) == []
+
+
+async def test_a_takeover_completes_the_last_batch(open_log: Open) -> None:
+    old = await open_log(GUILD, OTHER_GUILD)
+    freeze = Freeze(old, RECORD)
+    posts = post(old, 1, "old", nonce=b"n"), post(old, 2, channel=11, aggregate_id=OTHER_GUILD)
+    await freeze.reached.wait()
+    new, other = await open_log(GUILD), await open_log(OTHER_GUILD)
+    await new.preload_nonce(GUILD, b"n")
+    assert (await texts(new), new.find_nonce(b"n", 0), new.max_id()) == (["old"], 1, 1)
+    assert (await other.channels(), await other.count_all()) == ([11], 2)
+    await put(new, entry(EntryKind.UPDATE, 1, "edited"))
+    freeze.thaw.set()
+    assert await asyncio.gather(*posts) == [None, None]
+    assert await texts(other) == ["edited"]
+    assert await other.last_rows() == {GUILD: 2, OTHER_GUILD: 1}
+
+
+@pytest.mark.parametrize("step", ["FROM {}.partitions", "INTO {}.fenced", "SET writer", RECORD])
+async def test_a_frozen_takeover_does_not_harm_the_next_one(open_log: Open, step: str) -> None:
+    await post(await open_log(GUILD), 1, "first")
+    slow, new = await open_log(), await open_log()
+    freeze, opening = Freeze(slow, step), asyncio.create_task(slow.open_partitions(grants(GUILD)))
+    await freeze.reached.wait()
+    await new.fence(slow._wal._writer)
+    await new.open_partitions(grants(GUILD))
+    await put(new, entry(EntryKind.UPDATE, 1, "edited"))
+    freeze.thaw.set()
+    with suppress(StorageUnavailableError):
+        await opening
+        assert await post(slow, 2, "stale") is not None
+    assert await post(new, 3, "next") is None
+    assert await texts(await open_log(GUILD)) == ["edited", "next"]
+
+
+async def test_a_purged_channel_can_return_under_a_leader_with_older_timestamps(
+    open_log: Open,
+) -> None:
+    behind, _, ahead = await open_log(OTHER_GUILD), await open_log(GUILD), await open_log(GUILD)
+    await post(ahead, 1, "first import")
+    assert isinstance(await post(behind, 2, aggregate_id=OTHER_GUILD), RuntimeError)
+    assert (await behind.purge(CHANNEL), await ahead.purge(CHANNEL)) == (0, 1)
+    await post(behind, 1, "second import", aggregate_id=OTHER_GUILD)
+    assert await texts(ahead) == ["second import"]
+
+
+# Timeouts
+
+
+async def test_a_refused_batch_is_erased_even_if_it_was_stored(open_log: Open) -> None:
+    log = await open_log(GUILD)
+    await post(log, 1, "kept")
+    with pytest.MonkeyPatch.context() as patch:
+        time_out(patch, log, BATCH)
+        assert isinstance(await post(log, 2, "refused"), StorageUnavailableError)
+        with pytest.raises(StorageUnavailableError):
+            post(log, 3)
+        assert await texts(log) == ["kept"]
+    await recover(log)
+    new = await open_log(GUILD)
+    assert (await texts(new), new.last_row(partition=GUILD)) == (["kept"], 1)
+
+
+async def test_a_committed_batch_is_acknowledged_and_completed_later(open_log: Open) -> None:
+    log = await open_log(GUILD, cache_bytes=0)
+    with pytest.MonkeyPatch.context() as patch:
+        time_out(patch, log, RECORD)
+        assert await post(log, 1, "half applied") is None
+        with pytest.raises(StorageUnavailableError):
+            await texts(log)
+    await recover(log)
+    assert await texts(log) == await texts(await open_log()) == ["half applied"]
+
+
+def test_a_write_needs_a_quorum() -> None:
+    """The driver has separate defaults for batches."""
+    location = replace(cassandra.shared_connection().location, keyspace=f"t{secrets.token_hex(6)}")
+    with closing(CassandraConnection(location)) as connection:
+        connection.execute_ddl(
+            "CREATE KEYSPACE {} WITH replication ="
+            " {{'class': 'NetworkTopologyStrategy', 'datacenter1': 3}}"
+        )
+        try:
+            connection.execute_ddl("CREATE TABLE {}.numbers (n int PRIMARY KEY)")
+            for count in (1, 2):
+                inserts = [("INSERT INTO {}.numbers (n) VALUES (?)", (n,)) for n in range(count)]
+                with pytest.raises(StorageUnavailableError):
+                    connection.run(connection.session.write(*inserts), 30)
+        finally:
+            connection.execute_ddl("DROP KEYSPACE {}")
+
+
+# Reads
+
+
+@pytest.mark.parametrize("seed", range(size(2, 30)))
+async def test_random_changes_and_handovers_match_the_memory_log(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch, seed: int
+) -> None:
+    monkeypatch.setattr(id_index, "MAX_BLOCK_IDS", 3)
+    rng, model = random.Random(seed), PartitionedMemoryLog(LogData(), [GUILD])
+    model.subscribe(resolve)
+    await model.open_aggregate(GUILD)
+    log, other = await open_log(GUILD), await open_log(cache_bytes=3000)
+    ids = [n << (BUCKET_BITS - 2) for n in range(1, 60)]
+
+    async def read(source: MessageLog, id: int, limit: int) -> list[object]:
+        await source.load_heads([CHANNEL])
+        return [
+            source.last_id(CHANNEL),
+            await source.page(CHANNEL, limit, before=id),
+            await source.page(CHANNEL, limit, after=id),
+            await source.page(CHANNEL, limit),
+            await source.page(CHANNEL, limit, before=1 << 80),
+            await source.count_after(CHANNEL, -5, 100),
+            await source.load_marks(CHANNEL, ids, 1),
+            await source.mark_users(CHANNEL, id, b"ra", 0, 9),
+            await source.journal(limit, 5, partition=GUILD),
+        ]
+
+    for step in range(40):
+        kinds = rng.choice([[EntryKind.CREATE], [EntryKind.DELETE], [*EntryKind], [EntryKind.MARK]])
+        some = ids[rng.randrange(len(ids)) :][: rng.choice([2, 10, 60])]
+        changes = [
+            entry(kind, rng.choice(some), str(step), name=name, user_id=rng.randint(1, 2), limit=3)
+            for kind in rng.choices(kinds, k=rng.choice([1, 10, 60]))
+            for name in [rng.choice([b"ra", b"rb", b"v1"])]
+        ]
+        expected = await asyncio.gather(*(put(model, copy(change)) for change in changes))
+        args = rng.choice(ids), rng.choice([1, 5, 30])
+        _, *errors = await asyncio.gather(read(log, *args), *(put(log, each) for each in changes))
+        assert [*map(type, errors)] == [*map(type, expected)]
+        if rng.random() < 0.2:
+            await log.close_partitions([GUILD])
+            log, other = other, log
+            await log.open_partitions(grants(GUILD))
+            await log.open_aggregate(GUILD)
+        assert await read(log, *args) == await read(other, *args) == await read(model, *args), step
+        assert log.count() == model.count()
+    assert min(log.cache_bytes(), other.cache_bytes()) <= 3000
+    for user_id in (1, ANN, 99):
+        assert await other.channels_of_author(user_id) == await model.channels_of_author(user_id)
+
+
+async def test_a_slow_read_does_not_undo_a_deletion(open_log: Open) -> None:
+    await put_all(await open_log(GUILD), [entry(EntryKind.CREATE, id) for id in (1, 2, 3)])
+    log = await open_log(GUILD)
+    with pytest.raises(NotLoadedError):
+        log.get(CHANNEL, 1)
+    freeze = Freeze(log, "FROM {}.messages")
+    loading = asyncio.create_task(log.preload(GUILD, [(CHANNEL, 1), (CHANNEL, 2)]))
+    await freeze.reached.wait()
+    await put(log, entry(EntryKind.DELETE, 1))
+    freeze.thaw.set()
+    await loading
+    assert (log.get(CHANNEL, 1), await log.fetch([(CHANNEL, 1)])) == (None, [])
+    assert log.get(CHANNEL, 2) is not None
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("shape", ["votes", "sparse", "deleted", "thinned"])
+async def test_a_cold_page_needs_at_most_four_queries(open_log: Open, shape: str) -> None:
+    log, deletions = await open_log(GUILD), size(3_000, 150_000)
+    step = {"sparse": 5 << BUCKET_BITS, "thinned": deletions // 60}.get(shape, 1)
+    ids = [*range(step, 60 * step, step), 60 * step + deletions]
+    gone = {*range(1, deletions + 60)} - {*ids} if shape in ("deleted", "thinned") else set[int]()
+    await put_all(log, (entry(EntryKind.CREATE, id) for id in sorted({*ids, *gone})))
+    await put_all(log, (entry(EntryKind.DELETE, id) for id in sorted(gone)))
+    votes = size(1_000, 50_000) if shape == "votes" else ANN
+    voters = range(1, votes + 1)
+    await put_all(log, (entry(EntryKind.MARK, ids[30], name=b"v1", user_id=i) for i in voters))
+
+    async def check(expected: list[int], **where: int) -> None:
+        found = [decode_record(record).id for record in await log.page(CHANNEL, 50, **where)]
+        [tally] = (await log.load_marks(CHANNEL, found, ANN))[ids[30]].tallies
+        assert (found, tally.count, tally.mine) == (expected[::-1], votes, True)
+
+    pages = ({}, ids[10:]), ({"before": ids[-1]}, ids[9:-1]), ({"after": ids[9]}, ids[10:])
+    for where, expected in pages:
+        log = await open_log(GUILD)
+        log.session.queries.clear()
+        await asyncio.gather(*(check(expected, **where) for _ in range(20)))
+        assert log.session.queries.pop("read") <= 4
+        await check(expected, **where)
+        assert not log.session.queries
+
+
+async def test_partitions_share_requests(open_log: Open) -> None:
+    log = await open_log(*range(PARTITIONS))
+    assert log.session.queries.total() <= 16
+    for id in (1, 2):
+        log.session.queries.clear()
+        await put_all(log, (entry(EntryKind.CREATE, id, "", n, aggregate_id=n) for n in range(100)))
+    assert (log.session.queries["read"], log.session.queries["fence"]) == (0, 1)
+    assert log.session.queries["write"] <= 55
+    warnings = (cassandra.FOLDER / "node" / "system.log").read_text().splitlines()
+    assert not [line for line in warnings if log.location.keyspace in line and "Batch" in line]
+
+
+async def test_canceled_reads_leave_the_session_usable(open_log: Open) -> None:
+    log = await open_log(GUILD)
+    reads = [asyncio.create_task(log.channels_of_author(n)) for n in range(size(1_000, 20_000))]
+    await reads[200]
+    for read in reads:
+        read.cancel()
+    assert await post(log, 1) is None
+    assert await log.channels_of_author(ANN) == [CHANNEL]
+
+
+@pytest.mark.parametrize("how", ["edit", "delete", "same batch", "purge"])
+async def test_no_table_keeps_removed_text(open_log: Open, how: str) -> None:
+    async def tables_with_text() -> set[str]:
+        rows = {table: await log.session.select(f"SELECT * FROM {{}}.{table}") for table in TABLES}
+        return {table for table in TABLES if "forget-this" in repr(rows[table])}
+
+    log = await open_log(GUILD)
+    posted = post(log, 1, "forget-this", nonce=b"n")
+    if how != "same batch":
+        await posted
+        assert await tables_with_text() == {"messages", "partitions"}
+    if how == "purge":
+        await log.purge(CHANNEL)
+    else:
+        await put(log, entry(EntryKind.UPDATE if how == "edit" else EntryKind.DELETE, 1))
+    assert await tables_with_text() == set()
+
+
+async def test_a_corrupt_record_is_reported_and_skipped(open_log: Open) -> None:
+    log = await open_log(GUILD, cache_bytes=0)
+    await put_all(log, (entry(EntryKind.CREATE, id) for id in (1, 2, 3)))
+    cassandra.shared_connection().all(
+        "UPDATE {}.messages USING TIMESTAMP ? SET value = 0x020000000000"
+        " WHERE channel_id = ? AND bucket = 0 AND id = 2 AND item = 0x",
+        (log._wal.next_timestamp(), CHANNEL),
+    )
+    assert [decode_record(record).id for record in await log.page(CHANNEL, 2)] == [3, 1]
+    assert log.damaged() == [(CHANNEL, 2)]
+    assert await put(log, entry(EntryKind.DELETE, 2)) is None
+    assert log.damaged() == []
+
+
+async def test_workers_share_the_newest_page_until_it_changes(open_log: Open) -> None:
+    log, broker = await open_log(GUILD), MemoryBroker(SystemClock())
+    asked: list[int] = []
+
+    async def read(aggregate_id: int, kind: FrameKind, data: bytes) -> bytes:
+        asked.append(aggregate_id)
+        return await handle_log_read(log, data)
+
+    workers = [RemoteLog(read, lambda _: asyncio.sleep(0, GUILD), broker) for _ in range(3)]
+    for kind, requests in (
+        (EntryKind.CREATE, 1),
+        (EntryKind.UPDATE, 1),
+        (EntryKind.MARK, 4),  # Only the leader knows which marks are the reader's.
+        (EntryKind.UNMARK, 1),
+    ):
+        await put_all(log, [entry(kind, 1, kind.name, name=b"ra", user_id=ANN)])
+        asked.clear()
+        for worker in workers:
+            worker.update_heads([channel_head(log, CHANNEL)])
+            assert await texts(worker) == await texts(log)
+            marks = await worker.load_marks(CHANNEL, [1], ANN)
+            assert marks == await log.load_marks(CHANNEL, [1], ANN)
+        assert asked == [GUILD] * requests
