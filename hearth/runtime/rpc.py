@@ -170,7 +170,8 @@ def encode_snapshot(
     if members is not None and snapshot.guild is not None:
         ids = {*members, *(bot.user_id for bot in snapshot.integrations.values())}
         selected = {id: snapshot.members[id] for id in ids if id in snapshot.members}
-        snapshot = msgspec.structs.replace(snapshot, members=selected, presences={})
+        counts = snapshot.member_count, snapshot.online_count
+        snapshot = msgspec.structs.replace(snapshot, members=selected, presences={}, counts=counts)
     known = snapshot.users  # All users of this process.
     users = {i: known[i] for i in snapshot.members if i in known}
     # Workers of older versions read the user of each presence.

@@ -14,9 +14,12 @@ from hearth.core.bots.components.forms import ComponentType
 from hearth.core.bots.interactions.message_metadata import InteractionType
 from hearth.core.bots.interactions.models import CallbackType
 from hearth.core.cluster.nodes import GossipPacket
+from hearth.core.cluster.presence.gossip import PresenceMessage
+from hearth.core.cluster.presence.records import PresenceRecord
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.guilds.channels import ChannelType, OverwriteType
 from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import CommitMembers
 from hearth.core.imports.export_format import GuildExportManifest
 from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignMessage, SourceSurvey
 from hearth.core.imports.models import ImportStatus
@@ -44,6 +47,7 @@ from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.jobs import ClearSearch, Find, Push, ReadPage
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
+from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
 from hearth.net.gateway.protocol import Identify as GatewayIdentify
 from hearth.net.gateway.protocol import Resume as GatewayResume
@@ -204,6 +208,11 @@ FORMATS: dict[str, object] = {
     "p2p_candidates": CandidatesSignal,
     "p2p_description": DescriptionSignal,
     "p2p_flows": FlowsSignal,
+    "partial_replica_members": CommitMembers,
+    "presence_gossip": PresenceMessage,
+    "presence_notice": RelayNotice,
+    "presence_record": PresenceRecord,
+    "presence_report": OriginReport,
     "push_begin": PushSenderConfig,
     "push_request": PushRequest,
     "push_response": PushResponse,

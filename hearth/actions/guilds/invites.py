@@ -196,7 +196,7 @@ async def invite_resolve(scope: PublicScope, code: str, query: InviteQuery) -> I
     The response includes the requested scheduled event if @everyone can see it.
     """
     invite, snapshot, _ = await find_invite(scope.runtime, code)
-    counts = len(snapshot.members), len(snapshot.presences)
+    counts = snapshot.member_count, snapshot.online_count
     runtime = scope.runtime
     rendered = await _render_invite(
         runtime, invite, snapshot, counts=counts if query.with_counts else None
@@ -221,7 +221,7 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     invite, snapshot, vanity = await find_invite(runtime, code)
     if invite.guild_id != scope.guild.id or "INVITES_DISABLED" in scope.guild.features:
         raise ApiError(UNKNOWN_INVITE)
-    counts = len(snapshot.members), len(snapshot.presences)
+    counts = snapshot.member_count, snapshot.online_count
     member = scope.member or await join_guild(
         scope, caller_id, await _join_options(scope, invite, vanity)
     )

@@ -121,11 +121,20 @@ class Snapshot(Struct, kw_only=True):
     """Set for a huge guild in a cluster."""
     is_partial: bool = False
     """Whether this replica has only some `members`, and no `presences`. See `partial.py`."""
+    counts: tuple[int, int] | None = None
+    """`member_count` and `online_count` of another leader's guild, in a copy with few members."""
 
     @property
     def member_count(self) -> int:
         """The number of members, including those that a partial replica lacks."""
-        return len(self.members) if self.summary is None else self.summary.count
+        if self.summary is not None:
+            return self.summary.count
+        return len(self.members) if self.counts is None else self.counts[0]
+
+    @property
+    def online_count(self) -> int:
+        """The number of members who appear online. A partial replica does not know it."""
+        return len(self.presences) if self.counts is None else self.counts[1]
 
     @property
     def required_guild(self) -> Guild:
@@ -291,8 +300,8 @@ def guild_object(snapshot: Snapshot, *, with_counts: bool = False) -> GuildObjec
         home_header=guild.home_header,
         vanity_url_code=guild.vanity_code,
         incidents_data=incidents_object(guild),
-        approximate_member_count=len(snapshot.members) if with_counts else UNSET,
-        approximate_presence_count=len(snapshot.presences) if with_counts else UNSET,
+        approximate_member_count=snapshot.member_count if with_counts else UNSET,
+        approximate_presence_count=snapshot.online_count if with_counts else UNSET,
     )
 
 
@@ -325,8 +334,8 @@ def guild_preview_object(snapshot: Snapshot) -> GuildPreviewObject:
         discovery_splash=guild.discovery_splash,
         home_header=guild.home_header,
         features=guild.features,
-        approximate_member_count=len(snapshot.members),
-        approximate_presence_count=len(snapshot.presences),
+        approximate_member_count=snapshot.member_count,
+        approximate_presence_count=snapshot.online_count,
         emojis=[emoji_object(emoji) for emoji in snapshot.emojis.values()],
         stickers=[sticker_object(sticker) for sticker in snapshot.stickers.values()],
     )
@@ -359,8 +368,8 @@ def my_guild_object(
         permissions=str(permissions),
         features=guild.features,
         banner=guild.banner,
-        approximate_member_count=len(snapshot.members) if with_counts else UNSET,
-        approximate_presence_count=len(snapshot.presences) if with_counts else UNSET,
+        approximate_member_count=snapshot.member_count if with_counts else UNSET,
+        approximate_presence_count=snapshot.online_count if with_counts else UNSET,
     )
 
 

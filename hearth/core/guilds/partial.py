@@ -89,7 +89,9 @@ def required_members(snapshot: Snapshot) -> set[int]:
         snapshot.scheduled_events,
         snapshot.webhooks,
     )
-    return {user_id for table in tables for user_id in members_required_by(table.values())}
+    # An interaction token names its bot, but only the operation's scope can read it.
+    bots = {user.id for user in map(snapshot.users.get, snapshot.members) if user and user.bot}
+    return bots.union(*(members_required_by(table.values()) for table in tables))
 
 
 def replica_snapshot(snapshot: Snapshot | None) -> Snapshot | None:
@@ -110,8 +112,8 @@ def keep_rows(snapshot: Snapshot, rows: MemberRows) -> None:
 
 @contextmanager
 def borrow_members(snapshot: Snapshot | None, carried: CommitMembers | None) -> Generator[None]:
-    """Lend a partial replica the rows that a commit's events show. Never await in the block."""
-    if snapshot is None or carried is None or not snapshot.is_partial:
+    """Lend a replica the rows that a commit's events show. Never await in the block."""
+    if snapshot is None or carried is None:
         yield
         return
     rows, members, users = carried.mentioned, snapshot.members, snapshot.users

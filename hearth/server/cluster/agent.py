@@ -9,6 +9,7 @@ import os
 import socket
 from collections.abc import Coroutine
 from contextlib import AsyncExitStack, suppress
+from functools import partial
 from threading import Thread
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -30,6 +31,7 @@ from hearth.net.cluster.leader_discovery import (
     DiscoveryServer,
 )
 from hearth.net.cluster.node import JoinError, LocalNode, now
+from hearth.net.cluster.presence.relay import pass_to_relay
 from hearth.net.cluster.services import NodeServices
 from hearth.net.workers.voice_relay import (
     VOICE_SERVICE,
@@ -46,6 +48,7 @@ from hearth.server.cluster.membership import Membership, exit_agent, restart_age
 from hearth.server.cluster.status import LOAD_SERVICE, StatusProtocol, collect_status
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from hearth.store.lock import lock_directory
+from hearth.store.presence import discard_presence_store
 from hearth.store.sql.postgres_claim import FencingToken
 from hearth.store.upgrades.snapshot import require_no_rollback
 
@@ -100,6 +103,9 @@ class NodeAgent:
         stack, loop = self._main_stack, self._cluster_loop
         stack.callback(os.close, lock_directory(self._data))
         require_no_rollback(self._data)
+        if not rejoining:
+            discard_presence_store(self._data)
+        self.services.pass_to_relay = partial(pass_to_relay, self._data)
         Thread(target=loop.run_forever, name="cluster", daemon=True).start()
         stack.callback(loop.call_soon_threadsafe, loop.stop)
         stack.push_async_callback(lambda: self._call(self._cluster_stack.aclose()))

@@ -20,6 +20,7 @@ from hearth.server.cluster.broker import share_counters
 from hearth.server.cluster.leader import NodeNetwork, open_leader_network
 from hearth.server.cluster.membership import restart_agent
 from hearth.server.cluster.partition_host import RuntimeHost, retry_during_outage
+from hearth.server.cluster.presence import start_leader_presence
 from hearth.server.http import load_certificate, raise_open_file_limit
 from hearth.server.leader_services import LeaderServices, warn_if_network_share
 from hearth.server.operator.stored_settings import get_live_settings
@@ -113,6 +114,7 @@ class _Leader:
         runtime.settings.origin = config.http.public_url or agent.url
         if config.storage.counters is not None:
             share_counters(runtime, network.broker, self._metrics)
+        start_leader_presence(runtime, config.server.data)
         await self._rpc.open()
         start_voice_placement(config, runtime, agent.name)
         if agent.is_first:

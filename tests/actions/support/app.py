@@ -40,6 +40,7 @@ from hearth.store.search.fts import FtsIndex
 from hearth.store.sql.database import SqlConnection
 from hearth.util.tasks import BackgroundTasks
 from tests.actions.support.cluster import LEADERS, InProcessRpc, MemoryCluster
+from tests.support.cluster.presence import share_presence
 from tests.support.memory_log import MemoryLog
 from tests.support.memory_metadata import memory_store
 from tests.support.memory_stores import MemoryBlobStore
@@ -182,6 +183,7 @@ class AppHarness:
             for _ in range(LEADERS):
                 server.add_leader(**extra, search=await FtsIndex.open(None))
             server.add_follower(**extra, log=FollowerLog(server.stored_messages()))
+            share_presence([*server.leaders, server.follower])
         app = cls(server, commits, clock)
         users = [
             User(id=i, username=name) for i, name in ((ANN, "ann"), (BOB, "bob"), (CAT, "cat"))

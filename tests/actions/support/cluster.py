@@ -162,8 +162,10 @@ class _Node(MemoryBus):
         self._cluster, self._number = cluster, number
 
     def publish(self, commit: Commit) -> None:
-        asyncio.get_running_loop().call_soon(self._cluster.deliver, self, encode_commit(commit))
+        # The frame is encoded last, because applying a commit can add to it.
+        asyncio.get_running_loop().call_soon(lambda: self._cluster.deliver(self, frame))
         self.receive(commit)
+        frame = encode_commit(commit)
 
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         return self._client(self._cluster.holders[partition_of(aggregate_id)])

@@ -247,6 +247,7 @@ def presences(app: AppHarness) -> list[tuple[int, str, str]]:
     ]
 
 
+@pytest.mark.parametrize("app", [1], indirect=True)  # In a cluster, presence is in no commit.
 async def test_presence_is_visible_to_friends_only(app: AppHarness):
     await app.leader.save([Relationship(user_id=ANN, other_id=DAN, type=3, since_ms=1)])
     app.commits.clear()
@@ -270,6 +271,7 @@ async def test_presence_is_visible_to_friends_only(app: AppHarness):
     assert presences(app) == []
 
 
+@pytest.mark.parametrize("app", [1], indirect=True)  # In a cluster, presence is in no commit.
 async def test_an_open_dm_shows_presence_without_a_block(app: AppHarness):
     await befriend(app, BOB, DAN)
     created = await app.call("create_dm", BOB, {"recipient_id": str(DAN)})

@@ -7,6 +7,7 @@ from functools import partial
 
 from hearth.core.cluster.presence.records import TableChanges
 from hearth.core.cluster.presence.table import PresenceTable
+from hearth.net.cluster.presence.sessions import GossipedSessions
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.runtime.runtime import Runtime
@@ -47,7 +48,9 @@ class SharedPresenceTable:
         self._directories: list[GossipDirectory] = []
         self._sweeps: list[Callable[[], None]] = []
 
-    def add(self, runtime: Runtime, gateway: Gateway | None = None) -> None:
+    def add(
+        self, runtime: Runtime, gateway: Gateway | None = None, *, is_partial: bool = True
+    ) -> None:
         """Connect a leader, or a worker and its gateway."""
         directory = GossipDirectory(runtime, self.table)
         directory.is_complete = True
@@ -56,8 +59,10 @@ class SharedPresenceTable:
         self._sweeps.append(directory.sweep)
         if runtime.is_leader:
             self._sweeps.append(equip_leader(runtime, directory))
-        elif gateway is not None:
+        elif gateway is not None and is_partial:
             self._sweeps.append(equip_worker(gateway, directory))
+        elif gateway is not None:
+            GossipedSessions(gateway, directory)
 
     def sweep(self) -> None:
         """Run the periodic cleanup of every process."""

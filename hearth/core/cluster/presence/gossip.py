@@ -37,8 +37,11 @@ SOLITUDE_S = 5.0
 MAX_UPDATES = 500
 """Maximum slots per message, which limits how long one blocks the event loop."""
 
-VersionDigest = dict[int, tuple[int, int]]
-"""The heartbeat and version of each origin."""
+VersionDigest = dict[int, tuple[int, int, int]]
+"""Each origin's version, its heartbeat, and the age of that heartbeat in seconds.
+
+Without the age, each node that starts would give a dead origin a new timeout.
+"""
 
 
 class PresenceMessage(Struct, frozen=True, array_like=True):
@@ -94,7 +97,7 @@ class PresenceGossip(Generic[Peer]):
         version = delta.updates[-1].version if delta.updates else delta.after
         if not version:
             return True
-        self._hear({delta.origin: (heartbeat, version)})
+        self._hear({delta.origin: (version, heartbeat, 0)})
         self._apply([delta])
         return delta.origin in self._live and self._live[delta.origin].version >= version
 
@@ -127,18 +130,21 @@ class PresenceGossip(Generic[Peer]):
         return PresenceMessage(None, deltas) if deltas else None
 
     def _digest(self) -> VersionDigest:
-        return {origin: (state.heartbeat, state.version) for origin, state in self._live.items()}
+        return {
+            origin: (state.version, state.heartbeat, int(self._uptime_s - state.heard_at))
+            for origin, state in self._live.items()
+        }
 
     def _hear(self, digest: VersionDigest) -> None:
-        for origin, (heartbeat, _) in digest.items():
+        for origin, (_, heartbeat, age_s) in digest.items():
             state = self._live.get(origin)
             if state is None:
                 dead = self._dead.get(origin)
                 if origin not in self._removing and (dead is None or heartbeat > dead.heartbeat):
                     self._dead.pop(origin, None)
-                    self._live[origin] = _OriginState(0, heartbeat, self._uptime_s)
+                    self._live[origin] = _OriginState(0, heartbeat, self._uptime_s - age_s)
             elif heartbeat > state.heartbeat:
-                state.heartbeat, state.heard_at = heartbeat, self._uptime_s
+                state.heartbeat, state.heard_at = heartbeat, self._uptime_s - age_s
 
     def _apply(self, deltas: Iterable[OriginDelta]) -> bool:
         """Store the updates that are new and leave no gap. Return whether there were any."""
@@ -162,7 +168,7 @@ class PresenceGossip(Generic[Peer]):
         lags = sorted(
             (state.version - known, origin, known)
             for origin, state in self._live.items()
-            if (known := digest.get(origin, (0, 0))[1]) < state.version
+            if (known := digest.get(origin, (0, 0, 0))[0]) < state.version
         )
         deltas: list[OriginDelta] = []
         room = MAX_UPDATES
@@ -191,4 +197,6 @@ class PresenceGossip(Generic[Peer]):
         if self._first_digest is None:
             return self._uptime_s >= SOLITUDE_S
         versions = {origin: state.version for origin, state in self._live.items()}
-        return all(versions.get(origin, inf) >= n for origin, (_, n) in self._first_digest.items())
+        return all(
+            versions.get(origin, inf) >= n for origin, (n, _, _) in self._first_digest.items()
+        )

@@ -17,7 +17,7 @@ from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway import ready
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.session import Session
-from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.util.batches import Batcher
@@ -76,7 +76,7 @@ class PartialReplicas:
                 demand.recent.add(user_id)
                 if with_all:
                     await self._fill(replica)
-            if self._runtime.aggregates.get(guild_id) is replica:
+            if self._runtime.aggregates.get(guild_id) is replica and replica.version != UNCONFIRMED:
                 return replica
 
     def _demand(self, replica: Aggregate) -> _Demand:

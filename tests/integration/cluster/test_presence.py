@@ -1,0 +1,224 @@
+"""Workers derive presence events from the gossiped table, and only for those who may see them."""
+
+from copy import copy
+
+import pytest
+
+from hearth.core.guilds.members import Member
+from hearth.net.cluster.presence import sessions
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.session import Session
+from tests.integration.support.gateway import (
+    ANN,
+    BOB,
+    CAT,
+    GUILD_ID,
+    TEXT,
+    CallBarrier,
+    GatewayEnv,
+    MemoryClient,
+    presence_of,
+    received_statuses,
+)
+from tests.integration.support.gossip_workers import GossipWorkers
+from tests.support.harness import wait_until
+
+
+@pytest.fixture
+async def workers(gateway_env: GatewayEnv) -> GossipWorkers:
+    return GossipWorkers(gateway_env)
+
+
+async def show(workers: GossipWorkers, client: MemoryClient, *statuses: str) -> None:
+    client.say(*((3, {"status": status}) for status in statuses))
+    await workers.env.settle()
+
+
+async def pass_time(workers: GossipWorkers, seconds: float) -> None:
+    workers.env.clock.seconds += seconds
+    for gateway in workers.env.gateways:
+        gateway.sweep()
+    workers.shared.sweep()
+    await workers.env.settle()
+
+
+async def befriend(env: GatewayEnv, one: int, other: int) -> None:
+    await env.call("create_relationship", one, {}, user_id=other)
+    await env.call("create_relationship", other, {}, user_id=one)
+    await env.settle()
+
+
+async def adopt(env: GatewayEnv, worker: Gateway, old: Session, since_wall: float) -> MemoryClient:
+    """Resume a session on another worker, without replaying any commits."""
+    session, hub = copy(old), worker.hub
+    session.cohorts, session.events, session.base, session.write = (), [], old.sent, None
+    hub.join(session, await hub.load_guilds(session, [GUILD_ID]), ())
+    hub.gossip.catch_up(session, since_wall)
+    number = env.gateways.index(worker)
+    return await env.resume(f"token{old.user_id}", old.id, old.sent, gateway=number)
+
+
+async def test_status_reaches_members_without_a_call_or_a_commit(workers: GossipWorkers) -> None:
+    here, there, commits = workers.add(), workers.add(), []
+    workers.env.bus.subscribe(commits.append)
+    ann, cat = await workers.connect(here, ANN), await workers.connect(here, CAT)
+    bob = await workers.connect(there, BOB)
+    (guild,) = bob.take()[0][1]["guilds"]
+    assert str(ANN) in {presence["user"]["id"] for presence in guild["presences"]}
+    await show(workers, bob, "idle", "dnd")
+    assert presence_of(workers.env, BOB) == "dnd"
+    bob.goodbye(1000)
+    await workers.env.settle()
+    assert received_statuses(ann, BOB) == ["online", "idle", "dnd", "offline"]
+    assert (received_statuses(cat, BOB), commits, there.runtime.placement.requests) == ([], [], [])
+
+
+async def test_an_invisible_user_causes_no_event(workers: GossipWorkers) -> None:
+    env, ann = workers.env, await workers.connect(workers.add(), ANN)
+    hidden = {"status": "invisible", "activities": [{"name": "Chess", "type": 0}]}
+    cat = await workers.connect(workers.add(), CAT, presence=hidden)
+    await befriend(env, ANN, CAT)
+    invite = await env.call("create_channel_invite", ANN, channel_id=TEXT)
+    await env.call("accept_invite", CAT, code=invite.code)
+    await show(workers, cat, "offline", "invisible")
+    assert env.runtime.presence.has_session(CAT, cat.session.id)
+    cat.goodbye(1000)
+    await env.settle()
+    assert received_statuses(ann, CAT) == []
+
+
+async def test_hiding_works_above_the_rate_limit(workers: GossipWorkers) -> None:
+    worker = workers.add()
+    ann, bob = await workers.connect(worker, ANN), await workers.connect(worker, BOB)
+    worker.runtime.settings.scale = 0.001
+    await show(workers, bob, "idle", "dnd", "invisible", "online")
+    assert received_statuses(ann, BOB) == ["online", "idle", "offline"]
+    assert bob.names().count("RATE_LIMITED") == 2
+
+
+async def test_a_member_is_shown_from_joining_until_leaving(workers: GossipWorkers) -> None:
+    env = workers.env
+    ann, cat = await workers.connect(workers.add(), ANN), await workers.connect(workers.add(), CAT)
+    invite = await env.call("create_channel_invite", ANN, channel_id=TEXT)
+    await env.settle()
+    ann.take()
+    await env.call("accept_invite", CAT, code=invite.code)
+    await env.settle()
+    assert ann.names() == ["GUILD_MEMBER_ADD", "PRESENCE_UPDATE"]
+    await env.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=CAT)
+    await env.settle()
+    await show(workers, cat, "idle")
+    await show(workers, ann, "idle")
+    assert (received_statuses(ann, CAT), received_statuses(cat, ANN)) == ([], [])
+
+
+async def test_contacts_see_each_other_until_the_moment_of_a_block(workers: GossipWorkers) -> None:
+    env = workers.env
+    bob, cat = await workers.connect(workers.add(), BOB), await workers.connect(workers.add(), CAT)
+    await show(workers, cat, "idle")
+    await befriend(env, BOB, CAT)
+    assert (received_statuses(bob, CAT), received_statuses(cat, BOB)) == (["idle"], ["online"])
+    dm = await env.call("create_dm", BOB, {"recipient_id": str(CAT)})
+    await env.call("create_message", BOB, {"content": "hi"}, channel_id=int(dm.id))
+    await env.call("delete_relationship", BOB, user_id=CAT)
+    await show(workers, cat, "dnd")
+    assert received_statuses(bob, CAT) == ["dnd"], "the DM is still open"
+    slow_query = CallBarrier(env, "presence_watchers")
+    await env.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
+    await slow_query.reached.wait()
+    cat.say((3, {"status": "online"}))
+    await wait_until(lambda: env.runtime.presence.get(CAT).status == "online")
+    slow_query.open()
+    await show(workers, cat, "idle")
+    assert received_statuses(bob, CAT) == []
+
+
+async def test_sessions_on_several_workers_merge(workers: GossipWorkers) -> None:
+    here, there = workers.add(), workers.add()
+    ann, desktop = await workers.connect(here, ANN), await workers.connect(here, BOB)
+    phone = await workers.connect(there, BOB)
+    assert len(phone.take()[0][1]["sessions"]) == 2
+    await show(workers, phone, "idle", "invisible", "dnd")
+    phone.goodbye(1000)
+    await workers.env.settle()
+    assert received_statuses(ann, BOB) == ["online", "dnd", "online"]
+    assert [len(d) for name, d in desktop.take() if name == "SESSIONS_REPLACE"] == [2, 2, 2, 2, 1]
+
+
+@pytest.mark.parametrize("old_worker", ["hands over", "crashes", "times the client out"])
+async def test_a_session_moves_without_a_flicker(workers: GossipWorkers, old_worker: str) -> None:
+    env, old, new, ended = workers.env, workers.add(), workers.add(), []
+    env.runtime.presence.session_ended.append(lambda *session: ended.append(session))
+    ann, bob = await workers.connect(new, ANN), await workers.connect(old, BOB)
+    session = bob.session
+    if old_worker == "hands over":
+        old.release(session)
+    await pass_time(workers, 10)
+    resumed = await adopt(env, new, session, env.clock.wall())
+    if old_worker == "crashes":
+        workers.shared.expire(old.runtime)
+    bob.cut()
+    await pass_time(workers, 16)
+    assert (received_statuses(ann, BOB), ended) == (["online"], [])
+    resumed.goodbye(1000)
+    await env.settle()
+    assert (received_statuses(ann, BOB), ended) == (["offline"], [(BOB, session.id)])
+
+
+async def test_a_crashed_workers_record_never_resurfaces(workers: GossipWorkers) -> None:
+    env, old, new = workers.env, workers.add(), workers.add()
+    ann, bob = await workers.connect(new, ANN), await workers.connect(old, BOB)
+    resumed = await adopt(env, new, bob.session, env.clock.wall())
+    await show(workers, resumed, "invisible")
+    resumed.goodbye(1000)
+    await pass_time(workers, 20)
+    assert received_statuses(ann, BOB) == ["online", "offline"]
+
+
+@pytest.mark.parametrize("remembered", [0, 100])
+async def test_a_resumed_session_gets_what_changed_meanwhile(
+    workers: GossipWorkers, remembered: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(sessions, "MAX_RECENT_CHANGES", remembered)
+    env, old, new = workers.env, workers.add(), workers.add()
+    await befriend(env, BOB, CAT)
+    ann, bob, cat = [await workers.connect(old, user_id) for user_id in (ANN, BOB, CAT)]
+    session, since_wall = bob.session, env.clock.wall()
+    old.release(session)
+    await pass_time(workers, 5)
+    ann.goodbye(1000)
+    await show(workers, cat, "idle")
+    resumed = await adopt(env, new, session, since_wall)
+    seen = {int(d["user"]["id"]): d["status"] for t, d in resumed.take() if t == "PRESENCE_UPDATE"}
+    assert (seen[ANN], seen[CAT], len(seen)) == ("offline", "idle", 2 if remembered else 3)
+    await show(workers, cat, "dnd")
+    assert received_statuses(resumed, CAT) == ["dnd"]
+
+
+async def test_a_dead_workers_users_go_offline_and_guests_leave(workers: GossipWorkers) -> None:
+    env, dead = workers.env, workers.add()
+    await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
+    await workers.connect(dead, CAT)
+    ann = await workers.connect(workers.add(), ANN)
+    ann.take()
+    workers.shared.expire(dead.runtime)
+    await env.settle()
+    assert ann.names() == ["PRESENCE_UPDATE", "GUILD_MEMBER_REMOVE"]
+    assert (env.runtime.activity.visitors, env.runtime.presence.count_people()) == ({ANN, CAT}, 1)
+
+
+async def test_leaders_learn_of_activity_and_lost_clients(workers: GossipWorkers) -> None:
+    env, worker, lost = workers.env, workers.add(), []
+    presence = env.runtime.presence
+    env.runtime.activity.hooks.append(lambda user_id, last_seen: lost.append(user_id))
+    bob = await workers.connect(worker, BOB)
+    assert presence.active_at(BOB) is None
+    for _ in range(3):
+        await env.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
+    assert (worker.runtime.presence.active_at(BOB), presence.origin.version) == (env.clock.now(), 1)
+    bob.cut()
+    assert (presence.active_at(BOB), presence.remaining_grace_s(BOB)) == (None, 5)
+    await pass_time(workers, 16)
+    assert (lost, presence.sessions(BOB), presence.remaining_grace_s(BOB)) == ([BOB], [], 0)
+    await pass_time(workers, 301)
+    assert workers.shared.table.records(BOB) == []

@@ -1,0 +1,71 @@
+"""Workers with gossiped presence and partial replicas, around the leader of a `GatewayEnv`."""
+
+import asyncio
+from collections.abc import Collection
+from typing import Any
+
+from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import replica_snapshot
+from hearth.core.operations import OperationResult
+from hearth.net.gateway.connection import Gateway
+from hearth.runtime import rpc
+from hearth.runtime.runtime import Runtime
+from tests.actions.support.cluster import InProcessRpc
+from tests.integration.support.gateway import GatewayEnv, MemoryClient
+from tests.support.cluster.presence import share_presence
+
+
+class WorkerLink(InProcessRpc):
+    """A worker's placement and RPC client. Responses wait while `responding` is cleared."""
+
+    def __init__(self, leader: Runtime, *, is_partial: bool) -> None:
+        self.requests: list[str] = []
+        super().__init__(leader, self.requests)
+        self._is_partial = is_partial
+        self.responding = asyncio.Event()
+        self.responding.set()
+
+    def leader_for(self, aggregate_id: int) -> "WorkerLink":
+        return self
+
+    def leaders(self) -> list["WorkerLink"]:
+        return [self]
+
+    async def call(self, *args: Any) -> OperationResult:
+        result = await super().call(*args)
+        await asyncio.sleep(0)  # A response follows all earlier commits.
+        await self.responding.wait()
+        return result
+
+    async def snapshot(
+        self, aggregate_id: int, members: Collection[int] | None = None
+    ) -> Snapshot | None:
+        aggregate = await self._leader.load_aggregate(aggregate_id)
+        snapshot = replica_snapshot(aggregate.snapshot) if self._is_partial else aggregate.snapshot
+        return rpc.decode_snapshot(rpc.encode_snapshot(snapshot, aggregate.version))
+
+
+class GossipWorkers:
+    """Adds workers to `env`, whose own calls keep going straight to the leader."""
+
+    def __init__(self, env: GatewayEnv) -> None:
+        self.env = env
+        self.shared = share_presence([env.runtime])
+
+    def add(self, *, is_partial: bool = True) -> Gateway:
+        """Start a worker. Unless it `is_partial`, it holds all members and sorts its own lists."""
+        leader = self.env.runtime
+        shared = "metadata", "log", "blobs", "images", "bus", "clock", "ids", "tasks", "settings"
+        runtime = Runtime(
+            **{name: getattr(leader, name) for name in shared},
+            placement=WorkerLink(leader, is_partial=is_partial),
+        )
+        gateway = Gateway(runtime, scale=1000.0)
+        self.shared.add(runtime, gateway, is_partial=is_partial)
+        self.env.gateways.append(gateway)
+        return gateway
+
+    async def connect(self, worker: Gateway, user_id: int, **identify: Any) -> MemoryClient:
+        """Identify at a worker."""
+        number = self.env.gateways.index(worker)
+        return await self.env.connect(f"token{user_id}", gateway=number, **identify)
