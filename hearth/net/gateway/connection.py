@@ -94,8 +94,10 @@ class Gateway:
         """Whether clients may connect. A leader accepts none, but can hold detached sessions."""
         self.has_voice = True
         """Whether the server has a voice gateway."""
-        self.fetch_session: Callable[[str, bytes], Awaitable[None]] | None = None
-        """Transfers a session here from another process, given its ID and token hash."""
+        self.fetch_session: Callable[[str, bytes, int], Awaitable[None]] | None = None
+        """Transfers a session here from another process, given its ID, token hash and `seq`."""
+        self.on_session_changed: Callable[[Session], None] = lambda session: None
+        """Called when a session starts, and after each of its commands."""
         self._sweep_queue: list[GatewayConnection | Session] = []
         self._sweep_size = 0
 
@@ -330,7 +332,7 @@ class GatewayConnection(WebSocketConnection):
         self._paused = False
         if self.session is not None:
             self.session.write = trace.wrap_writer(self.session, self.transport.write)
-            self.session.flush()
+            self.gateway.hub.pump.flush(self.session)
 
     # Messages to the client
 
@@ -435,7 +437,9 @@ class GatewayConnection(WebSocketConnection):
 
     async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)
-        return await handle_command(self.gateway.hub, session, command, endpoint)
+        is_valid = await handle_command(self.gateway.hub, session, command, endpoint)
+        self.gateway.on_session_changed(session)
+        return is_valid
 
     async def _log_in(self, request: Identify) -> None:
         tokens = self.gateway.runtime.tokens
@@ -555,6 +559,7 @@ class GatewayConnection(WebSocketConnection):
         # A client cannot resume without the session ID in READY, so READY never needs a replay.
         # Dropping it now saves a lot of memory during a login storm.
         session.acknowledge(1)
+        gateway.on_session_changed(session)
         if bot:
             gateway.on_bot_session(session)
         with suppress(Exception):  # The task logs its own errors.
@@ -591,9 +596,13 @@ class GatewayConnection(WebSocketConnection):
             return
         if gateway.fetch_session is not None:
             try:
-                await gateway.fetch_session(request.session_id, caller.token)
+                await gateway.fetch_session(request.session_id, caller.token, request.seq)
             except ApiError:  # This process is stopping, or there is no leader.
                 self.request_reconnect()
+            tokens = gateway.runtime.tokens
+            # The token may have been revoked while the session was in no hub.
+            if not tokens.is_cached(caller) and await tokens.authenticate(request.token) is None:
+                self._reject(request.token, protocol.AUTHENTICATION_FAILED)
             if self.transport.is_closing():
                 return
         session = hub.sessions.get(request.session_id)
@@ -619,7 +628,7 @@ class GatewayConnection(WebSocketConnection):
         announced = self._attach(session)
         session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]}'))
         hub.subscriptions.on_resume(session)
-        session.flush()
+        hub.pump.flush(session)
         with suppress(Exception):  # The task logs its own errors.
             await announced
 

@@ -80,6 +80,10 @@ class DmReplicas:
             for channel_id in pending.dm_ids:
                 self._add(channel_id, [user_id])
 
+    def of_user(self, user_id: int) -> Iterable[int]:
+        """Return the DMs that are replicated for a user."""
+        return self._dm_ids.get(user_id, ())
+
     def unconfirmed(self, user_id: int) -> list[int]:
         """Return a user's DMs that were not compared with the current leader yet."""
         aggregates = map(self._runtime.aggregates.get, self._dm_ids.get(user_id, ()))

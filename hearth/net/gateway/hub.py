@@ -95,6 +95,8 @@ class Hub:
         """Set in a cluster."""
         self.follow_user: Callable[[int], Awaitable[None]] | None = None
         """In a cluster: subscribes to the events of a pending session's user. Raises `ApiError`."""
+        self.make_session_id: Callable[[], str] = partial(secrets.token_hex, 16)
+        self.on_end: Callable[[Session], None] = lambda session: None
         self._revoke = revoke
         self._invalidate = invalidate
         self._past_events = 0
@@ -157,6 +159,7 @@ class Hub:
         if self.sessions.pop(session.id, None) is None:
             return
         session.write = None
+        self.on_end(session)
         self._past_events += session.last
         self.detached.pop(session, None)
         for guild_id in session.guilds:
@@ -208,10 +211,6 @@ class Hub:
     def is_in_use(self, aggregate_id: int) -> bool:
         """Return whether local sessions need an aggregate to stay in memory."""
         return aggregate_id in self.guilds or aggregate_id in self.dms.users
-
-    def make_session_id(self) -> str:
-        """Return an unguessable session ID."""
-        return secrets.token_hex(16)
 
     # Commits
 
@@ -284,18 +283,23 @@ class Hub:
         self, aggregate: Aggregate | None, guild: GuildSessions | None, commit: Commit
     ) -> None:
         if aggregate is not None and guild is not None:
-            if aggregate.snapshot is None:
-                for session in list(guild.sessions()):
-                    self._remove_from_guild(session, aggregate, "deleted")
-            else:
-                self._remove_former_members(aggregate, commit)
-                self._suspend_stranded_bots(aggregate, aggregate.snapshot, commit)
-                self._update_visibility(aggregate, guild, commit)
-                scheduled_events.send_moves(self.router, aggregate, guild, commit)
+            self._update_guild_access(aggregate, guild, commit)
         self._add_new_members(commit)
         self._track_recipients(commit, aggregate)
         self.voice.apply_commit(commit)
         self._apply_token_changes(commit)
+
+    def _update_guild_access(
+        self, aggregate: Aggregate, guild: GuildSessions, commit: Commit
+    ) -> None:
+        if aggregate.snapshot is None:
+            for session in list(guild.sessions()):
+                self._remove_from_guild(session, aggregate, "deleted")
+        else:
+            self._remove_former_members(aggregate, commit)
+            self._suspend_stranded_bots(aggregate, aggregate.snapshot, commit)
+            self._update_visibility(aggregate, guild, commit)
+            scheduled_events.send_moves(self.router, aggregate, guild, commit)
 
     def _remove_former_members(self, aggregate: Aggregate, commit: Commit) -> None:
         for entity in commit.delete:

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from operator import call, length_hint
 from typing import cast
 
@@ -61,6 +61,9 @@ class WritePump:
         self._invalidate = invalidate
         """Tells a session to re-identify."""
         self._is_storing, self._expedite = is_storing, expedite
+        self.flush: Callable[[Session], None] = Session.flush
+        """Writes a session's events as early as possible."""
+        self._begin_round: Callable[[], None] = self._step_or_wait
         self._pumping = False
         self._rounds = 0
         """Counts rounds. A round ends when sessions have left `dirty` and are written to."""
@@ -101,7 +104,60 @@ class WritePump:
                 self._end_wait()
         elif self.dirty:
             self._pumping = True
-            asyncio.get_running_loop().call_soon(self._step_or_wait)
+            asyncio.get_running_loop().call_soon(self._begin_round)
+
+    # Writing behind a cluster's session journal
+
+    def defer_to(self, on_dirty: Callable[[], None]) -> None:
+        """Stop writing. After `on_dirty`, the caller must use `take_dirty` and `write_run`."""
+        self._begin_round, self.flush = on_dirty, self.mark_dirty
+
+    def mark_dirty(self, session: Session) -> None:
+        """Include a session in the next round."""
+        if not session.dirty:
+            session.dirty = True
+            self.dirty.append(session)
+            self.wake()
+
+    def take_dirty(self) -> list[Session]:
+        """End the round, and return its sessions."""
+        sessions = [*self.dirty]
+        self.dirty.clear()
+        self._pumping, self._rounds = False, self._rounds + 1
+        for session in sessions:
+            session.dirty = False
+        return sessions
+
+    def write_run(
+        self, events: Sequence[QueuedPayload], recipients: Iterable[tuple[Session, int]]
+    ) -> None:
+        """Write to each session up to a number, at which its copy of `events` ends."""
+        templates: dict[Compression, FrameTemplate | None] = {}
+        sessions: list[Session] = []
+        writes: list[Callable[[bytes], None]] = []
+        frames: list[list[bytes]] = []
+        for session, last in recipients:
+            write, sent, coding = session.write, session.sent, session.coding
+            if write is None:
+                continue
+            if coding not in templates:
+                templates[coding] = build_template(events, coding, MAX_WRITE_BYTES)
+            if (template := templates[coding]) is None or sent + len(events) != last:
+                try:
+                    session.flush_through(last)
+                except Exception:  # noqa: BLE001 - it is logged
+                    self._fail(session)
+                continue
+            session.sent, is_cached = last, last <= len(SEQUENCE_CACHE)
+            template[1::2] = (
+                SEQUENCE_CACHE[sent:last] if is_cached else format_sequences(sent, last)
+            )
+            frames.append(template.copy())
+            writes.append(write)
+            sessions.append(session)
+        self._write(sessions, writes, frames)
+
+    # Writing directly
 
     def _step_or_wait(self) -> None:
         is_large = len(self.dirty) > SESSIONS_PER_STEP

@@ -4,8 +4,8 @@ The file holds a table of distinct payloads, and each session's fields and event
 once. After a crash there is no file, and clients identify again.
 
 With a shared cache, the data goes there and the file holds only its random key. The file still
-decides validity, because a cache replica could resurrect a used value. A cluster uses a database
-row instead: see `server/cluster/saved_sessions.py`.
+decides validity, because a cache replica could resurrect a used value. A cluster uses its broker
+instead: see `net/cluster/sessions`.
 """
 
 import asyncio

@@ -254,6 +254,14 @@ class Session:
             start += count
             write(data)
 
+    def flush_through(self, last: int) -> None:
+        """Like `flush`, but hold back the events after the number `last`."""
+        events = self.events[: max(0, last - self.base)]
+        while (write := self.write) is not None and (start := self.sent - self.base) < len(events):
+            data, count = encode_frames(events, self.sent + 1, self.coding, MAX_WRITE_BYTES, start)
+            self.sent += count
+            write(data)
+
     def acknowledge(self, seq: int) -> bool:
         """Drop the events that the client has; return False if `seq` was never sent."""
         if seq > self.sent:

@@ -121,7 +121,7 @@ class SessionTransfers:
         self._fetching: dict[str, asyncio.Task[bool]] = {}
         self._released_at = 0.0
         """When sessions last left this worker."""
-        gateway.fetch_session = self.fetch
+        gateway.fetch_session = lambda session_id, token, seq: self.fetch(session_id, token)
 
     # Source worker
 

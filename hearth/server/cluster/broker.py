@@ -8,14 +8,14 @@ and commands that write without a leader delete it.
 import asyncio
 import logging
 import secrets
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Callable
+from contextlib import asynccontextmanager, suppress
 
 import msgspec
 from msgspec import Struct
 
 from hearth.config import Config
-from hearth.core.ports.broker import Broker
+from hearth.core.ports.broker import Broker, Topic
 from hearth.core.ports.errors import StorageFullError
 from hearth.net.cluster import remote_broker
 from hearth.net.cluster.leader_discovery import Discovery
@@ -38,6 +38,11 @@ LINEAGE_SERVICE = "lineage"
 LINEAGE_TIMEOUT_S = 5.0
 
 RETRY_DELAY_S = 0.1
+
+DRAINING = Topic("draining", 0)
+"""Stopping workers subscribe to this, so that an in-memory broker waits for their sessions."""
+
+DRAIN_TIMEOUT_S = 20.0
 
 
 class BrokerNote(Struct):
@@ -75,6 +80,10 @@ class BrokerHost:
 
     async def close(self) -> None:
         """Close the broker after the last commit. One in memory passes to the next coordinator."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(DRAIN_TIMEOUT_S):
+                while isinstance(self.broker, MemoryBroker) and DRAINING in self.broker.subscribers:  # noqa: ASYNC110
+                    await asyncio.sleep(RETRY_DELAY_S)
         await self._service.close()
         note, self._note = self._note, None
         if note is not None and isinstance(self.broker, MemoryBroker):
@@ -93,6 +102,19 @@ class BrokerHost:
 def worker_broker(config: Config, discovery: Discovery, key: bytes) -> Broker:
     """Return a worker's broker, which connects at first use."""
     return valkey_broker(config, key) or RemoteBroker(discovery)
+
+
+@asynccontextmanager
+async def hold_broker(broker: Broker) -> AsyncGenerator[None]:
+    """Keep the coordinator's broker open during the block, in case all nodes stop at once."""
+    subscription = broker.subscription(lambda *entry: None, lambda topics: None)
+    if isinstance(broker, RemoteBroker):
+        with suppress(StorageFullError):
+            await subscription.subscribe([DRAINING])
+    try:
+        yield
+    finally:
+        await subscription.close()
 
 
 async def watch_lineage(discovery: Discovery, on_lineage: Callable[[bytes], None]) -> None:

@@ -16,9 +16,11 @@ from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.leader_discovery import AGENT_SOCKET, DiscoveryClient, WorkerLoad
 from hearth.net.cluster.protocol import ProcessIdentity
 from hearth.net.cluster.roles import RoleFilter
+from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway.connection import Gateway
+from hearth.net.workers.call_recovery import BotCallRecovery
 from hearth.server.cluster.agent import node_name, parse_node_address
-from hearth.server.cluster.broker import worker_broker
+from hearth.server.cluster.broker import hold_broker, watch_lineage, worker_broker
 from hearth.server.cluster.bus_metrics import register_bus_metrics
 from hearth.server.cluster.not_ready import LISTEN_DELAY_S, serve_unavailable_during
 from hearth.server.cluster.presence import start_worker_presence
@@ -67,6 +69,7 @@ async def serve_node_worker(
         start_sweeps(runtime, gateway, services.http, client.evict_idle)
         runtime.tasks.start(_monitor(client, discovery, gateway), name="watch")
         _register_metrics(services.metrics, client)
+        sessions = await _start_sessions(gateway, client)
         # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker, worker_only=True)
         listeners = await create_listeners(
@@ -86,7 +89,7 @@ async def serve_node_worker(
         # All at once: a proxy may cut all connections soon after the port is closed.
         await asyncio.gather(
             drain_requests(services.http, services.rest, listeners, stop),
-            _drain(gateway, voice),
+            _drain(client, sessions, voice),
         )
 
 
@@ -158,10 +161,21 @@ async def _monitor(client: ClusterClient, discovery: DiscoveryClient, gateway: G
         await asyncio.sleep(POLL_INTERVAL_S)
 
 
-async def _drain(gateway: Gateway, voice: NodeVoice) -> None:
+async def _start_sessions(gateway: Gateway, client: ClusterClient) -> ClusterSessions:
+    sessions = ClusterSessions(gateway, client)
+    BotCallRecovery(gateway, sessions.find_session)
+    client.tasks.start(watch_lineage(client.discovery, sessions.set_lineage), name="lineage")
+    await sessions.has_lineage.wait()
+    await sessions.start()
+    return sessions
+
+
+async def _drain(client: ClusterClient, sessions: ClusterSessions, voice: NodeVoice) -> None:
     """Move voice first, while its clients still get their new tokens at once."""
-    wait_s = await voice.drain()
-    await asyncio.gather(gateway.close(), asyncio.sleep(wait_s))
+    async with hold_broker(client.broker):
+        voice_moved = asyncio.ensure_future(asyncio.sleep(await voice.drain()))
+        await sessions.drain()
+    await voice_moved
 
 
 def _register_metrics(metrics: Metrics, client: ClusterClient) -> None:

@@ -8,6 +8,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import partition_of
+from hearth.core.cluster.undo import undo_commit
 from hearth.core.commits import Commit, Entity, broadcast_part, encode_commit
 from hearth.core.events.base import Event
 from hearth.core.fingerprints import fingerprint, fingerprint_format
@@ -52,6 +53,7 @@ class _Route(Struct, gc=False):
     shared_events: list[Event]
     user_events: dict[int, list[Event]]
     joins: dict[int, Entity]
+    undo: bytes = b""
 
 
 class ClusterBus(MemoryBus):
@@ -137,7 +139,7 @@ class ClusterBus(MemoryBus):
             version = self.qualify(aggregate_id, commit.version)
             shared = replace(commit, version=version, events=route.shared_events)
             sequence = self.next_sequence(aggregate_id)
-            self.add(aggregate_id, Committed(sequence, encode_commit(shared)))
+            self.add(aggregate_id, Committed(sequence, encode_commit(shared), route.undo))
         for user_id, entity in route.joins.items():
             notice = encode_commit(Commit(aggregate_id, 0, 0, [entity]))
             add(user_topic(user_id), Joined(sequence, notice))
@@ -194,6 +196,8 @@ def _route(commit: Commit, before: Snapshot | None) -> _Route:
         before = None  # `Runtime.save` changes no snapshot.
     is_dm = before is not None and before.guild is None
     route = _Route(commit, before is not None, is_dm, [], {}, {})
+    if before and (commit.save or commit.delete) and (undo := undo_commit(before, commit)):
+        route.undo = encode_commit(undo)
     for entity in commit.save if commit.aggregate_id else ():
         if type(entity) is Member or type(entity) is Recipient:
             if before is None or entity.user_id not in before.members:

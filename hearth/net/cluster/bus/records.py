@@ -47,6 +47,8 @@ class Committed(_Record, tag=0):
     """A commit. On a user's topic, it has only that user's events."""
 
     commit: bytes
+    undo: bytes = b""
+    """The commit that reverts this one, with which a resuming session's gap is replayed."""
 
 
 class HeadsChanged(_Record, tag=1):

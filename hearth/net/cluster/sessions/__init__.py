@@ -1,0 +1,1 @@
+"""Resumes gateway sessions on any worker of a cluster, also after a crash."""

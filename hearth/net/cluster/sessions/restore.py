@@ -1,0 +1,242 @@
+"""Adds a session to this worker from its checkpoint, with the events that it has missed.
+
+The session joins the hub at a *cut*, and gets later events live. The entries between its checkpoint
+and the cut are replayed, and their events go in front. Sessions that arrive together share a cut,
+so each event is decoded and encoded only once.
+"""
+
+import asyncio
+import logging
+from collections.abc import Sequence
+
+from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.dms.models import Recipient
+from hearth.core.ports.broker import Position, Topic
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.voice.events import VoiceStateUpdate
+from hearth.core.voice.models import SavedVoiceStates
+from hearth.net.cluster.bus.records import USER, aggregate_topic
+from hearth.net.cluster.client import ClusterClient
+from hearth.net.cluster.sessions.records import Checkpoint, followed_dms
+from hearth.net.cluster.sessions.replay import (
+    Change,
+    GapError,
+    ReplayHub,
+    copy_snapshot,
+    find_join,
+    read_changes,
+    users_shown,
+)
+from hearth.net.gateway.audience import in_shard
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.pending_sessions import PendingSession
+from hearth.net.gateway.saved_sessions import load_session
+from hearth.net.voice.dispatch import call_as_system
+from hearth.runtime.aggregate import Aggregate
+from hearth.util.batches import Batcher
+
+logger = logging.getLogger(__name__)
+
+BATCH_SIZE = 256
+
+CHANGES_PER_STEP = 50
+"""How many commits are replayed per event loop iteration."""
+
+
+class Arrival:
+    """A session on its way into the hub. `stand_in` collects the replayed events."""
+
+    def __init__(self, checkpoint: Checkpoint) -> None:
+        self.checkpoint = checkpoint
+        self.session = load_session(checkpoint.state.saved, ())
+        self.stand_in = load_session(checkpoint.state.saved, ())
+        self.guilds: list[Aggregate] = []
+        self.topics: list[Topic] = []
+        self.lost_calls: list[SavedVoiceStates] = []
+        """The session's voice states that no leader has."""
+        self.error: Exception | None = None
+
+
+class _Cut:
+    """This worker's positions at one moment, and the snapshots that a replay needs."""
+
+    def __init__(self) -> None:
+        self.positions: dict[Topic, Position] = {}
+        self.snapshots: dict[Topic, Snapshot] = {}
+
+
+class SessionRestorer:
+    """Restores sessions in `gateway`."""
+
+    def __init__(self, gateway: Gateway, client: ClusterClient) -> None:
+        self._gateway, self._hub, self._runtime = gateway, gateway.hub, gateway.runtime
+        self._client = client
+        self._batches = Batcher[tuple[Arrival, PendingSession]](
+            gateway.runtime.tasks, "restore-sessions", BATCH_SIZE, sequential=True
+        )
+
+    async def restore(self, arrival: Arrival) -> None:
+        """Add a detached session to the hub. After an error, the caller must remove it.
+
+        Raises `GapError`, or an `ApiError` or `StorageUnavailableError` that is worth a retry.
+        """
+        session, checkpoint = arrival.session, arrival.checkpoint
+        with self._hub.pending_sessions.watch(session) as pending:
+            await self._load(arrival)
+            await asyncio.shield(self._batches.add((arrival, pending), self._restore_batch))
+        if arrival.error is not None:
+            raise arrival.error
+        has_ended = pending.revoked or self._hub.sessions.get(session.id) is not session
+        if has_ended or pending.has_gap:
+            raise GapError("the session has ended meanwhile")
+        session.base = session.sent = checkpoint.seq
+        session.events[:0] = [*checkpoint.events, *arrival.stand_in.events]
+        if not session.trim():
+            raise GapError("too many events were missed")
+
+    def activate(self, arrival: Arrival) -> None:
+        """Resume the voice states, presence and subscriptions of a session that is ours now."""
+        hub, session, checkpoint = self._hub, arrival.session, arrival.checkpoint
+        hub.await_resume(session, self._runtime.clock.now())
+        hub.voice.adopt(session, [i for _, i in arrival.topics if self._is_in_call(arrival, i)])
+        hub.subscriptions.restore(session, checkpoint.state.saved.follows)
+        if hub.gossip is not None:
+            hub.gossip.catch_up(session, checkpoint.wall)
+        for call in arrival.lost_calls:
+            self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
+
+    async def _load(self, arrival: Arrival) -> None:
+        """Follow the session's old and current topics, at least as far as its checkpoint."""
+        runtime, session, state = self._runtime, arrival.session, arrival.checkpoint.state
+        await self._hub.follow_user(session.user_id)
+        current = await runtime.metadata.ready_data(session.user_id, bot=True)
+        guild_ids = {*state.saved.guilds}
+        guild_ids.update(i for i in current.guild_ids if in_shard(i, session.shard))
+        await runtime.load_users([session.user_id])
+        await runtime.load_aggregates([*guild_ids, *state.dm_ids])
+        await self._hub.dms.follow(session.user_id, current.private_ids)
+        for topic, position in arrival.checkpoint.positions.items():
+            await self._client.subscriber.catch_up(topic, position)
+        arrival.guilds = await self._hub.load_guilds(session, guild_ids)
+
+    async def _restore_batch(self, batch: list[tuple[Arrival, PendingSession]]) -> None:
+        cut, arrivals = _Cut(), [arrival for arrival, _ in batch]
+        for arrival, pending in batch:
+            self._join(arrival, pending, cut)
+        groups: dict[tuple[Topic, Position], list[Arrival]] = {}
+        for arrival in arrivals:
+            try:
+                for topic in () if arrival.error else arrival.topics:
+                    start = await self._start_of(arrival, topic, cut)
+                    if start != cut.positions[topic] or topic in cut.snapshots:
+                        groups.setdefault((topic, start), []).append(arrival)
+            except (GapError, StorageUnavailableError) as error:
+                arrival.error = error
+        # A user's own events come last, because they may refer to new channels and messages.
+        for (topic, start), group in sorted(groups.items(), key=lambda g: g[0][0].kind == USER):
+            try:
+                await self._replay(topic, start, cut, group)
+            except Exception as error:
+                is_expected = isinstance(error, GapError | ApiError | StorageUnavailableError)
+                if not is_expected:
+                    logger.exception("replay failed kind=%s id=%d", *topic)
+                for arrival in group:
+                    arrival.error = error if is_expected else GapError("the replay has failed")
+
+    def _join(self, arrival: Arrival, pending: PendingSession, cut: _Cut) -> None:
+        session, checkpoint = arrival.session, arrival.checkpoint
+        self._hub.join(session, arrival.guilds, pending.joined_guilds)
+        dm_ids = followed_dms(self._gateway, self._client.position, session.user_id)
+        current = {*map(aggregate_topic, (*session.guilds, *dm_ids))}
+        arrival.topics = [*current.union(checkpoint.positions)]
+        for topic in arrival.topics:
+            position = self._client.position(topic)
+            aggregate = self._runtime.aggregates.get(topic.id)
+            snapshot = None if aggregate is None else aggregate.snapshot
+            if position is None or (snapshot is None and topic.kind != USER):
+                arrival.error = GapError("a guild or DM is gone")
+                return
+            cut.positions[topic] = position
+            if snapshot is None:
+                continue
+            is_behind = checkpoint.positions.get(topic) != position or topic.id in checkpoint.voice
+            if is_behind and topic not in cut.snapshots:
+                cut.snapshots[topic] = copy_snapshot(snapshot)
+            has_access = snapshot.can_access(session.user_id)
+            if topic not in current and (
+                has_access or any(g.id == topic.id for g in arrival.guilds)
+            ):
+                arrival.error = ApiError(SHUTTING_DOWN)  # The membership has changed since `_load`.
+
+    async def _start_of(self, arrival: Arrival, topic: Topic, cut: _Cut) -> Position:
+        """Return the position after which a session lacks a topic's events."""
+        if (known := arrival.checkpoint.positions.get(topic)) is not None:
+            return known
+        end = cut.positions[topic]
+        start = await find_join(self._client.broker, topic, end, arrival.session.user_id)
+        if cut.snapshots[topic].guild is not None:
+            return start or end  # GUILD_CREATE is complete at any position.
+        start = start or Position(end.generation, 0)  # A DM's founders have no join.
+        if (arrival.checkpoint.worker_positions.get(topic.id) or start) > start:
+            raise GapError("a new DM may have been delivered in part")
+        return start
+
+    async def _replay(
+        self, topic: Topic, start: Position, cut: _Cut, group: Sequence[Arrival]
+    ) -> None:
+        changes = await read_changes(self._client.broker, topic, start, cut.positions[topic])
+        await self._runtime.load_users({*users_shown(changes)})
+        hub = ReplayHub(self._runtime, [arrival.stand_in for arrival in group])
+        if topic.kind == USER:
+            hub.replay_user(changes)
+            await self._check_new_dms(changes, group)
+            return
+        now = cut.snapshots[topic]
+        hub.rewind(topic.id, now, changes, group[0].checkpoint.voice.get(topic.id, ()))
+        for arrival in group:
+            hub.enter(arrival.stand_in, is_new=topic not in arrival.checkpoint.positions)
+        for number, change in enumerate(changes, 1):
+            hub.replay(change.commit)
+            if not number % CHANGES_PER_STEP:
+                await asyncio.sleep(0)
+        known = hub.end_lost_voice(now)
+        for arrival in group:
+            own = known.voice_states.get(arrival.session.user_id)
+            if own and own.session == arrival.session.id and own.user_id not in now.voice_states:
+                call = SavedVoiceStates(
+                    home_id=topic.id,
+                    states=[own],
+                    channels=[*known.voice_channels.values()],
+                    stages=[*known.stages.values()],
+                    calls=[*known.calls.values()],
+                )
+                arrival.lost_calls.append(call)
+
+    async def _check_new_dms(self, changes: Sequence[Change], group: Sequence[Arrival]) -> None:
+        """Try again if a DM was joined between `_load` and the cut, and so is not replayed."""
+        joined = {r.channel_id for c, _ in changes for r in c.save if isinstance(r, Recipient)}
+        for arrival in group:
+            if missing := joined.difference(topic.id for topic in arrival.topics):
+                current = await self._runtime.metadata.dm_channel_ids(arrival.session.user_id)
+                if not missing.isdisjoint(current):
+                    arrival.error = ApiError(SHUTTING_DOWN)
+
+    async def _rejoin(self, arrival: Arrival, call: SavedVoiceStates) -> None:
+        """Submit a voice state to the new leader, or else tell the client that it has ended."""
+        await call_as_system(self._runtime, "adopt_voice", call, home_id=call.home_id)
+        aggregate, [state] = self._runtime.aggregates.get(call.home_id), call.states
+        if (
+            aggregate
+            and aggregate.snapshot
+            and state.user_id not in aggregate.snapshot.voice_states
+        ):
+            left = VoiceStateUpdate(state, None, gone=True)
+            self._hub.router.send_all([arrival.session], [left], aggregate)
+            self._hub.pump.wake()
+
+    def _is_in_call(self, arrival: Arrival, aggregate_id: int) -> bool:
+        aggregate = self._runtime.aggregates.get(aggregate_id)
+        snapshot = None if aggregate is None else aggregate.snapshot
+        state = None if snapshot is None else snapshot.voice_states.get(arrival.session.user_id)
+        return state is not None and state.session == arrival.session.id

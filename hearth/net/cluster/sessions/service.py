@@ -1,0 +1,335 @@
+"""Moves a session to the worker where its client resumes.
+
+The new worker gets a checkpoint from the old one, from the batch that it parked when it stopped,
+or from its journal. It restores the session, and only then claims it, so a failed attempt leaves
+the session where it was.
+"""
+
+import asyncio
+import logging
+import re
+import secrets
+from collections.abc import Sequence
+from contextlib import suppress
+from itertools import islice
+from weakref import WeakValueDictionary
+
+from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.ports.cache import CacheEntry
+from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.client import ClusterClient
+from hearth.net.cluster.sessions.journal import JournalReader, SessionJournal
+from hearth.net.cluster.sessions.locations import TTL_S, Location, Locations
+from hearth.net.cluster.sessions.mailbox import Claimed, Mailbox, Reply, Request
+from hearth.net.cluster.sessions.records import (
+    Checkpoint,
+    RecordBuilder,
+    RecordedSessions,
+    SessionRecord,
+)
+from hearth.net.cluster.sessions.replay import GapError
+from hearth.net.cluster.sessions.restore import Arrival, SessionRestorer
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.session import RESUME_TIMEOUT_S, Session
+from hearth.net.gateway.websocket.codec import Payload
+
+logger = logging.getLogger(__name__)
+
+PARKED = "parked"
+
+FETCH_TIMEOUT_S = 20.0
+"""How long a resume is retried before the client is asked to reconnect."""
+
+PARK_TIMEOUT_S = 10.0
+"""A stopping worker abandons its remaining sessions after this long without progress."""
+
+REPLY_TIMEOUT_S = 0.5
+"""How long to wait for a worker before trying its journal."""
+
+RETRY_DELAY_S = 0.25
+
+HEARTBEAT_INTERVAL_S = 1.0
+
+CACHE_TTL_S = 30.0
+"""How long a journal or a parked batch stays in memory for the other clients of its worker."""
+
+BATCH_SIZE = 50
+
+_SESSION_ID = re.compile("[0-9a-f]{32}")
+
+_AFTER_ALL_EVENTS = 1 << 62
+
+
+class ClusterSessions:
+    """One worker's part in session moves. Call `start` and `set_lineage` before clients connect."""
+
+    def __init__(self, gateway: Gateway, client: ClusterClient) -> None:
+        runtime = self._runtime = gateway.runtime
+        self._gateway, self._client, self._broker = gateway, client, client.broker
+        self._locations = Locations(client.broker)
+        self._worker, self._claims = self._locations.worker, self._locations.claims
+        self._mailbox = Mailbox(
+            client.broker, runtime.clock, runtime.tasks, self._worker, self._on_message
+        )
+        self._restorer = SessionRestorer(gateway, client)
+        self._lineage, self.has_lineage = b"", asyncio.Event()
+        # A journal in the coordinator's memory would double the work of the only leader.
+        self._journal = (
+            SessionJournal(gateway, client, self._worker, self._claims, lambda: self._lineage)
+            if client.is_durable
+            else None
+        )
+        self._readers: dict[int, JournalReader] = {}
+        self._batches: dict[bytes, RecordedSessions] = {}
+        self._locks = WeakValueDictionary[str, asyncio.Lock]()
+        gateway.fetch_session = self.fetch
+        gateway.hub.make_session_id = self._locations.make_session_id
+        gateway.hub.on_end = self._on_end
+
+    async def start(self) -> None:
+        """Start answering other workers."""
+        with suppress(StorageUnavailableError):
+            await self._mailbox.beat()
+        self._runtime.tasks.start(self._run_heartbeats(), name="session-heartbeat")
+        self._runtime.tasks.start(self._run_audits(), name="session-audit")
+        if self._journal is not None:
+            self._runtime.tasks.start(self._journal.run(), name="session-journal")
+
+    def set_lineage(self, lineage: bytes) -> None:
+        """Accept only sessions that were recorded since the last offline change of the data."""
+        self._lineage = lineage
+        self.has_lineage.set()
+
+    async def find_session(self, session_id: str) -> bytes:
+        """Return nothing if no running worker has a session. Raises `ApiError` if in doubt."""
+        try:
+            with self._mailbox.expect_reply() as (number, reply):
+                [location] = await self._locations.find([session_id])
+                request = Request(self._worker, number, session_id, _AFTER_ALL_EVENTS)
+                async with asyncio.timeout(FETCH_TIMEOUT_S):
+                    while not reply.done() and not location.is_parked:
+                        if not await self._ask(location.worker, request, reply):
+                            break
+            if await self._locations.find([session_id]) != [location]:
+                return b"moved"
+        except (StorageUnavailableError, TimeoutError):
+            raise ApiError(SHUTTING_DOWN) from None
+        return reply.result() if reply.done() else b""
+
+    # The new worker
+
+    async def fetch(self, session_id: str, token: bytes, seq: int) -> None:
+        """Make the gateway have a session if and only if it can resume. Raises `ApiError`."""
+        if not _SESSION_ID.fullmatch(session_id):
+            return
+        deadline = self._runtime.clock.now() + FETCH_TIMEOUT_S
+        async with self._lock(session_id):
+            while self._runtime.clock.now() < deadline and not self._gateway.closing:
+                try:
+                    if await self._try_fetch(session_id, token, seq):
+                        return
+                except GapError as error:
+                    logger.info("session not resumed session=%s reason=%s", session_id, error)
+                    return
+                except (ApiError, StorageUnavailableError, TimeoutError):
+                    if self._client.isolated.is_set():
+                        break
+                await asyncio.sleep(RETRY_DELAY_S)
+        raise ApiError(SHUTTING_DOWN)
+
+    async def _try_fetch(self, session_id: str, token: bytes, seq: int) -> bool:
+        """Return False to try again, because another worker has interfered."""
+        [location] = await self._locations.find([session_id])
+        if (session := self._gateway.sessions.get(session_id)) is not None:
+            if self._is_ours(location):
+                return session.token != token or await self._claim(session, location)
+            self._gateway.release(session)  # It has moved on, perhaps while this worker was frozen.
+        was_recovering = self._mailbox.is_recovering and not self._client.is_durable
+        async with asyncio.timeout(FETCH_TIMEOUT_S):
+            checkpoint = await self._find_checkpoint(session_id, seq, location)
+        if checkpoint is None or checkpoint.state.saved.token != token:
+            if was_recovering or await self._locations.find([session_id]) != [location]:
+                return False
+            raise GapError("no worker has its events")
+        arrival, is_claimed = Arrival(checkpoint), False
+        try:
+            await self._restorer.restore(arrival)
+            is_claimed = not self._gateway.closing and await self._claim(arrival.session, location)
+        finally:
+            if not is_claimed:
+                self._gateway.release(arrival.session)
+        if is_claimed:
+            self._restorer.activate(arrival)
+        return is_claimed
+
+    async def _claim(self, session: Session, location: Location) -> bool:
+        claim = await self._locations.claim(session.id, location)
+        if claim is None:
+            return False
+        if location.worker != self._worker:
+            self._mailbox.send(location.worker, Claimed(session.id, location.value))
+        if self._gateway.sessions.get(session.id) is not session:
+            raise GapError("the session has ended meanwhile")
+        self._claims[session.id] = claim
+        self._gateway.on_session_changed(session)
+        return True
+
+    async def _find_checkpoint(self, session_id: str, seq: int, at: Location) -> Checkpoint | None:
+        def select(sessions: RecordedSessions) -> Checkpoint | None:
+            return sessions.checkpoint(session_id, seq, at.value, self._lineage)
+
+        if at.is_parked:
+            return select(await self._read_batch(at.nonce))
+        if at.worker == self._worker or not 0 <= seq < _AFTER_ALL_EVENTS:
+            return None
+        # A worker that has just failed to reply is not waited for again.
+        if at.worker in self._readers and (found := select(await self._read_journal(at.worker))):
+            return found
+        with self._mailbox.expect_reply() as (number, reply):
+            request = Request(self._worker, number, session_id, seq)
+            while True:
+                is_alive = await self._ask(at.worker, request, reply)
+                if reply.done():
+                    return select(RecordedSessions(filter(None, [reply.result()])))
+                if (found := select(await self._read_journal(at.worker))) or not is_alive:
+                    return found
+
+    async def _ask(self, worker: int, request: Request, reply: asyncio.Future[bytes]) -> bool:
+        """Send a request and wait briefly. Return False if the worker is gone."""
+        if await self._mailbox.is_alive(worker):
+            self._mailbox.send(worker, request)
+        elif not self._mailbox.is_recovering:
+            return False
+        await asyncio.wait([reply], timeout=REPLY_TIMEOUT_S)
+        return True
+
+    async def _read_journal(self, worker: int) -> RecordedSessions:
+        if worker not in self._readers:
+            self._readers[worker] = JournalReader(self._broker, worker)
+            asyncio.get_running_loop().call_later(CACHE_TTL_S, self._readers.pop, worker)
+        return await self._readers[worker].read()
+
+    async def _read_batch(self, name: bytes) -> RecordedSessions:
+        async with self._lock(name.hex()):
+            if name not in self._batches:
+                records = filter(None, await self._broker.get(PARKED, [name]))
+                self._batches[name] = RecordedSessions(records)
+                asyncio.get_running_loop().call_later(CACHE_TTL_S, self._batches.pop, name)
+            return self._batches[name]
+
+    # The old worker
+
+    async def drain(self) -> None:
+        """Disconnect all clients, and park their sessions in the broker."""
+        gateway, now = self._gateway, self._runtime.clock.now
+        await gateway.close()
+        deadline, parked = now() + PARK_TIMEOUT_S, 0
+        while gateway.sessions and now() < deadline:
+            idle = (each for each in gateway.sessions.values() if not self._is_busy(each.id))
+            batch = [*islice(idle, BATCH_SIZE)]
+            with suppress(StorageUnavailableError):
+                if batch:
+                    parked += await self._park(batch)
+                    deadline = now() + PARK_TIMEOUT_S
+                    continue
+            if self._client.isolated.is_set():
+                break
+            await asyncio.sleep(RETRY_DELAY_S)
+        logger.info("parked sessions=%d", parked)
+        if gateway.sessions:
+            logger.warning("sessions lost count=%d", len(gateway.sessions))
+
+    async def _park(self, sessions: Sequence[Session]) -> int:
+        parked = Location(self._worker, secrets.token_bytes(8), is_parked=True)
+        record = self._describe(sessions, parked.value, 0)
+        await self._broker.put(PARKED, [CacheEntry(parked.nonce, record, RESUME_TIMEOUT_S)])
+        found = await self._locations.find([session.id for session in sessions])
+        moves = [
+            self._locations.replace(session.id, location.value, parked.value)
+            for session, location in zip(sessions, found, strict=True)
+            if self._is_ours(location)
+        ]
+        count = sum(await asyncio.gather(*moves))
+        for session in sessions:
+            self._gateway.release(session)
+        return count
+
+    def _on_message(self, message: Request | Claimed) -> None:
+        with suppress(RuntimeError):  # This worker is exiting.
+            self._runtime.tasks.start(self._handle(message), name="session-request")
+
+    async def _handle(self, message: Request | Claimed) -> None:
+        gateway, session_id = self._gateway, message.session_id
+        if isinstance(message, Request) and (session := gateway.sessions.get(session_id)):
+            # After a failover without Valkey, only confirmed replicas have valid positions.
+            followed = [*session.guilds, *gateway.hub.dms.of_user(session.user_id)]
+            with suppress(ApiError):
+                await self._runtime.load_aggregates(() if self._client.is_durable else followed)
+        async with self._lock(session_id):
+            session, claim = gateway.sessions.get(session_id), self._claims.get(session_id)
+            if isinstance(message, Request):
+                record = b"" if session is None else self._describe([session], claim, message.seq)
+                self._mailbox.send(message.sender, Reply(message.number, record))
+            elif session is not None and claim == message.claim:
+                gateway.release(session)
+
+    def _describe(self, sessions: Sequence[Session], claim: bytes | None, seq: int) -> bytes:
+        record = SessionRecord(self._lineage, self._runtime.clock.wall())
+        builder = RecordBuilder(self._gateway, self._client.position, record, set())
+        for slot, session in enumerate(sessions):
+            base = max(session.base, min(seq, session.sent))
+            events = session.events[base - session.base :]
+            builder.add_state(session, slot, claim, base)
+            builder.add_delivery(
+                (e if isinstance(e, Payload) else e.payload for e in events), [slot]
+            )
+        return builder.encode()
+
+    def _on_end(self, session: Session) -> None:
+        self._claims.pop(session.id, None)
+        if self._journal is not None:
+            self._journal.forget(session)
+
+    # Maintenance
+
+    async def _run_heartbeats(self) -> None:
+        while True:
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+            if self._journal is not None:
+                self._journal.tick()
+            with suppress(StorageUnavailableError):
+                await self._mailbox.beat()
+
+    async def _run_audits(self) -> None:
+        """Check all locations before they expire, and after the mailbox may have missed a claim."""
+        now, connections, due_at = self._runtime.clock.now, 0, 0.0
+        while True:
+            if connections != self._mailbox.connections or now() >= due_at:
+                current, sessions = self._mailbox.connections, [*self._gateway.sessions.values()]
+                with suppress(StorageUnavailableError):
+                    for start in range(0, len(sessions), BATCH_SIZE):
+                        await asyncio.gather(
+                            *map(self._audit, sessions[start : start + BATCH_SIZE])
+                        )
+                    connections, due_at = current, now() + TTL_S / 3
+            await asyncio.sleep(HEARTBEAT_INTERVAL_S)
+
+    async def _audit(self, session: Session) -> None:
+        async with self._lock(session.id):
+            [location] = await self._locations.find([session.id])
+            if self._gateway.sessions.get(session.id) is not session:
+                return
+            if not self._is_ours(location):
+                self._gateway.release(session)
+            elif claim := self._claims.get(session.id):
+                await self._locations.replace(session.id, location.value, claim)
+
+    def _is_ours(self, location: Location) -> bool:
+        """Return whether a local session is the valid copy. A new broker has no locations."""
+        return not location.nonce or (location.worker == self._worker and not location.is_parked)
+
+    def _is_busy(self, session_id: str) -> bool:
+        return (lock := self._locks.get(session_id)) is not None and lock.locked()
+
+    def _lock(self, name: str) -> asyncio.Lock:
+        return self._locks.setdefault(name, asyncio.Lock())
