@@ -13,6 +13,7 @@ from hearth.actions.users.presence import get_presence
 from hearth.core.commits import SNAPSHOT_TABLES, Commit, Entity, apply_commit
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
+from hearth.core.guilds.partial import CommitMembers, borrow_members
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.events import FriendPresence, PresenceUpdate
 from hearth.core.users.presence import Presence, SharedPresence, clear_interned_presences
@@ -144,15 +145,20 @@ async def retry_until_available(work: Callable[[], Awaitable[None]]) -> None:
 
 
 def publish_locally(
-    runtime: Runtime, aggregate: Aggregate, events: Sequence[Event], delete: Sequence[Entity] = ()
+    runtime: Runtime,
+    aggregate: Aggregate,
+    events: Sequence[Event],
+    delete: Sequence[Entity] = (),
+    members: CommitMembers | None = None,
 ) -> None:
     """Update a replica and notify local sessions only. Its version stays the same."""
     commit = Commit(aggregate.id, 0, aggregate.version, (), delete, events)
     if delete and aggregate.snapshot is not None:
         aggregate.set_snapshot(apply_commit(aggregate.snapshot, commit), rebuild=False)
         aggregate.mark_cache_stale()
-    for receiver in runtime.receivers:
-        receiver(aggregate, aggregate.visibility, commit)
+    with borrow_members(aggregate.snapshot, members):
+        for receiver in runtime.receivers:
+            receiver(aggregate, aggregate.visibility, commit)
 
 
 def remove_stale(runtime: Runtime, stale: Iterable[StaleEntity]) -> None:

@@ -149,7 +149,9 @@ class ClusterBus(MemoryBus):
         if route.user_events:
             users = [entity for entity in commit.save if type(entity) is User]
             for user_id, events in route.user_events.items():
-                part = encode_commit(Commit(aggregate_id, 0, 0, users, (), events))
+                part = encode_commit(
+                    Commit(aggregate_id, 0, 0, users, (), events, members=commit.members)
+                )
                 add(user_topic(user_id), Committed(0, part))
 
     def _broadcast(self, commit: Commit) -> None:

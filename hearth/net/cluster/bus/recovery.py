@@ -35,6 +35,7 @@ from hearth.net.cluster.bus.records import (
     read_entry,
 )
 from hearth.net.cluster.bus.replay import read_changes, rebuild_events
+from hearth.net.cluster.huge_guilds.commits import annotate_replay
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
@@ -233,7 +234,11 @@ class BusRecovery:
         if lost_at is not None and time.monotonic() - lost_at < RETENTION_S:
             records.append(Interrupted(0))
         for record in records:
-            bus.add(aggregate.id, replace(record, sequence=bus.next_sequence(aggregate.id)))
+            whole = self._annotate(aggregate, record) if isinstance(record, Replayed) else record
+            bus.add(aggregate.id, replace(whole, sequence=bus.next_sequence(aggregate.id)))
+
+    def _annotate(self, aggregate: Aggregate, record: Replayed) -> Replayed:
+        return replace(record, commit=annotate_replay(self._runtime, aggregate, record.commit))
 
     def _on_released(self, partitions: Set[int]) -> None:
         for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:
@@ -257,7 +262,8 @@ class BusRecovery:
                 elif records := await rebuild_events(
                     self._runtime.log, aggregate_id, changes.get(aggregate_id, {}), row
                 ):
-                    missed[aggregate_id] = records
+                    aggregate = await self._runtime.load_aggregate(aggregate_id)
+                    missed[aggregate_id] = [self._annotate(aggregate, each) for each in records]
 
         await asyncio.gather(*map(find, behind))
         return missed

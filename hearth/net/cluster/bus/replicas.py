@@ -284,7 +284,7 @@ class ReplicaFeed:
             self.drop(replica)
         else:
             replica.row = record.row
-            publish_locally(self._runtime, aggregate, commit.events)
+            publish_locally(self._runtime, aggregate, commit.events, members=commit.members)
 
     def _update_heads(self, replica: Replica, heads: Sequence[ChannelHead]) -> None:
         self._log.update_heads(heads)

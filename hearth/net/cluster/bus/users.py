@@ -56,4 +56,4 @@ class UserFeed:
         replica = self._replicas.followed.get(commit.aggregate_id)
         aggregate = None if replica is None or replica.position is None else replica.aggregate
         aggregate = aggregate or runtime.null_aggregate
-        publish_locally(runtime, aggregate, commit.events)
+        publish_locally(runtime, aggregate, commit.events, members=commit.members)

@@ -6,11 +6,12 @@ from typing import cast
 
 from msgspec.structs import replace
 
-from hearth.core.commits import Commit
+from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import (
     CommitMembers,
+    MemberRows,
     is_huge,
     member_rows,
     members_required_by,
@@ -51,6 +52,17 @@ class CommitAnnotator:
         commit.members = CommitMembers(
             snapshot.summary, member_rows(snapshot, required), member_rows(snapshot, mentioned)
         )
+
+
+def annotate_replay(runtime: Runtime, aggregate: Aggregate, frame: bytes | None) -> bytes | None:
+    """Attach members to an encoded commit that was rebuilt from the journal."""
+    snapshot = aggregate.snapshot
+    if frame is None or snapshot is None or snapshot.summary is None:
+        return frame
+    commit = decode_commit(frame)
+    mentioned = _UserRecorder(runtime, snapshot).render(commit.events)
+    commit.members = CommitMembers(snapshot.summary, MemberRows(), member_rows(snapshot, mentioned))
+    return encode_commit(commit)
 
 
 def _summarize_if_huge(aggregate: Aggregate) -> None:
