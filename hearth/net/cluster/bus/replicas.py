@@ -6,7 +6,7 @@ leader loads the aggregate, its fingerprint decides whether the replica carries 
 
 import asyncio
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
 
@@ -119,6 +119,8 @@ class ReplicaFeed:
         self._hub, self._runtime, self._log = hub, hub.runtime, log
         self._router, self._subscriber = router, subscriber
         self.followed: dict[int, Replica] = {}
+        self.on_applied: Callable[[Topic, Position, Entry | None], None] = lambda *applied: None
+        """Called once the hub has an entry of an aggregate or user. None starts a replica."""
         self._loading: set[int] = set()
         hub.runtime.on_loaded = self._on_installed
         hub.runtime.confirm_replica = lambda aggregate: self.confirm(aggregate.id, is_urgent=True)
@@ -203,6 +205,7 @@ class ReplicaFeed:
             each for each in replica.held or () if each[1].records[-1].sequence >= replica.sequence
         ]
         replica.position = Position(position.generation, position.offset - len(held))
+        self.on_applied(topic, replica.position, None)
         self._release(replica)
 
     def _release(self, replica: Replica) -> None:
@@ -247,6 +250,7 @@ class ReplicaFeed:
             self._forget(replica)
         elif replica.held is None:
             replica.position, replica.row = position, max(replica.row, entry.row)
+            self.on_applied(topic, position, entry)
         elif len(replica.held) < MAX_HELD_ENTRIES:
             replica.held.append((position, entry))
         else:

@@ -45,6 +45,7 @@ class UserFeed:
                     self._replicas.on_join(topic.id, record.sequence, commit)
                 else:
                     self._deliver(commit)
+        self._replicas.on_applied(topic, position, entry)
 
     def on_loss(self, topic: Topic) -> None:
         self._hub.invalidate_user(topic.id)

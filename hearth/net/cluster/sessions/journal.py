@@ -81,7 +81,7 @@ class SessionJournal:
         self._hub.pump.defer_to(self._due.set)
         gateway.on_session_changed = self.track
         gateway.runtime.receivers.append(self._on_commit)
-        client.applied_hooks.append(self._on_applied)
+        client.replicas.on_applied = self._on_applied
 
     def track(self, session: Session) -> None:
         """Describe a new or changed session in the next record."""

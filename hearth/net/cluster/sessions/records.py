@@ -108,6 +108,7 @@ class RecordBuilder:
         state = SessionState(slot, claim, dump_session(gateway, session, []), dm_ids)
         state.saved.base = base
         record.states.append(state)
+        self._known.discard(session.user_id)  # The topic is not followed between sessions.
         for topic in state.topics:
             if topic.id not in self._known:
                 self._known.add(topic.id)
