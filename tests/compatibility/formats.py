@@ -30,10 +30,13 @@ from hearth.core.messages.gifs.proxy_urls import ProxyTarget
 from hearth.core.messages.log import EntryKind, JournalRow, MarkCount, MessageMarks
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.models import MentionedUserObject, MessageFlag, MessageType
-from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.core.messages.previews.open_graph import PageMetadata
-from hearth.core.messages.search.index import IndexProgress, SearchDocument, _Embed
-from hearth.core.messages.search.models import SearchHits
+from hearth.core.messages.search.index import (
+    IndexedAggregate,
+    IndexProgress,
+    SearchDocument,
+    _Embed,
+)
 from hearth.core.moderation.automod.models import ActionType, Trigger
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.models import Decision, NotificationPreferences
@@ -45,7 +48,6 @@ from hearth.core.users.settings import ReadStateObject
 from hearth.net.admin_server import AdminRequest
 from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
-from hearth.net.cluster.jobs import ClearSearch, Find, Push, ReadPage
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
 from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
@@ -158,7 +160,6 @@ FORMATS: dict[str, object] = {
     "cli_restore": RestoreResult,
     "bus_checkpoint": BusCheckpoint,
     "bus_entry": BusEntry,
-    "cluster_clear_search_job": ClearSearch,
     "cluster_identity": ServerIdentity,
     "cluster_process": ProcessIdentity,
     "cluster_replica_seed": ReplicaSeed,
@@ -166,11 +167,6 @@ FORMATS: dict[str, object] = {
     "cluster_response": Response,
     "cluster_load": WorkerLoad,
     "cluster_packet": GossipPacket,
-    "cluster_preview": LinkPreview,
-    "cluster_preview_job": ReadPage,
-    "cluster_push_job": Push,
-    "cluster_search_hits": SearchHits,
-    "cluster_search_job": Find,
     "cluster_status": ClusterStatus,
     "cluster_tls_request": TlsSyncRequest,
     "cluster_view": ClusterView,
@@ -240,6 +236,7 @@ FORMATS: dict[str, object] = {
     "rpc_response": _RpcResponse,
     "rpc_snapshot": Snapshot,
     "rpc_tally": MarkCount,
+    "search_aggregate": IndexedAggregate,
     "search_change": IndexChange,
     "search_document": SearchDocument,
     "search_embed": _Embed,

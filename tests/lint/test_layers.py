@@ -255,7 +255,6 @@ def test_one_process_imports_nothing_of_a_cluster() -> None:
         "hearth.store.cassandra",
         "hearth.server.cluster.node",
         "hearth.server.cluster.worker",
-        "hearth.server.cluster.jobs",
         "hearth.server.cluster.tls",
         "hearth.server.cluster.voice",
     )

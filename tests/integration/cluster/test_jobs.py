@@ -128,7 +128,9 @@ async def test_jobs_follow_their_guild(nodes: list[Node], port: int) -> None:
 
     await env.bob.post("/users/@me/harvest", {})
     assert b"quince" in await download_export(env.bob, nodes[2], await wait_for_export(env.bob))
-    await asyncio.to_thread(nodes[2].admin_call, "delete_user", user=env.bob.name, purge=True)
+    await asyncio.to_thread(
+        nodes[2].admin_call, "delete_user", {"user": env.bob.name, "purge": True}
+    )
     assert await search(env, "quince") == []
     for client in env.clients:
         await client.close()

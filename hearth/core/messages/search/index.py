@@ -49,7 +49,7 @@ _EMBED_TYPES = {"gifv": "gif"}
 _FILE_KINDS = {"image": "image", "video": "video", "audio": "sound"}
 
 
-class Phrase(Struct, frozen=True, forbid_unknown_fields=True):
+class Phrase(Struct, frozen=True):
     """Adjacent words. With `prefix`, the last one matches as a prefix."""
 
     words: tuple[str, ...]
@@ -65,7 +65,7 @@ class SearchDocument(Struct, frozen=True, gc=False, array_like=True):
     words: str
 
 
-class SearchCriteria(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class SearchCriteria(Struct, frozen=True, kw_only=True):
     """A search in these channels of one aggregate, between the IDs `above` and `below`.
 
     A result has all `phrases`, one tag of each group in `any_of`, and none of `none_of`.

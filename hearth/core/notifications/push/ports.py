@@ -5,9 +5,7 @@ from typing import Literal, Protocol
 from msgspec import Struct
 
 
-class Notification(
-    Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True, omit_defaults=True
-):
+class Notification(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=True):
     """One notification. On a device, it replaces the earlier one with the same `tag`."""
 
     tag: str
@@ -36,7 +34,7 @@ class Notification(
         return self.kind in ("mention", "dm", "call", "reminder", "test")
 
 
-class Device(Struct, frozen=True, gc=False, kw_only=True, forbid_unknown_fields=True):
+class Device(Struct, frozen=True, gc=False, kw_only=True):
     """A device that a user registered, with the address that its push service gave it.
 
     The address and `auth` are secrets: anyone who knows them can send to the device.
