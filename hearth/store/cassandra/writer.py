@@ -236,6 +236,7 @@ class CassandraWriter:
         head = heads.get(channel_id)
         aggregate_id = head.aggregate_id
         if head.last_id is None or partition_of(aggregate_id) not in self._wal.partitions:
+            heads.current.pop(channel_id, None)  # Another leader may reuse the ID.
             return 0
         head = await heads.for_writing(aggregate_id, channel_id)
         entries = [
@@ -245,8 +246,6 @@ class CassandraWriter:
         for _, error in await self._commit(entries, journal=False):
             if error is not None:
                 raise error
-        if head.last_id is None:
-            heads.current.pop(channel_id, None)  # Another leader may reuse the ID.
         return len(entries)
 
     async def trim(self, partition: int, before: int) -> int:

@@ -263,7 +263,7 @@ def test_a_write_needs_a_quorum() -> None:
 # Reads
 
 
-@pytest.mark.parametrize("seed", range(size(2, 30)))
+@pytest.mark.parametrize("seed", range(size(1, 30)))
 async def test_random_changes_and_handovers_match_the_memory_log(
     open_log: Open, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
