@@ -1,0 +1,183 @@
+"""Calls find their leader, see earlier writes, and fail closed without the broker."""
+
+import asyncio
+from collections.abc import Awaitable
+
+import pytest
+
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.errors import ApiError
+from hearth.net.cluster import client
+from hearth.net.cluster.bus import publisher
+from hearth.net.cluster.bus.records import (
+    AGGREGATE,
+    BROADCAST,
+)
+from hearth.net.cluster.leader_discovery import ClusterView
+from hearth.net.gateway.protocol import RECONNECT
+from hearth.runtime.handover import release_partitions
+from tests.integration.support.bus import ClusterWorker, InProcessCluster
+from tests.integration.support.followers import id_of, messages, next_event
+from tests.integration.support.gateway import (
+    ANN,
+    BOB,
+    GUILD_ID,
+    OTHER_GUILD_ID,
+    TEXT,
+    MemoryClient,
+)
+from tests.support.harness import wait_until
+
+
+async def status_of(call: Awaitable[object]) -> int:
+    with pytest.raises(ApiError) as refused:
+        await call
+    status = refused.value.error.status
+    assert status != 503 or "Retry-After" in refused.value.headers
+    return status
+
+
+async def test_a_call_waits_for_its_partition_without_delaying_others(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    moved = [partition_of(GUILD_ID)]
+    await release_partitions(cluster.leader.runtime, moved)
+    coordinator = cluster.leader_of(0)
+    waiting = [asyncio.create_task(caller.say("waits")) for caller in (worker, coordinator)]
+    await worker.say("passes", OTHER_GUILD_ID + 1)
+    assert not any(call.done() for call in waiting)
+    await cluster.assign(coordinator, moved, is_clean=True)
+    await asyncio.gather(*waiting)
+    await worker.catch_up()
+    assert messages(bob) == 2 * [("CREATE", "waits")]
+
+
+async def test_only_safe_calls_outlast_a_frozen_leader(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    old, log = cluster.leader, cluster.leader.log
+    old.broker.blocks_publishing = True
+    plain = asyncio.create_task(worker.say("plain"))
+    safe = asyncio.create_task(worker.say("safe", nonce="1", enforce_nonce=True))
+    await wait_until(lambda: log.count() == 2)
+    assert not plain.done(), "a call is answered only once its events are published"
+    await cluster.fail_over(is_frozen=True)
+    assert await status_of(plain) == 503
+    await safe
+    old.broker.blocks_publishing = False
+    await wait_until(lambda: old.fatal)
+    await worker.verify()
+    assert sorted(messages(bob)) == [("CREATE", "plain"), ("CREATE", "safe")]
+
+
+async def test_a_stopping_leader_fails_no_call(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    draining = asyncio.create_task(cluster.leader.service.drain())
+    crossing = asyncio.create_task(worker.say("one"))
+    await draining
+    await cluster.fail_over()
+    await crossing
+    assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "one"
+
+
+async def test_a_read_on_a_replica_sees_earlier_writes(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    other, worker.broker.muted = await cluster.add_worker(), {AGGREGATE}
+    for text in "one", "two":
+        newest = await other.say(text)
+        assert id_of((await worker.call("list_messages", BOB, channel_id=TEXT))[0]) == newest
+    await other.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    assert await status_of(worker.call("list_guild_roles", BOB, guild_id=GUILD_ID)) in (403, 404)
+
+
+async def test_a_read_outlasts_a_broken_connection(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    message, link = await worker.say("one"), worker.client.router.link_for(GUILD_ID)
+    for step in 2, 1:
+        wire, before = link.connection, link.connection._last_request_id
+        reading = asyncio.create_task(worker.call("list_messages", BOB, channel_id=TEXT))
+        while wire._last_request_id < before + step:
+            assert not reading.done()
+            await asyncio.sleep(0)
+        wire.abort()
+        assert [*map(id_of, await reading)] == [message]
+
+
+async def test_a_revoked_token_fails_at_every_leader(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    worker.broker.muted = cluster.leader.broker.muted = {BROADCAST.kind}
+    await (await cluster.add_worker()).call("logout", BOB)
+    assert await status_of(worker.call("trigger_typing_indicator", BOB, channel_id=TEXT)) == 401
+
+
+async def test_a_leader_without_the_broker_rejects_calls(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    leader = cluster.leader
+    leader.network.subscriber._grace_s = 0.0
+    leader.broker.cut()
+    await wait_until(leader.network.is_broker_unavailable)
+    assert await status_of(worker.say("refused")) == 503
+    assert await status_of(worker.call("list_guild_roles", BOB, guild_id=GUILD_ID)) == 503
+    assert (
+        await status_of(leader.call("update_guild", ANN, {"name": "No"}, guild_id=GUILD_ID)) == 503
+    )
+    await leader.say("from a timer")
+    leader.broker.is_cut = False
+    await wait_until(lambda: not leader.network.is_broker_unavailable())
+    await worker.catch_up()
+    assert messages(bob) == [("CREATE", "from a timer")]
+
+    monkeypatch.setattr(publisher, "HIGH_WATER_BYTES", 100)
+    monkeypatch.setattr(publisher, "MAX_BUFFER_BYTES", 2000)
+    leader.broker.blocks_publishing = True
+    await leader.say("x" * 100)
+    assert (await status_of(worker.say("refused")), leader.fatal) == (503, [])
+    await leader.say("x" * 2000)
+    assert leader.fatal
+
+
+async def test_a_worker_without_the_broker_fails_closed(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(client, "ISOLATION_TIMEOUT_S", 0.0)
+    worker.client.subscriber._grace_s = 0.0
+    worker.broker.cut()
+    await worker.say("stored, so it succeeds")
+    assert await status_of(worker.call("list_messages", BOB, channel_id=TEXT)) == 503
+    second = worker.identify(BOB)
+    await wait_until(lambda: RECONNECT in second.ops())
+    await worker.client.check_health()
+    assert await worker.client.unready_reason() == client.ISOLATED_STATUS
+    await worker.catch_up()
+    await worker.client.check_health()
+    assert await worker.client.unready_reason() is None
+
+    worker.update(ClusterView(cluster.view.partitions, cut_off=True))
+    assert worker.client.isolated.is_set()
+    assert await status_of(worker.say("refused")) == 503
+
+
+async def test_a_worker_waits_for_leaders_that_have_its_migrations(
+    cluster: InProcessCluster, worker: ClusterWorker, caplog: pytest.LogCaptureFixture
+) -> None:
+    starting = asyncio.create_task(cluster.add_worker(migrations=2))
+    await wait_until(lambda: "waiting for a leader that runs" in caplog.text)
+    for leader in [*cluster.leaders]:
+        assert not starting.done()
+        await cluster.fail_over(leader, migrations=2)
+    newer = await starting
+    assert newer.client.router.link_for(GUILD_ID).connection is None, "it connects on first use"
+    for each in worker, newer:
+        await each.say("one")
+        assert each.client.leader_for(GUILD_ID).is_synced == (each is newer)
