@@ -45,6 +45,13 @@ class WorkerLink(InProcessRpc):
         return rpc.decode_snapshot(rpc.encode_snapshot(snapshot, aggregate.version))
 
 
+def worker_runtime(leader: Runtime, *, is_partial: bool = True) -> Runtime:
+    """Return the runtime of a new worker."""
+    shared = "metadata", "log", "blobs", "images", "bus", "clock", "ids", "tasks", "settings"
+    link = WorkerLink(leader, is_partial=is_partial)
+    return Runtime(**{name: getattr(leader, name) for name in shared}, placement=link)
+
+
 class GossipWorkers:
     """Adds workers to `env`, whose own calls keep going straight to the leader."""
 
@@ -54,12 +61,7 @@ class GossipWorkers:
 
     def add(self, *, is_partial: bool = True) -> Gateway:
         """Start a worker. Unless it `is_partial`, it holds all members and sorts its own lists."""
-        leader = self.env.runtime
-        shared = "metadata", "log", "blobs", "images", "bus", "clock", "ids", "tasks", "settings"
-        runtime = Runtime(
-            **{name: getattr(leader, name) for name in shared},
-            placement=WorkerLink(leader, is_partial=is_partial),
-        )
+        runtime = worker_runtime(self.env.runtime, is_partial=is_partial)
         gateway = Gateway(runtime, scale=1000.0)
         self.shared.add(runtime, gateway, is_partial=is_partial)
         self.env.gateways.append(gateway)

@@ -1,0 +1,120 @@
+"""Measures presence gossip and partial replicas in one process, without engines or sockets."""
+
+import asyncio
+import gc
+import random
+import tempfile
+import time
+import tracemalloc
+from pathlib import Path
+
+import msgspec
+
+from hearth.core.cluster.presence.gossip import ROUND_S, PresenceGossip, PresenceMessage
+from hearth.core.cluster.presence.origin import Origin
+from hearth.core.cluster.presence.records import SessionRecord
+from hearth.core.cluster.presence.table import PresenceTable
+from hearth.core.guilds.members import Member
+from hearth.core.users.models import User
+from hearth.core.users.presence import PresencePut, SessionPresence
+from hearth.net.gateway.connection import Gateway
+from hearth.store.presence import PRESENCE_DIR, PresenceStore
+from tests.integration.support.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient, token_of
+from tests.integration.support.gossip_workers import GossipWorkers
+from tests.sim.presence_network import measure_convergence
+from tests.support.harness import wait_until
+
+FIRST_USER_ID = 1 << 60
+CHANGES_PER_ROUND = 400
+
+
+def measure_gossip_rounds() -> dict[str, int]:
+    """Return the rounds until 100 simulated nodes agree, with 10% of messages lost."""
+    return measure_convergence(100)
+
+
+def measure_change_cost(sessions: int = 50_000, rounds: int = 25) -> dict[str, float]:
+    """Return what a relay spends to receive a change once and to pass it on once, without TLS."""
+    rng, origin, idle = random.Random(0), Origin(1), PresencePut(status="idle")
+    ids = {rng.getrandbits(62): rng.randbytes(16).hex() for _ in range(sessions)}
+    for user_id, session_id in ids.items():
+        origin.put(user_id, user_id, SessionRecord(session_id, 1 << 40, "web", None))
+    with tempfile.TemporaryDirectory() as folder:
+        store = PresenceStore(Path(folder))
+        relay = PresenceGossip[int](PresenceTable(store), 0.0, rng, lambda changes: None)
+        relay.publish(1, origin.delta(0))
+        table_bytes = (Path(folder) / PRESENCE_DIR / "data.mdb").stat().st_size
+        cpu_s = wire_bytes = 0
+        for number in range(rounds):
+            before = origin.version
+            for user_id in rng.sample([*ids], CHANGES_PER_ROUND):
+                origin.put(user_id, user_id, SessionRecord(ids[user_id], 1 << 40, "web", idle))
+            frame = msgspec.msgpack.encode(PresenceMessage(None, [origin.delta(before)]))
+            started = time.process_time()
+            relay.tick(number * ROUND_S, [1, 2])
+            relay.receive(1, msgspec.msgpack.decode(frame, type=PresenceMessage))
+            msgspec.msgpack.encode(relay.receive(2, PresenceMessage({1: (before, number, 0)})))
+            cpu_s += time.process_time() - started
+            wire_bytes += len(frame)
+        store.close()
+    changes = rounds * CHANGES_PER_ROUND
+    return {
+        "cpu_us_per_change": round(cpu_s / changes * 1e6, 1),
+        "bytes_per_change": round(wire_bytes / changes),
+        "table_bytes_per_session": round(table_bytes / sessions),
+    }
+
+
+async def measure_huge_guild(members: int = 100_000, sessions: int = 100) -> dict[str, float]:
+    """Return the megabytes of Python heap that sessions in a huge guild cost a worker.
+
+    A tenth of the members are online. Every session shows the member list, and receives messages
+    from members without a session. The leader's state for these sessions is included.
+    """
+    env, user_ids = await GatewayEnv.build(), range(FIRST_USER_ID, FIRST_USER_ID + members)
+    try:
+        await env.runtime.write([User(id=i, username=f"user{i:x}") for i in user_ids])
+        await env.guild(GUILD_ID, user_ids[0])
+        rows = [Member(guild_id=GUILD_ID, user_id=i, joined_at_ms=1 << 40) for i in user_ids]
+        await env.runtime.write([*rows, *map(token_of, user_ids[:sessions])])
+        workers = GossipWorkers(env)
+        for user_id in user_ids[::10]:
+            env.runtime.presence.report(SessionPresence(user_id, "s", "web", PresencePut()))
+        # The leader loads the guild and sorts its list once for all workers.
+        await _open_guild(workers, workers.add(), user_ids[:1])
+        return {
+            "partial_mb": await _trace(workers, workers.add(), user_ids, sessions),
+            "full_mb": await _trace(workers, workers.add(is_partial=False), user_ids, sessions),
+        }
+    finally:
+        await env.close()
+
+
+async def _trace(workers: GossipWorkers, worker: Gateway, user_ids: range, sessions: int) -> float:
+    tracemalloc.start()
+    try:
+        clients = await _open_guild(workers, worker, user_ids[:sessions])
+        for user_id in user_ids[-200:]:
+            await workers.env.call("create_message", user_id, {"content": "hi"}, channel_id=TEXT)
+        await workers.env.settle()
+        assert clients[0].names().count("MESSAGE_CREATE") == 200
+        clients[0].told.clear()
+        for gateway in workers.env.gateways:
+            for connection in gateway.connections:
+                connection.transport.written.clear()
+        gc.collect()
+        return round(tracemalloc.get_traced_memory()[0] / 1e6, 1)
+    finally:
+        tracemalloc.stop()
+
+
+async def _open_guild(workers: GossipWorkers, worker: Gateway, users: range) -> list[MemoryClient]:
+    clients = [await workers.connect(worker, user_id) for user_id in users]
+    for client in clients:
+        client.say((14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 99]]}}))
+    await wait_until(lambda: all(b'"SYNC"' in client.pipe.written for client in clients))
+    return clients
+
+
+if __name__ == "__main__":
+    print(measure_gossip_rounds(), measure_change_cost(), asyncio.run(measure_huge_guild()))
