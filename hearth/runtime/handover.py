@@ -33,7 +33,7 @@ async def release_partitions(runtime: Runtime, partitions: Iterable[int]) -> Non
     led.draining |= leaving
     try:
         await _wait_while(has_calls, DRAIN_TIMEOUT_S)
-        for stop in led.releasing:
+        for stop in [*led.releasing]:
             try:
                 await stop(leaving)
             except Exception:  # The next leader recovers as it would from a crash.

@@ -41,9 +41,13 @@ RETRY_DELAY_S = 5.0
 async def supervise_imports(runtime: Runtime) -> None:
     """Resume interrupted imports and delete stale checks. Canceling this stops all import tasks."""
     runtime.imports.has_indexer = True
-    acquired = asyncio.Event()
-    runtime.partitions.acquired.append(lambda _: acquired.set())
-    runtime.partitions.releasing.append(partial(_stop_partitions, runtime))
+    acquired, stop = asyncio.Event(), partial(_stop_partitions, runtime)
+
+    def wake(_: Set[int]) -> None:
+        acquired.set()
+
+    runtime.partitions.acquired.append(wake)
+    runtime.partitions.releasing.append(stop)
     try:
         while True:
             acquired.clear()
@@ -57,6 +61,8 @@ async def supervise_imports(runtime: Runtime) -> None:
                     await acquired.wait()
     finally:
         await stop_import_tasks(runtime)
+        runtime.partitions.acquired.remove(wake)
+        runtime.partitions.releasing.remove(stop)
 
 
 async def _stop_partitions(runtime: Runtime, leaving: Set[int]) -> None:
