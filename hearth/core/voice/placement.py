@@ -32,8 +32,6 @@ FAILOVER_TIMEOUT_S = 1.125
 PARTITION_TIMEOUT_S = 3.0
 """The failover timeout if all peers go silent at once. A partitioned leader exits sooner."""
 
-HANG_TIMEOUT_S = 1.375
-"""A node without heartbeats for this long is hung. A one-second stall stays below it."""
 
 STARTUP_GRACE_S = 2.0
 """Time for nodes with rooms to find a new leader."""
@@ -192,14 +190,6 @@ class VoiceNodeRegistry:
     def live_nodes(self) -> list[VoiceNode]:
         """Return the nodes that can host rooms."""
         return [record.node for i, record in self._records.items() if self._keeps_rooms(i)]
-
-    def is_hung(self, name: str) -> bool:
-        """Return whether the named node has gone silent without announcing a shutdown."""
-        known = (record for record in self._records.values() if record.node.name == name)
-        last = max(known, key=lambda record: record.last, default=None)
-        if last is None or last.node.leaving:
-            return False
-        return not self._seen_within(last, HANG_TIMEOUT_S) and not self._is_partitioned()
 
     def regions(self) -> list[str]:
         """Return the regions that have a node, or had one a moment ago."""

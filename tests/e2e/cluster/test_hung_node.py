@@ -11,7 +11,7 @@ import pytest
 from playwright.async_api import Browser
 
 from tests.e2e.voice.test_voice import Speaker
-from tests.support.cluster.nodes import Node, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import Node, guild_led_by, wait_connected, wait_for_leader
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.cluster.voice_traffic import run_call, wait_for_audio
 from tests.support.harness import PASSWORD, poll_until
@@ -24,9 +24,8 @@ pytestmark = [
 ]
 
 STALL_S = 2.2
-"""A stall after which a node counts as hung and renews its links, but does not count as dead."""
+"""A stall that makes a client in a call leave its node, which does not yet count as dead."""
 
-GIVEN_UP = "session given up for its call"
 
 GATEWAYS = "sockets.filter(({ url }) => url.includes('/gateway'))"
 
@@ -77,7 +76,7 @@ async def in_call(
     owning = await wait_for_leader(nodes)
     own, other = (node for node in nodes if node is not owning)
     ann, bob, _ = (other.create_user(name, PASSWORD) for name in ("ann", "bob", "cat"))
-    guild, _ = other.guild("Den", "ann")
+    guild, _ = await guild_led_by(nodes, owning, "ann")
     for name in ("bob", "cat"):
         other.join(guild, name)
     created = await ann.post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
@@ -112,11 +111,11 @@ async def test_the_call_goes_on_before_the_proxy_notices(
 ) -> None:
     async with in_call(browser, nodes, recipe, with_room=True) as (cat, own, _):
         await cat.until(SOUND)
-        before, log = await cat.connections(), (await wait_for_leader(nodes)).log
+        before = await cat.connections()
         async with take_down(own, "freeze"):
             await cat.until(f"connections.length > {before} && {SOUND}")
-            # The leader ended the session, not the proxy. nginx never even notices.
-            assert GIVEN_UP in log.read_text()
+            # The session has left the frozen node, which nginx never even notices.
+            assert await cat.page.evaluate("starts.at(-1)") == "RESUMED"
             await cat.is_in()
 
 

@@ -1,37 +1,33 @@
-"""Sessions wait in Valkey while no node of a cluster can serve them."""
+"""Sessions outlast crashes and restarts of real nodes."""
 
 import asyncio
-from collections.abc import AsyncIterator, Iterator
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
+import discord
 import pytest
+import yarl
 
 from tests.integration.conftest import GuildEnv
 from tests.support import earlier_versions
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import Node, wait_connected, wait_for_leader
-from tests.support.cluster.outages import retry_on_lease_loss, start_all, three_nodes
-from tests.support.harness import Gateway
-from tests.support.services import postgres, valkey
+from tests.support.cluster.nodes import Node, coordinator, wait_balanced, wait_connected
+from tests.support.cluster.outages import start_all, three_nodes
+from tests.support.cluster.resumes import crowd_on
+from tests.support.harness import Gateway, wait_until
 from tests.support.services.s3 import S3Server
-from tests.support.services.valkey import Valkey
+from tests.support.sizes import size
 from tests.support.voice_bot import VoiceBot
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 
 
-@pytest.fixture(scope="module")
-def cache(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Valkey]:
-    with Valkey(tmp_path_factory.mktemp("valkey")) as running:
-        yield running
-
-
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="class")
 def nodes(
-    tmp_path_factory: pytest.TempPathFactory, s3: S3Server, cache: Valkey
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, s3: S3Server
 ) -> Iterator[list[Node]]:
-    extra = {"HEARTH_STORAGE_COUNTERS": valkey.address(cache.port)}
+    extra = {} if request.cls is TestWithValkey else {"HEARTH_STORAGE_COUNTERS": ""}
     with three_nodes(tmp_path_factory.mktemp("sessions"), s3, **extra) as created:
         yield created
 
@@ -81,103 +77,103 @@ class SessionEnv:
             assert (await (await self.resume(at)).other(9))["d"] is False
 
 
-@pytest.fixture
-async def visit(nodes: list[Node]) -> AsyncIterator[SessionEnv]:
+@asynccontextmanager
+async def connected(nodes: list[Node]) -> AsyncGenerator[SessionEnv]:
     await start_all(nodes)
     created = await asyncio.to_thread(SessionEnv, nodes)
-    yield created
-    for user in created.people:
-        await user.close()
+    try:
+        await created.connect()
+        yield created
+    finally:
+        for user in created.people:
+            await user.close()
 
 
-def in_database(node: Node, statement: str) -> None:
-    database = node.env["HEARTH_STORAGE_METADATA"].split("/")[-1]
-    postgres.server().run(statement, database=database)
-
-
-async def test_sessions_survive_a_stop_of_all_nodes(
-    visit: SessionEnv, nodes: list[Node], cache: Valkey
-) -> None:
-    async def attempt() -> None:
-        await visit.connect()
-        # An idle connection delays the leader's stop. The other nodes must vote until then.
-        await visit.people[nodes.index(await wait_for_leader(nodes))].get("/users/@me")
+async def check_restart_of_all_nodes(nodes: list[Node]) -> None:
+    """Check that sessions resume, and that a caller stays in voice with a new token."""
+    async with connected(nodes) as visit:
+        guild, ann, bob = visit.guild_env.guild, visit.guild_env.ann, visit.guild_env.bob
+        created = await ann.post(f"/guilds/{guild}/channels", {"name": "talk", "type": 2})
+        bot = VoiceBot(bob, guild)
+        await bot.join(int(created.body["id"]))
+        state = bot.state
         await visit.stop(*nodes)
-        assert cache.keys("sessions")
         await start_all(nodes)
         await visit.goes_on()
-        assert not cache.keys("sessions")
-
-    await retry_on_lease_loss(nodes, attempt)
-
-
-async def test_sessions_wait_in_the_database_while_valkey_is_away(
-    visit: SessionEnv, nodes: list[Node], cache: Valkey
-) -> None:
-    await visit.connect()
-    cache.kill()
-    await visit.stop(*nodes)
-    cache.start()
-    await start_all(nodes)
-    await visit.goes_on()
-
-
-async def test_a_caller_gets_a_new_token(visit: SessionEnv, nodes: list[Node]) -> None:
-    guild_env = visit.guild_env
-    await visit.connect()
-    created = await guild_env.ann.post(
-        f"/guilds/{guild_env.guild}/channels", {"name": "talk", "type": 2}
-    )
-    bot = VoiceBot(guild_env.bob, guild_env.guild)
-    await bot.join(int(created.body["id"]))
-    await visit.stop(*nodes)
-    await start_all(nodes)
-    await visit.goes_on()
-    state = bot.state
-    stored = await guild_env.bob.get(f"/guilds/{guild_env.guild}/voice-states/@me")
-    assert stored.body["session_id"] == state["session_id"]
-    while not bot.ready:  # The first tokens are for the room that ended with its node.
+        while not bot.ready:  # The first tokens are for the room that ended with its node.
+            await bot.close()
+            bot = VoiceBot(bob, guild)
+            bot.state, bot.server = state, await bob.event("VOICE_SERVER_UPDATE")
+            with suppress(AssertionError):
+                await bot.connect()
+        stored = await bob.get(f"/guilds/{guild}/voice-states/@me")
+        assert stored.body["session_id"] == state["session_id"]
         await bot.close()
-        bot = VoiceBot(guild_env.bob, guild_env.guild)
-        bot.state = state
-        bot.server = await guild_env.bob.event("VOICE_SERVER_UPDATE")
-        with suppress(AssertionError):
-            await bot.connect()
-    assert bot.ready["ip"] in [node.host for node in nodes]
-    await bot.close()
 
 
-@pytest.mark.parametrize("change", ["command", "owner"])
-async def test_sessions_end_if_they_may_have_missed_a_change(
-    visit: SessionEnv, nodes: list[Node], cache: Valkey, change: str
-) -> None:
-    """A leader of an earlier version raises the epoch, and leaves the saved sessions alone."""
-    await visit.connect()
-    last, before = await wait_for_leader(nodes), {*cache.keys("sessions")}
-    await visit.stop(*nodes)
-    assert {*cache.keys("sessions")} - before
-    if change == "owner":
-        in_database(last, "UPDATE hearth_places SET epoch = epoch + 1")
-    else:
-        args = "admin", "--data", last.data, "user", "token", visit.guild_env.bob.name
-        alone = {name: value for name, value in last.env.items() if "_CLUSTER_" not in name}
-        done = await asyncio.to_thread(hearth, *args, **alone)
-        assert done.returncode == 0, done.stderr
-    await start_all(nodes)
-    await visit.is_over()
+class RecordingBot(discord.Client):
+    def __init__(self) -> None:
+        intents = discord.Intents(guilds=True, guild_messages=True, message_content=True)
+        super().__init__(intents=intents, guild_ready_timeout=0.1)
+        self.seen: list[str] = []
+
+    async def on_connect(self) -> None:
+        self.seen.append("READY")
+
+    async def on_message(self, message: discord.Message) -> None:
+        self.seen.append(message.content)
 
 
-async def test_sessions_survive_an_update_that_changes_the_database(
-    visit: SessionEnv, nodes: list[Node], tmp_path: Path
-) -> None:
-    """Updated nodes take no sessions before the leader is updated too."""
-    await visit.connect()
-    code = earlier_versions.next_version(tmp_path, "99.0.0", "CREATE TABLE later (id ID) STRICT;")
-    first = await wait_for_leader(nodes)
-    for node in sorted(nodes, key=lambda item: item is first):
-        await visit.stop(node)
-        node.install(code)
-        await asyncio.to_thread(node.start)
-        await asyncio.sleep(5)  # A node votes some seconds after its start.
-    await start_all(nodes)
-    await visit.goes_on()
+class TestWithValkey:
+    async def test_sessions_survive_a_crash_and_then_a_freeze(
+        self, nodes: list[Node], monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        first, count = await coordinator(nodes), size(24, 1000)
+        second, third = (node for node in nodes if node is not first)
+        urls = {node: yarl.URL(f"{node.url}/gateway").with_scheme("ws") for node in nodes}
+        monkeypatch.setattr(discord.http.Route, "BASE", f"{third.url}/api/v10")
+        monkeypatch.setattr(discord.gateway.DiscordWebSocket, "DEFAULT_GATEWAY", urls[first])
+        async with crowd_on(nodes, first, count) as crowd, RecordingBot() as bot:
+            account = await asyncio.to_thread(crowd.guild_env.bot)
+            running = asyncio.create_task(bot.start(account.token))
+            await wait_until(lambda: bot.is_ready() or running.done())
+            bot.ws.gateway = urls[third]  # A load balancer would choose a running node.
+            assert await crowd.survive(first, "kill") == count
+            await wait_balanced(nodes)
+            assert await crowd.survive(second, "freeze") == count
+            await wait_until(lambda: crowd.posted[-1] in bot.seen)
+            assert bot.seen == ["READY", *crowd.posted]
+        await running
+
+    async def test_sessions_survive_a_stop_of_all_nodes(self, nodes: list[Node]) -> None:
+        await check_restart_of_all_nodes(nodes)
+
+    async def test_sessions_end_after_an_offline_command(self, nodes: list[Node]) -> None:
+        async with connected(nodes) as visit:
+            await visit.stop(*nodes)
+            args = "admin", "--data", nodes[0].data, "user", "token", visit.guild_env.bob.name
+            alone = {name: value for name, value in nodes[0].env.items() if "_CLUSTER_" not in name}
+            done = await asyncio.to_thread(hearth, *args, **alone)
+            assert done.returncode == 0, done.stderr
+            await start_all(nodes)
+            await visit.is_over()
+
+
+class TestWithoutValkey:
+    async def test_sessions_survive_a_stop_of_all_nodes(self, nodes: list[Node]) -> None:
+        await check_restart_of_all_nodes(nodes)
+
+    async def test_sessions_survive_an_update_that_changes_the_database(
+        self, nodes: list[Node], tmp_path: Path
+    ) -> None:
+        """Updated nodes take no sessions before the coordinator is updated too."""
+        migration = "CREATE TABLE later (id ID) STRICT;"
+        code = earlier_versions.next_version(tmp_path, "99.0.0", migration)
+        async with connected(nodes) as visit:
+            last = await coordinator(nodes)
+            for node in sorted(nodes, key=lambda item: item is last):
+                await visit.stop(node)
+                node.install(code)
+                await asyncio.to_thread(node.start)
+            await start_all(nodes)
+            await visit.goes_on()

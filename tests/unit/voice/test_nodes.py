@@ -141,21 +141,3 @@ def test_leaders_put_their_first_rooms_on_different_nodes() -> None:
     for nodes in registries:
         run(nodes, 1, OWN, ONE, TWO)
     assert {nodes.choose_node(None) for nodes in registries} == {"own", "one", "two"}
-
-
-def test_a_node_hangs_only_after_more_than_a_second_without_notice() -> None:
-    nodes = steady(OWN, ONE, TWO, FAR)
-    nodes.record_heartbeat(replace(FAR, leaving=True))
-    nodes.record_heartbeat(ONE)
-    run(nodes, 1 + HEARTBEAT_INTERVAL_S, OWN, TWO)
-    assert not nodes.is_hung("one")
-    run(nodes, TICK_INTERVAL_S, OWN, TWO)
-    assert [name for name in ("one", "two", "far", "unknown") if nodes.is_hung(name)] == ["one"]
-    nodes.record_heartbeat(replace(ONE, id="restarted"))
-    assert not nodes.is_hung("one")
-
-
-def test_a_leader_that_hears_nobody_blames_no_node() -> None:
-    nodes = steady(OWN, ONE, TWO)
-    run(nodes, 2, OWN)
-    assert not nodes.is_hung("one")
