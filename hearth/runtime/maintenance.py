@@ -5,13 +5,11 @@ from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
 from math import inf
 
+from hearth.core.messages.log import CONSUMERS
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
-
-CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
-"""Consumers of the journal (`hearth.actions.messages.consumers`)."""
 
 BATCH_SIZE = 1000
 """Batch size for channel lookups."""

@@ -119,6 +119,7 @@ async def open_runtime(
             log,
             wall=clock.wall,
             reserve_bytes=reserve_bytes,
+            map_size_bytes=config.storage.map_size_bytes,
             files=files.current.scrubber,
             bucket=bucket,
         )

@@ -94,6 +94,12 @@ def require_messages(data: Path) -> None:
         )
 
 
+def delete_search_index(data: Path) -> None:
+    """Delete the search index, whose cursors are invalid once the journal is renumbered."""
+    for path in sorted(data.glob("search.db*"), reverse=True):  # The WAL must not outlive its file.
+        path.unlink()
+
+
 def _size(path: Path) -> int:
     return path.stat().st_size if path.exists() else 0
 

@@ -107,6 +107,8 @@ from hearth.sfu.control import ControlEvent, ControlRequest
 from hearth.store.backups.repository import RepositoryClaim
 from hearth.store.backups.restore import RestoreResult
 from hearth.store.backups.swap import RecoveryPlan
+from hearth.store.cassandra.bulk.ownership import Filling
+from hearth.store.cassandra.legacy.schema import ReplicaPosition
 from hearth.store.cassandra.tables import StoredBatch
 from hearth.store.files.scrub import ScrubState
 from hearth.store.identity import ServerIdentity
@@ -152,6 +154,8 @@ FORMATS: dict[str, object] = {
     "backup_owner": RepositoryClaim,
     "backup_request": BackupRequest,
     "backup_state": SchedulerState,
+    "cassandra_progress": Filling,
+    "cassandra_replica_position": ReplicaPosition,
     "cassandra_batch": StoredBatch,
     "cassandra_tally": Tally,
     "cli_doctor": DoctorOutput,

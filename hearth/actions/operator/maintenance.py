@@ -11,13 +11,14 @@ from msgspec.structs import replace
 
 from hearth import __version__
 from hearth.actions.messages.search import clear_search_index
+from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import flush_alerts
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.actions.operator.statistics import show_stats
 from hearth.core.backups.takeover import get_takeover_reason
 from hearth.core.errors import FEATURE_DISABLED, ApiError, invalid_form
 from hearth.core.messages.erasure.ports import CompactionResult, Compactor
-from hearth.core.operations import operation
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.operator.maintenance import (
     MaintenanceState,
     MaintenanceTask,
@@ -36,9 +37,10 @@ from hearth.core.operator.statistics import (
 )
 from hearth.core.serialization import timestamp
 from hearth.runtime import future_ids
+from hearth.runtime.dispatch import dispatch_to_all
 from hearth.runtime.maintenance import check_stores
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import OperatorScope
+from hearth.runtime.scopes import OperatorScope, SystemScope
 
 logger = logging.getLogger(__name__)
 
@@ -186,9 +188,29 @@ async def create_backup_key(scope: OperatorScope) -> BackupKey:
 @operation(name="compact_storage")
 async def compact_storage(scope: OperatorScope, body: CompactionForm) -> CompactionResult:
     """Rewrite the data files without the remains of deleted data."""
-    compactor = _require_compactor(scope.runtime)
+    _require_compactor(scope.runtime)
     await log_operator_action(scope, "compact_storage")
-    return await compactor.run(delete_snapshot=body.delete_snapshot)
+    return await _compact_everywhere(scope.runtime, body)
+
+
+async def _compact_everywhere(runtime: Runtime, form: CompactionForm) -> CompactionResult:
+    if runtime.has_peers:
+        await finish_deletions(runtime)  # Its purges must reach the other leaders first.
+    results: list[CompactionResult] = await dispatch_to_all(
+        runtime, OPERATIONS["compact_leader"], SYSTEM, {}, form
+    )
+    return CompactionResult(
+        before_bytes=sum(result.before_bytes for result in results),
+        after_bytes=sum(result.after_bytes for result in results),
+        failures=[failure for result in results for failure in result.failures],
+        copies=[*dict.fromkeys(copy for result in results for copy in result.copies)],
+    )
+
+
+@operation(name="compact_leader", any_leader=True)
+async def compact_leader(scope: SystemScope, body: CompactionForm) -> CompactionResult:
+    """Compact the data files of this leader."""
+    return await _require_compactor(scope.runtime).run(delete_snapshot=body.delete_snapshot)
 
 
 @operation(name="start_task")
@@ -269,7 +291,7 @@ async def _execute_task(
                 faults[MAX_FINDINGS:] = [f"Further faults: {more}."]
             return [TaskFinding("data", "trouble", fault) for fault in faults]
         case "compact":
-            done = await _require_compactor(runtime).run()
+            done = await _compact_everywhere(runtime, CompactionForm())
             return [
                 *(TaskFinding("data", "trouble", failure) for failure in done.failures),
                 *(

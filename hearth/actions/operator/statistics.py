@@ -362,7 +362,8 @@ async def show_stats(scope: OperatorScope) -> ServerStats:
     )
     totals, voice = await runtime.metadata.totals(), list(runtime.voice.health())
     damage = CorruptionCounts(len(runtime.blobs.damaged()), len(runtime.log.damaged()))
-    return ServerStats(__version__, totals, runtime.log.count(), index, disk, free, voice, damage)
+    messages = await runtime.log.count_all()
+    return ServerStats(__version__, totals, messages, index, disk, free, voice, damage)
 
 
 def _created_at(id: int) -> str:

@@ -65,7 +65,11 @@ def _check_keyspace(connection: "CassandraConnection", known_id: str) -> list[Fi
     findings = [Finding("connection", "warning" if remedy else "ok", summary, remedy)]
     if problems := find_keyspace_problems(connection):
         return [*findings, *(Finding("keyspace", "trouble", *problem) for problem in problems)]
-    findings += [_check_replication(connection), *_check_writes(connection)]
+    findings += [
+        _check_replication(connection),
+        _check_commit_log(connection),
+        *_check_writes(connection),
+    ]
     id = get_keyspace_id(connection)
     if id == known_id:
         text = "The keyspace belongs to this server." if id else "The keyspace is empty."
@@ -94,6 +98,25 @@ def _check_writes(connection: "CassandraConnection") -> list[Finding]:
     return [Finding("writes", "ok", "The keyspace accepts conditional and numbered writes.")]
 
 
+def _check_commit_log(connection: "CassandraConnection") -> Finding:
+    """Check that Cassandra syncs a write before acknowledging it. Hearth keeps no other copy."""
+    from hearth.store.cassandra.keyspace import is_scylla
+
+    table = "system.config" if is_scylla(connection) else "system_views.settings"
+    query = f"SELECT value FROM {table} WHERE name = 'commitlog_sync'"  # noqa: S608
+    remedy = "Set commitlog_sync: batch on every node, and remove commitlog_sync_period."
+    try:
+        rows = connection.all(query, tries=1)
+    except StorageUnavailableError:
+        rows = []
+    if not rows:
+        return Finding("durability", "warning", f"Hearth cannot read {table}.", remedy)
+    if (mode := rows[0][0].strip('"')) in ("batch", "group"):
+        return Finding("durability", "ok", "Cassandra syncs each write before acknowledging it.")
+    text = f"commitlog_sync is {mode}, so a power failure can lose acknowledged messages."
+    return Finding("durability", "warning", text, remedy)
+
+
 def _check_replication(connection: "CassandraConnection") -> Finding:
     """Check the replication factor against the number of nodes."""
     [(options,)] = connection.all(
@@ -101,10 +124,21 @@ def _check_replication(connection: "CassandraConnection") -> Finding:
         (connection.location.keyspace,),
     )
     options = literal_eval(options) if isinstance(options, str) else dict(options)
-    replicas = max(
-        (int(option) for option in options.values() if str(option).isdecimal()), default=1
-    )
-    nodes = 1 + len(connection.all("SELECT peer FROM system.peers"))
+    centers = [
+        center
+        for table in ("local", "peers")
+        for (center,) in connection.all(f"SELECT data_center FROM system.{table}")  # noqa: S608
+    ]
+    if "replication_factor" in options:
+        factor, nodes = options["replication_factor"], len(centers)
+    else:  # Quorums count only the replicas in Hearth's own data center.
+        local = connection.location.datacenter or centers[0]
+        factor, nodes = options.get(local, 0), centers.count(local)
+    replicas = int(factor) if str(factor).isdecimal() else len(str(factor).split(","))
+    if not replicas:
+        text = "The keyspace has no replica in the data center that Hearth uses."
+        remedy = "Add it to the keyspace's replication, or set ?datacenter=NAME in the address."
+        return Finding("copies", "trouble", text, remedy)
     if replicas > nodes:
         text = f"The keyspace asks for {replicas} replicas of each message, but Cassandra has only"
         remedy = f"Add nodes, or set the replication of the keyspace to {nodes}."

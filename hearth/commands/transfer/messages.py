@@ -34,12 +34,11 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
     Run the command again to resume an interrupted copy.
     """
     # Only this command needs these modules.
+    from hearth.store.data_directory import require_intact
     from hearth.store.lock import lock_directory
-    from hearth.store.messages.backend import (
-        read_keyspace_id,
-        transfer_to_cassandra,
-        transfer_to_disk,
-    )
+    from hearth.store.messages.backend import read_keyspace_id
+    from hearth.store.upgrades.keyspace import keyspace_at
+    from hearth.store.upgrades.metadata import StoredMetadata
 
     settings = load_config(config, data)
     require_data(settings)
@@ -70,19 +69,23 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
                     "Other machines use the messages in Cassandra. Stop Hearth on all machines,"
                     " remove section [cluster] from the settings, and repeat the command."
                 )
-            if to != DISK:
-                result = transfer_to_cassandra(folder, to, map_size_bytes, on_progress)
-            elif settings.storage.messages is None:
+            address = settings.storage.messages if to == DISK else to
+            if address is None:
                 raise click.ClickException(
                     "Name the settings of the server with --config. Their messages in section"
                     " [storage] has the address of the keyspace."
                 )
-            else:
-                result = transfer_to_disk(folder, settings.storage.messages, map_size_bytes)
+            require_intact(folder, uses_postgres=settings.storage.metadata is not None)
+            keyspace = keyspace_at(folder, address, map_size_bytes)
+            with StoredMetadata(folder, settings.storage.metadata).edit() as sql:
+                if to == DISK:
+                    result = keyspace.move_to_disk(sql, settings.storage.reserve_bytes)
+                else:
+                    result = keyspace.move_from_disk(sql, on_progress)
         finally:
             os.close(descriptor)
     click.echo(
-        f"{pluralize(result.messages, 'message')} copied. Hash of the content: {result.hash}"
+        f"{pluralize(result.messages, 'message')} copied. Hash of the content: {result.after}"
     )
     if to == DISK:
         click.echo("Remove messages from section [storage], and start the server.")

@@ -11,7 +11,7 @@ import click
 from hearth.commands.config import load_config, report_errors, require_data
 from hearth.commands.file_ownership import preserve_ownership
 from hearth.config import Config
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.errors import StorageUnavailableError, StorageUnreachableError
 
 if TYPE_CHECKING:
     from hearth.commands.transfer.steps import TransferComparison
@@ -83,7 +83,7 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
             else:
                 steps.copy()
                 comparisons = None
-        except StorageUnavailableError as error:
+        except (StorageUnavailableError, StorageUnreachableError) as error:
             raise click.ClickException(f"{error} Run the command again: it continues.") from None
         progress.clear()
         for name in steps.damaged:
@@ -93,6 +93,8 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
                 "Messages and files are copied as far as the server has written them. Now stop the"
                 " server, and run the same command again. It copies the rest and compares."
             )
+            if "messages" in parts and current.storage.messages is not None:
+                click.echo("That run reads all messages from Cassandra, so allow time for it.")
             return
         _print_comparison(comparisons)
         _switch(folder)

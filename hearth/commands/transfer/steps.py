@@ -2,7 +2,6 @@
 
 import asyncio
 import hashlib
-import secrets
 import sys
 import time
 from contextlib import ExitStack, closing
@@ -14,18 +13,20 @@ from msgspec import Struct
 
 from hearth.commands.formatting import pluralize
 from hearth.config import Config
+from hearth.core.backups.manifest import METADATA_FILE
 from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.server.storage.files import get_bucket_location
-from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, require_intact
-from hearth.store.filesystem import FileCopier, write_durably
-from hearth.store.free_space import disk_full_error, free_bytes
+from hearth.store.data_directory import POSTGRES_ID_FILE, require_intact
+from hearth.store.filesystem import FileCopier
 from hearth.store.messages.backend import read_keyspace_id, require_driver
+from hearth.store.sql.database import SqlConnection
 from hearth.store.transfer.file_state import DISK
 from hearth.store.transfer.state import PRE_TRANSFER_DIR, TRANSFER_DIR
+from hearth.store.upgrades.metadata import open_writable
 
 if TYPE_CHECKING:
     from hearth.store.transfer.files import TransferEndpoint
-    from hearth.store.transfer.messages import LogTransfer
+    from hearth.store.transfer.messages import MessageTransfer
 
 _PROGRESS_INTERVAL_S = 0.2
 
@@ -101,8 +102,7 @@ class StorageTransfer:
         """
         self._prepare()
         if "messages" in self._parts:
-            with closing(self._open_log_transfer()) as log:
-                log.sync()
+            self._transfer_messages().sync()
         if "files" in self._parts:
             asyncio.run(self._copy_files())
 
@@ -119,7 +119,11 @@ class StorageTransfer:
                 )
             comparisons: list[TransferComparison] = []
             if "messages" in self._parts:
-                comparisons.append(self._complete_messages())
+                if database_lock is not None:
+                    comparisons.append(self._complete_messages(database_lock.connection))
+                else:
+                    with open_writable(self._data / METADATA_FILE) as sql:
+                        comparisons.append(self._complete_messages(sql))
             if "files" in self._parts:
                 asyncio.run(self._copy_files())
                 comparisons.append(asyncio.run(self._compare_files()))
@@ -162,55 +166,21 @@ class StorageTransfer:
 
     # Messages
 
-    def _open_log_transfer(self) -> "LogTransfer":
-        """Open the message log transfer. The caller closes it."""
+    def _transfer_messages(self) -> "MessageTransfer":
         require_driver()
-        from hearth.store.transfer.messages import LogTransfer, TargetKeyspace
+        from hearth.store.transfer.messages import MessageTransfer
 
-        source, path = self._data / "messages", self._staging_dir / "messages"
-        if not (source / "data.mdb").exists():
-            raise StorageOpenError(
-                f"{self._data} has no copy of the messages. Run the command on a node with the role"
-                " jobs, or stop the server first."
-            )
-        existing = path / "data.mdb"
-        needed_bytes = (source / "data.mdb").stat().st_blocks * 512 + self._target.reserve_bytes
-        needed_bytes -= existing.stat().st_blocks * 512 if existing.exists() else 0
-        if free_bytes(self._data) < needed_bytes:
-            raise disk_full_error(self._data, needed_bytes)
-        target = None
-        if self._target.messages is not None:
-            former = read_keyspace_id(self._data / PRE_TRANSFER_DIR)
-            if not read_keyspace_id(self._staging_dir):
-                write_durably(
-                    self._staging_dir / CASSANDRA_ID_FILE,
-                    f"{former or secrets.token_hex(16)}\n".encode(),
-                )
-            target = TargetKeyspace(
-                self._target.messages,
-                read_keyspace_id(self._staging_dir),
-                known=read_keyspace_id(self._data),
-                former=former,
-                resume=existing.exists(),
-            )
-        return LogTransfer(
-            source,
-            path,
-            target,
+        return MessageTransfer(
+            self._data,
+            self._source.messages,
+            self._target.messages,
             self._progress,
             map_size_bytes=self._target.map_size_bytes,
             reserve_bytes=self._target.reserve_bytes,
         )
 
-    def _complete_messages(self) -> TransferComparison:
-        require_driver()
-        from hearth.store.transfer.messages import sync_log
-
-        if self._source.messages is not None:
-            id, map_size_bytes = read_keyspace_id(self._data), self._source.map_size_bytes
-            sync_log(self._data / "messages", self._source.messages, id, map_size_bytes)
-        with closing(self._open_log_transfer()) as log:
-            result = log.complete()
+    def _complete_messages(self, sql: SqlConnection) -> TransferComparison:
+        result = self._transfer_messages().complete(sql)
         return TransferComparison(
             f"messages in {pluralize(result.channels, 'channel')}",
             result.messages,
@@ -232,10 +202,6 @@ class StorageTransfer:
         if later is not None:
             with closing(DatabaseLock(self._staging_dir, later)) as target:
                 target.clear_cluster_state()
-        if self._target.messages is not None and "messages" not in self._parts:
-            from hearth.store.transfer.messages import clear_lease
-
-            clear_lease(self._target.messages)
         return [
             TransferComparison(name, table.rows, table.hash, after[name].hash)
             for name, table in before.items()

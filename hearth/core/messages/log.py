@@ -31,6 +31,9 @@ class EntryKind(IntEnum):
     """Like CREATE, for a message from another service. It notifies and mentions nobody."""
 
 
+CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
+"""The journal's consumers that keep their cursors in SQL."""
+
 ADDITIONS = frozenset({EntryKind.CREATE, EntryKind.RESTORE, EntryKind.IMPORT})
 """Changes that add a message."""
 

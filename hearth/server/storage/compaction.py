@@ -105,7 +105,7 @@ class DataCompactor:
         elsewhere = {
             "PostgreSQL": storage.metadata,
             "Cassandra": storage.messages,
-            "other nodes, until their own compaction": self._config.cluster.address,
+            "nodes that are not running": self._config.cluster.address,
         }
         return [
             *(str(folder) for folder in folders if any(folder.glob("*"))),
@@ -114,8 +114,9 @@ class DataCompactor:
 
 
 async def finish_pending(runtime: Runtime) -> None:
-    """Complete the deletions that are still queued for background jobs."""
-    await finish_deletions(runtime)
+    """Complete the deletions that are still queued for background jobs of this leader."""
+    if runtime.partitions.coordinating.is_set():
+        await finish_deletions(runtime)
     await sweep_all(runtime)
     await erase_expired(runtime)
     await finish_purges(runtime)

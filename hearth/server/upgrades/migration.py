@@ -1,4 +1,4 @@
-"""Startup checks, and the snapshot that precedes a migration."""
+"""Startup checks, the snapshot that precedes a migration, and the migration of a keyspace."""
 
 import asyncio
 from contextlib import suppress
@@ -15,6 +15,7 @@ from hearth.core.ports.errors import (
 )
 from hearth.server.upgrades.snapshot_expiry import DAY_S
 from hearth.store.data_directory import has_data
+from hearth.store.metadata.backends import open_metadata
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.cluster import SNAPSHOT_NOTE, SnapshotHolder, decode_holder
 from hearth.store.upgrades.keyspace import get_keyspace
@@ -36,7 +37,7 @@ def require_expected_data(config: Config) -> None:
 
 
 async def prepare_migration(config: Config, wall: float, agent: "NodeAgent | None") -> float:
-    """Take a snapshot if opening the data will migrate it. The caller holds the lock.
+    """Take a snapshot if the data is outdated, and migrate its keyspace. The caller holds the lock.
 
     Return the Unix time until which some node of the cluster keeps a snapshot, or 0. Raises
     `StorageFullError`, `StorageOpenError`, `StorageUnreachableError`, OSError.
@@ -44,8 +45,22 @@ async def prepare_migration(config: Config, wall: float, agent: "NodeAgent | Non
     data = config.server.data
     metadata = StoredMetadata(data, config.storage.metadata, agent and agent.leadership)
     migrates = await asyncio.to_thread(_take_snapshot, config, metadata, wall)
-    if agent is None:
-        return 0.0
+    keep_until = 0.0 if agent is None else await _note_snapshot(config, wall, agent, migrates)
+    keyspace = get_keyspace(data, config.storage.messages, config.storage.map_size_bytes)
+    if keyspace is not None and await asyncio.to_thread(keyspace.needs_upgrade):
+        # SQL comes first, because that is what keeps earlier versions out.
+        await (await open_metadata(data, metadata.address, metadata.fence)).close()
+
+        def upgrade() -> None:
+            with metadata.edit() as sql:
+                keyspace.upgrade(sql)
+
+        await asyncio.to_thread(upgrade)
+    return keep_until
+
+
+async def _note_snapshot(config: Config, wall: float, agent: "NodeAgent", migrates: bool) -> float:
+    """Tell the other nodes of a new snapshot. Return when the cluster's snapshot expires."""
     try:
         if migrates:
             note = msgspec.json.encode(SnapshotHolder(agent.name, wall))
@@ -64,8 +79,9 @@ def _take_snapshot(config: Config, metadata: StoredMetadata, wall: float) -> boo
     migrates = snapshot.will_migrate(metadata)
     if migrates and config.updates.snapshot:
         if (keyspace := get_keyspace(data, storage.messages, storage.map_size_bytes)) is not None:
-            keyspace.catch_up(metadata, None if metadata.fence is None else metadata.fence.epoch)
-        snapshot.take_snapshot(metadata, wall, storage.reserve_bytes)
+            with metadata.connect(claim=True):
+                keyspace.fence()
+        snapshot.take_snapshot(metadata, wall, storage.reserve_bytes, keyspace)
     return migrates
 
 
@@ -73,7 +89,7 @@ def preflight_upgrade(config: Config) -> None:
     """Raise `StorageFullError` if there is no space for the pre-migration snapshot."""
     metadata = StoredMetadata(config.server.data, config.storage.metadata)
     with suppress(StorageUnreachableError):  # A start waits for the database.
-        # Nodes that cannot become the leader have no copy of the messages, and make no snapshot.
-        has_log = (config.server.data / MESSAGES_FILE).exists()
-        if config.updates.snapshot and has_log and snapshot.will_migrate(metadata):
+        # Nodes that cannot lead have neither file, and make no snapshot.
+        leads = any((metadata.data / name).exists() for name in (MESSAGES_FILE, "search.db"))
+        if config.updates.snapshot and leads and snapshot.will_migrate(metadata):
             snapshot.require_space(metadata, config.storage.reserve_bytes)

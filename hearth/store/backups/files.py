@@ -1,8 +1,10 @@
 """Adds uploaded files to a backup: intact copies only, hard-linked where possible."""
 
 import errno
+import heapq
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -51,22 +53,20 @@ class DiskFileBackup:
         self.replaced: list[str] = []
         """Files that are damaged or gone, and came from the earlier backup."""
 
-    def lines(self, sql: SqliteConnection) -> Iterator[bytes]:
+    def lines(self, names: Iterable[str]) -> Iterator[bytes]:
         """Add each referenced file, and yield its line of the blob list."""
-        after, folder = b"", ""
-        while batch := referenced_blobs(sql, after, _BATCH_SIZE):
-            after = batch[-1]
-            for name in map(bytes.hex, batch):
-                if folder != name[:4]:
-                    folder = name[:4]
-                    make_private_dirs(self._target / name[:2] / name[2:4])
-                if not self._add_file(name):
-                    self.lost.append(name)
-                    continue
-                size = (self._target / _blob_path(name)).stat().st_size
-                self.count += 1
-                self.size += size
-                yield f"{name} {size}\n".encode()
+        folder = ""
+        for name in names:
+            if folder != name[:4]:
+                folder = name[:4]
+                make_private_dirs(self._target / name[:2] / name[2:4])
+            if not self._add_file(name):
+                self.lost.append(name)
+                continue
+            size = (self._target / _blob_path(name)).stat().st_size
+            self.count += 1
+            self.size += size
+            yield f"{name} {size}\n".encode()
         self._scrubber.save()
 
     def _add_file(self, name: str) -> bool:
@@ -165,23 +165,33 @@ class BucketFileBackup:
         self.lost: list[str] = []
         self.replaced: list[str] = []
 
-    def lines(self, sql: SqliteConnection) -> Iterator[bytes]:
+    def lines(self, names: Iterable[str]) -> Iterator[bytes]:
         """Yield the line of each file that the metadata name and the bucket has."""
-        after, folder = b"", ""
+        folder = ""
         sizes: dict[str, int] = {}
+        for name in names:
+            if folder != name[:2]:
+                self._checkpoint()
+                folder = name[:2]
+                sizes = self._listing.sizes(folder)
+            if (size := sizes.get(name)) is None:
+                self.lost.append(name)
+                continue
+            self.count += 1
+            self.size += size
+            yield f"{name} {size}\n".encode()
+
+
+def list_blobs(sql: SqliteConnection, more: Iterable[bytes]) -> Iterator[str]:
+    """Yield the names of all referenced blobs and of `more`, each once, ascending."""
+
+    def referenced() -> Iterator[bytes]:
+        after = b""
         while batch := referenced_blobs(sql, after, _BATCH_SIZE):
             after = batch[-1]
-            for name in map(bytes.hex, batch):
-                if folder != name[:2]:
-                    self._checkpoint()
-                    folder = name[:2]
-                    sizes = self._listing.sizes(folder)
-                if (size := sizes.get(name)) is None:
-                    self.lost.append(name)
-                    continue
-                self.count += 1
-                self.size += size
-                yield f"{name} {size}\n".encode()
+            yield from batch
+
+    return (blob.hex() for blob, _ in groupby(heapq.merge(referenced(), sorted(more))))
 
 
 def _blob_path(name: str) -> Path:

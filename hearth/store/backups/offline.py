@@ -10,6 +10,7 @@ import sqlite3
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import lmdb
 
@@ -31,7 +32,10 @@ from hearth.store.backups.online import count_rows, write_manifest
 from hearth.store.files.scrub import HASH_PREFIXES
 from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
-from hearth.store.upgrades.metadata import StoredMetadata, open_immutable
+from hearth.store.upgrades.metadata import StoredMetadata, open_immutable, open_writable
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.stored import StoredKeyspace
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +49,9 @@ def estimate_backup_bytes(metadata: StoredMetadata) -> int:
     """Return about how much space a backup takes in the data directory."""
     data = metadata.data
     blobs = data / BLOBS_DIR
-    needed = metadata.size() + (data / MESSAGES_FILE).stat().st_size
+    needed = metadata.size()
+    with suppress(FileNotFoundError):  # A keyspace's size shows only while it is copied.
+        needed += (data / MESSAGES_FILE).stat().st_size
     if not _can_link(data):
         needed += sum(entry.stat().st_size for _, entry in _iter_blobs(blobs))
     return needed + _FOLDER_BYTES * sum(len(_list_dir(blobs / name)) for name in HASH_PREFIXES)
@@ -80,12 +86,16 @@ def get_bucket_url(data: Path) -> str:
 
 
 def create_offline_backup(
-    metadata: StoredMetadata, target: Path, wall: float, reserve_bytes: int
+    metadata: StoredMetadata,
+    target: Path,
+    wall: float,
+    reserve_bytes: int,
+    keyspace: "StoredKeyspace | None" = None,
 ) -> BackupManifest:
     """Fill the new directory `target`, and verify it. The caller deletes it after a failure.
 
-    Small files are durable only after a sync. Raises `StorageFullError`, `StorageOpenError`,
-    OSError.
+    The caller must have fenced `keyspace`. Small files are durable only after a sync. Raises
+    `StorageFullError`, `StorageOpenError`, OSError.
     """
     data = metadata.data
     needed = estimate_backup_bytes(metadata) + reserve_bytes
@@ -95,13 +105,19 @@ def create_offline_backup(
         make_private_dirs((target / MESSAGES_FILE).parent)
         copier = FileCopier(target, reserve_bytes=reserve_bytes)
         metadata.copy(target / METADATA_FILE, copier.checkpoint)
-        files = {METADATA_FILE: digest_file(target / METADATA_FILE)}
+        if keyspace is None or keyspace.has_first_format():
+            messages = copy_verified(copier, data / MESSAGES_FILE, target / MESSAGES_FILE)
+        else:
+            with open_writable(target / METADATA_FILE) as sql:
+                keyspace.export((target / MESSAGES_FILE).parent, sql, copier.checkpoint)
+            messages = digest_file(target / MESSAGES_FILE)
+        files = {METADATA_FILE: digest_file(target / METADATA_FILE), MESSAGES_FILE: messages}
         certificates = [
             f"tls/{entry.name}"
             for entry in _list_dir(data / "tls")
             if entry.is_file() and not _is_unreadable(entry.path)
         ]
-        for name in (MESSAGES_FILE, KEY_FILE, *certificates):
+        for name in (KEY_FILE, *certificates):
             make_private_dirs((target / name).parent)
             files[name] = copy_verified(copier, data / name, target / name)
         sizes = link_blobs(copier, data / BLOBS_DIR, target / BLOBS_DIR)

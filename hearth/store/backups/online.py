@@ -2,7 +2,7 @@
 
 Writes pause briefly while read transactions open on the metadata and the message log. A background
 thread then copies both from those transactions. The backup is named `NAME.part` until it is
-complete.
+complete. `keyspace.py` does the same for messages in Cassandra.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 
@@ -38,7 +38,7 @@ from hearth.core.backups.manifest import (
 )
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.serialization import timestamp
-from hearth.store.backups.files import BucketFileBackup, DiskFileBackup
+from hearth.store.backups.files import BucketFileBackup, DiskFileBackup, list_blobs
 from hearth.store.backups.messages import (
     find_corrupt_messages,
     format_message_key,
@@ -55,6 +55,7 @@ from hearth.store.sql.sqlite import SqliteConnection
 from hearth.store.transfer.file_state import is_transferring
 
 if TYPE_CHECKING:
+    from hearth.store.cassandra.log import CassandraLog
     from hearth.store.files.bucket import S3Bucket
 
 logger = logging.getLogger(__name__)
@@ -62,24 +63,44 @@ logger = logging.getLogger(__name__)
 PARTIAL_SUFFIX = ".part"
 
 
-class _Snapshot:
-    """A consistent view of the metadata and the message log, from `begin` until `close`."""
+class StoreSnapshot(Protocol):
+    """A consistent view of the metadata and the messages. The attributes are final after `copy`."""
+
+    messages: int
+    paused_s: float
+    recent_blobs: set[bytes]
+    """Blobs that messages refer to, although the metadata may not."""
+
+    def copy(self, copier: FileCopier, path: Path) -> FileDigest:
+        """Write both stores into the backup `path`. Return the digest of the messages."""
+        ...
+
+    def close(self) -> None:
+        """End the view."""
+        ...
+
+
+class _LocalSnapshot:
+    """Implements `StoreSnapshot` with two read transactions."""
 
     def __init__(self, metadata: SqlSnapshot, log: LmdbLog) -> None:
         self._log = log
         self._log_snapshot: LogSnapshot | None = None
         self.metadata = metadata
+        self.messages, self.paused_s = 0, 0.0
+        self.recent_blobs: set[bytes] = set()
 
     def begin(self) -> int:
         """Open both transactions. The caller must have paused both writers."""
         self.metadata.begin()
         self._log_snapshot = self._log.snapshot()
+        self.messages = self._log_snapshot.count()
         return 0
 
-    def count_messages(self) -> int:
-        """Return how many messages there are."""
-        assert self._log_snapshot is not None
-        return self._log_snapshot.count()
+    def copy(self, copier: FileCopier, path: Path) -> FileDigest:
+        self.metadata.copy(path / METADATA_FILE, copier.checkpoint)
+        (path / MESSAGES_FILE).parent.mkdir(mode=0o700)
+        return copier.write(self.iter_chunks(), path / MESSAGES_FILE)
 
     def iter_chunks(self) -> Iterator[bytes]:
         """Yield the message log as a file, without unused pages."""
@@ -122,10 +143,11 @@ class OnlineBackupWriter:
         self,
         data: Path,
         metadata: SqlMetadataStore,
-        log: LmdbLog,
+        log: "LmdbLog | CassandraLog",
         *,
         wall: Callable[[], float],
         reserve_bytes: int = 0,
+        map_size_bytes: int = 1 << 40,
         files: Scrubber | None = None,
         bucket: "S3Bucket | None" = None,
     ) -> None:
@@ -137,6 +159,7 @@ class OnlineBackupWriter:
         self._log = log
         self._wall = wall
         self._reserve_bytes = reserve_bytes
+        self._map_size_bytes = map_size_bytes
         self._lock = asyncio.Lock()
         self._stopped = threading.Event()
         self._thread = ThreadPoolExecutor(1, "backup")
@@ -146,13 +169,14 @@ class OnlineBackupWriter:
         async with self._lock:
             self._raise_if_stopped()
             try:
-                snapshot, paused_s = await self._freeze()
+                snapshot = await self._open_snapshot()
                 work = partial(self._write_backup, target, snapshot, previous)
                 manifest = await asyncio.get_running_loop().run_in_executor(self._thread, work)
             except (OSError, StorageFullError, sqlite3.Error) as error:
                 raise BackupError(_describe_error(error, target)) from error
-        logger.info("backup made ms=%.1f messages=%d", paused_s * 1000, manifest.counts.messages)
-        return manifest, paused_s * 1000
+        paused_ms = snapshot.paused_s * 1000
+        logger.info("backup made ms=%.1f messages=%d", paused_ms, manifest.counts.messages)
+        return manifest, paused_ms
 
     async def close(self) -> None:
         self._stopped.set()
@@ -163,15 +187,19 @@ class OnlineBackupWriter:
         if self._stopped.is_set():
             raise BackupError("The server is stopping.")
 
-    async def _freeze(self) -> tuple[_Snapshot, float]:
-        """Return a consistent snapshot, and how many seconds writes were paused."""
-        snapshot = _Snapshot(await self._metadata.open_snapshot(), self._log)
+    async def _open_snapshot(self) -> StoreSnapshot:
+        if not isinstance(self._log, LmdbLog):
+            from hearth.store.backups.keyspace import KeyspaceSnapshot
+
+            return KeyspaceSnapshot(self._metadata, self._log.location, self._map_size_bytes)
+        snapshot = _LocalSnapshot(await self._metadata.open_snapshot(), self._log)
         try:
             async with self._metadata.pause_writes():
                 started_at = time.monotonic()
                 # The log's writer calls this between two transactions.
                 await self._log.between_commits(snapshot.begin)
-            return snapshot, time.monotonic() - started_at
+            snapshot.paused_s = time.monotonic() - started_at
+            return snapshot
         except BaseException:
             snapshot.close()
             raise
@@ -179,7 +207,7 @@ class OnlineBackupWriter:
     # Called in the thread
 
     def _write_backup(
-        self, target: Path, snapshot: _Snapshot, previous: str | None
+        self, target: Path, snapshot: StoreSnapshot, previous: str | None
     ) -> BackupManifest:
         """Write the backup, then rename it to `target`. Delete everything on failure."""
         try:
@@ -196,12 +224,11 @@ class OnlineBackupWriter:
                     path, reserve_bytes=reserve_bytes, check_canceled=self._raise_if_stopped
                 )
                 files = self._copy_stores(copier, path, snapshot)
-                messages = snapshot.count_messages()
             finally:
                 snapshot.close()
             earlier = None if previous is None else Path(previous)
             damaged, replaced = self._verify(path, files, earlier)
-            manifest = self._copy_rest(copier, path, files, messages, earlier)
+            manifest = self._copy_rest(copier, path, files, snapshot, earlier)
             manifest = msgspec.structs.replace(
                 manifest, damaged_messages=damaged, replaced_messages=replaced
             )
@@ -217,17 +244,13 @@ class OnlineBackupWriter:
             folder.close()
 
     def _copy_stores(
-        self, copier: FileCopier, path: Path, snapshot: _Snapshot
+        self, copier: FileCopier, path: Path, snapshot: StoreSnapshot
     ) -> dict[str, FileDigest]:
         """Copy the metadata and the message log."""
-        files: dict[str, FileDigest] = {}
-        metadata = path / METADATA_FILE
-        metadata.touch(0o600)
-        snapshot.metadata.copy(metadata, copier.checkpoint)
-        files[METADATA_FILE] = digest_file(metadata, self._raise_if_stopped)
-        (path / MESSAGES_FILE).parent.mkdir(mode=0o700)
-        files[MESSAGES_FILE] = copier.write(snapshot.iter_chunks(), path / MESSAGES_FILE)
-        return files
+        (path / METADATA_FILE).touch(0o600)
+        messages = snapshot.copy(copier, path)
+        metadata = digest_file(path / METADATA_FILE, self._raise_if_stopped)
+        return {METADATA_FILE: metadata, MESSAGES_FILE: messages}
 
     def _verify(
         self, path: Path, files: dict[str, FileDigest], previous: Path | None
@@ -248,7 +271,7 @@ class OnlineBackupWriter:
         copier: FileCopier,
         path: Path,
         files: dict[str, FileDigest],
-        messages: int,
+        snapshot: StoreSnapshot,
         previous: Path | None,
     ) -> BackupManifest:
         """Copy the other files. Return the manifest of the backup."""
@@ -265,12 +288,11 @@ class OnlineBackupWriter:
                 if self._bucket is None
                 else BucketFileBackup(self._bucket, self._raise_if_stopped)
             )
-            files[BLOB_LIST_FILE] = copier.write(
-                blobs.lines(SqliteConnection(sql)), path / BLOB_LIST_FILE
-            )
+            names = list_blobs(SqliteConnection(sql), snapshot.recent_blobs)
+            files[BLOB_LIST_FILE] = copier.write(blobs.lines(names), path / BLOB_LIST_FILE)
             rows = sql.execute("SELECT name FROM _sqlite_migrations WHERE migration_set = 'hearth'")
             schema = tuple(sorted(str(row[0]) for row in rows))
-            counts = BackupCounts(messages, *count_rows(sql), blobs.count, blobs.size)
+            counts = BackupCounts(snapshot.messages, *count_rows(sql), blobs.count, blobs.size)
         finally:
             sql.close()
         if blobs.lost and is_transferring(self._data):  # They may be in the other backend.

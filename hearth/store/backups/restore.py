@@ -40,9 +40,10 @@ from hearth.store.files.bucket import BucketListing, S3Bucket
 from hearth.store.files.bucket_claim import new_bucket_claim, save_bucket_claim
 from hearth.store.filesystem import FileCopier, digest_file, fsync_dir, make_private_dirs
 from hearth.store.free_space import disk_full_error, free_bytes
-from hearth.store.messages.backend import transfer_to_cassandra
 from hearth.store.metadata.backends import load_into_postgres
 from hearth.store.sql.migrate import load_migrations
+from hearth.store.upgrades.keyspace import keyspace_at
+from hearth.store.upgrades.metadata import StoredMetadata
 
 _ALLOWED_FILES = re.compile(
     f"{re.escape(METADATA_FILE)}|{re.escape(MESSAGES_FILE)}|{KEY_FILE}|{re.escape(BLOB_LIST_FILE)}|tls/[^/]+"
@@ -191,7 +192,8 @@ def finalize_restore(
     if metadata is not None:
         load_into_postgres(stage / METADATA_FILE, stage / POSTGRES_ID_FILE, metadata)
     if messages is not None:
-        transfer_to_cassandra(stage, messages, map_size_bytes)
+        with StoredMetadata(stage, metadata).edit() as sql:
+            keyspace_at(stage, messages, map_size_bytes).move_from_disk(sql)
     return deleted
 
 

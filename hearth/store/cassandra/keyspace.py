@@ -101,6 +101,11 @@ def prepare_keyspace(
                 f"There are messages in {name}, but no users in this data directory. Restore the"
                 " metadata from a backup first."
             )
+    # Offline commands must know of other nodes, and must not resume a load after new writes.
+    if may_join and "cluster" not in stored:
+        connection.all(_SET, ("cluster", "yes"))
+    for outdated in stored.keys() & ({"filling"} if may_join else {"filling", "cluster"}):
+        connection.all("DELETE FROM {}.server WHERE name = ?", (outdated,))
     if starts is not None:
         connection.all(_SET, ("start", starts.add(stored.get("start"))))
 

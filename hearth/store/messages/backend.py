@@ -1,7 +1,6 @@
 """Opens a data directory's message log, either local or backed by Cassandra."""
 
 import asyncio
-import secrets
 import sys
 from collections.abc import Callable
 from contextlib import closing
@@ -11,13 +10,11 @@ from typing import TYPE_CHECKING
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.store.data_directory import CASSANDRA_ID_FILE, require_messages
-from hearth.store.filesystem import fsync_dir
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import write_database_id
 
 if TYPE_CHECKING:
     from hearth.store.cassandra.log import CassandraLog
-    from hearth.store.cassandra.transfer import KeyspaceCopyResult, ProgressCallback
     from hearth.store.cassandra.url import KeyspaceLocation
 
 MESSAGES_DIR = "messages"
@@ -100,51 +97,6 @@ def _prepare_keyspace(
         if stored_id:
             raise
         raise StorageOpenError(str(error)) from error  # The address may be wrong.
-
-
-def transfer_to_cassandra(
-    data: Path,
-    address: str,
-    map_size_bytes: int,
-    on_progress: "ProgressCallback" = lambda count: None,
-) -> "KeyspaceCopyResult":
-    """Copy local messages into an empty keyspace, and bind the data directory to it.
-
-    Raises `StorageOpenError`, `StorageUnavailableError`.
-    """
-    require_driver()
-    from hearth.store.cassandra.transfer import copy_to_keyspace
-    from hearth.store.cassandra.url import parse_cassandra_url
-
-    def save_id(id: str) -> None:
-        write_database_id(data / CASSANDRA_ID_FILE, id)
-
-    id = secrets.token_hex(16)
-    return copy_to_keyspace(
-        data / MESSAGES_DIR, parse_cassandra_url(address), id, save_id, map_size_bytes, on_progress
-    )
-
-
-def transfer_to_disk(data: Path, address: str, map_size_bytes: int) -> "KeyspaceCopyResult":
-    """Copy the messages to the local disk, and detach the data directory from its keyspace.
-
-    Raises `StorageOpenError`, `StorageUnavailableError`.
-    """
-    require_driver()
-    from hearth.store.cassandra.transfer import copy_from_keyspace
-    from hearth.store.cassandra.url import parse_cassandra_url
-
-    def remove_marker() -> None:
-        (data / CASSANDRA_ID_FILE).unlink()
-        fsync_dir(data)
-
-    return copy_from_keyspace(
-        data / MESSAGES_DIR,
-        parse_cassandra_url(address),
-        read_keyspace_id(data),
-        remove_marker,
-        map_size_bytes,
-    )
 
 
 def read_keyspace_id(data: Path) -> str:

@@ -29,7 +29,7 @@ def check_integrity(
     """
     with txn.cursor(messages) as cursor:
         for key, value in cursor.iternext():
-            yield from _check_record(key, value, decode)
+            yield from check_record(key, value, decode)
     with txn.cursor(purged) as cursor:
         purged_ids = {_number.unpack(key)[0] for key in cursor.iternext(values=False)}
     last_kinds: dict[tuple[int, int], int] = {}
@@ -58,7 +58,7 @@ def check_integrity(
             yield f"Message {id} of channel {channel} is lost, but the journal has it."
 
 
-def _check_record(key: bytes, value: bytes, decode: Callable[[bytes], Message]) -> Iterator[str]:
+def check_record(key: bytes, value: bytes, decode: Callable[[bytes], Message]) -> Iterator[str]:
     """Yield what is wrong with one message."""
     if len(key) != _key.size:
         yield f"The key {key.hex()} belongs to no message."

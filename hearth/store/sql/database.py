@@ -7,7 +7,7 @@ import threading
 from collections import deque
 from collections.abc import AsyncGenerator, Callable, Iterable, Mapping, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager, suppress
+from contextlib import AbstractContextManager, asynccontextmanager, suppress
 from enum import Enum, auto
 from pathlib import Path
 from queue import SimpleQueue
@@ -163,6 +163,13 @@ class SqlSnapshot(Protocol):
 
     def begin(self) -> None:
         """Take the snapshot. Writes must be paused during this call."""
+        ...
+
+    def pause_leaders(self) -> AbstractContextManager[None]:
+        """Block the writes of a cluster's leaders during a short block.
+
+        Raises `DatabaseUnavailableError` if they don't pause in time, or resume early.
+        """
         ...
 
     def copy(self, target: Path, checkpoint: Callable[[int], None]) -> None:

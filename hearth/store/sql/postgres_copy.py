@@ -1,16 +1,22 @@
 """Copies metadata between PostgreSQL and SQLite: backups and restored data is SQLite files."""
 
 import sqlite3
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing
+from collections.abc import Callable, Generator, Iterator, Sequence
+from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
+import psycopg
 from psycopg import sql
 
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.store.sql.migrate import Migration, load_migrations, migrate
-from hearth.store.sql.postgres_connection import RawConnection, connect, describe_database
+from hearth.store.sql.postgres_connection import (
+    RawConnection,
+    connect,
+    describe_database,
+    describe_error,
+)
 from hearth.store.sql.sqlite import SqliteEngine
 from hearth.store.sql.sqlite_tools import column_names, sqlite_tools
 
@@ -25,6 +31,7 @@ class PostgresSnapshot:
     """A consistent view of the data from `begin` until `close`."""
 
     def __init__(self, parameters: dict[str, Any]) -> None:
+        self._parameters = parameters
         self._raw = connect(parameters)
         self._raw.allow_long_statements(True)
 
@@ -32,6 +39,23 @@ class PostgresSnapshot:
         self._raw.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
         # PostgreSQL takes its snapshot on the first read.
         self._raw.execute("SELECT 1 FROM users LIMIT 1")
+
+    @contextmanager
+    def pause_leaders(self) -> Generator[None]:
+        try:
+            with closing(connect(self._parameters)) as raw, raw.transaction():
+                # Neither a frozen leader nor this process may hold up the others for long.
+                raw.execute("SET LOCAL lock_timeout = '1s'")
+                raw.execute("SET LOCAL idle_in_transaction_session_timeout = '2s'")
+                if raw.execute(
+                    "SELECT 1 WHERE to_regclass('hearth_writers') IS NOT NULL"
+                ).fetchone():
+                    raw.execute("LOCK TABLE hearth_writers IN SHARE MODE")  # Each write updates it.
+                yield
+                raw.execute("SELECT 1")  # Fails if the lock was lost.
+        except psycopg.Error as error:
+            text = f"The writes to {describe_database(self._parameters)} cannot be paused"
+            raise DatabaseUnavailableError(f"{text}: {describe_error(error)}.", 1) from error
 
     def copy(
         self, target: Path, checkpoint: Callable[[int], None], schema: Sequence[Migration] = ()

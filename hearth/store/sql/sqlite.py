@@ -4,7 +4,7 @@ import os
 import sqlite3
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import AbstractContextManager, closing, nullcontext, suppress
 from pathlib import Path
 from typing import Any
 
@@ -315,6 +315,10 @@ class SqliteSnapshot:
         self._raw.execute("BEGIN")
         # SQLite begins its transaction with the first read.
         self._raw.execute("SELECT count(*) FROM sqlite_master").fetchone()
+
+    def pause_leaders(self) -> AbstractContextManager[None]:
+        """Do nothing, because only one process writes."""
+        return nullcontext()
 
     def copy(self, target: Path, checkpoint: Callable[[int], None]) -> None:
         """Write the data to the new SQLite file `target`."""

@@ -55,12 +55,12 @@ class DatabaseLock:
     def __init__(self, data: Path, address: str) -> None:
         """`data` is the directory that the database belongs to. Raises `StorageOpenError`."""
         engine = import_postgres()(address, _read_id(data / POSTGRES_ID_FILE), new=False)
-        self._connection = engine.connect(write=True)
-        self._pid = self._connection.one("SELECT pg_backend_pid()")
+        self.connection = engine.connect(write=True)
+        self._pid = self.connection.one("SELECT pg_backend_pid()")
 
     def require_held(self) -> None:
         """Raise `StorageOpenError` if the lock was lost."""
-        if self._connection.one("SELECT pg_backend_pid()") != self._pid:
+        if self.connection.one("SELECT pg_backend_pid()") != self._pid:
             raise StorageOpenError(
                 "Another Hearth has used the database, or the connection was lost. Nothing"
                 " was switched. Stop Hearth on all machines, and repeat the command."
@@ -68,11 +68,11 @@ class DatabaseLock:
 
     def clear_cluster_state(self) -> None:
         """Clear the cluster's shared state, which names the message and file backends."""
-        self._connection.execute("DROP TABLE IF EXISTS hearth_shared, hearth_voters")
+        self.connection.execute("DROP TABLE IF EXISTS hearth_shared, hearth_voters")
 
     def close(self) -> None:
         """Release the database."""
-        self._connection.close()
+        self.connection.close()
 
 
 def copy_metadata(

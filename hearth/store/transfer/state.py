@@ -20,7 +20,7 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
-from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE
+from hearth.store.data_directory import CASSANDRA_ID_FILE, POSTGRES_ID_FILE, delete_search_index
 from hearth.store.filesystem import fsync_dir, write_durably
 
 TRANSFER_DIR = "move.part"
@@ -189,10 +189,8 @@ def switch_stores(data: Path, at: str) -> TransferPlan:
         fsync_dir(before)
         fsync_dir(data)
         write_durably(work_dir / _ASIDE_MARKER, b"")
-    if (new / "messages").exists():
-        from hearth.store.transfer.messages import drop_transfer_state
-
-        drop_transfer_state(new / "messages")
+    if "messages" in plan.before.diff(plan.after):
+        delete_search_index(data)
     for path in list(new.iterdir()):
         path.rename(data / path.name)
     write_durably(data / _RESULT_FILE, msgspec.json.encode(plan))

@@ -4,7 +4,7 @@ Only the node that migrated the data has the snapshot. A note in the database id
 """
 
 import time
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 import msgspec
 from msgspec import Struct
@@ -16,15 +16,18 @@ from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import fsync_dir, write_durably
 from hearth.store.identity import ServerIdentity, read_identity
 from hearth.store.sql.database import SqlConnection
-from hearth.store.upgrades.keyspace import StoredKeyspace
 from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.snapshot import (
     SNAPSHOT_DIR,
+    VERSION_FILE,
     clean_up,
     delete_derived_data,
     discard,
     read_last_upgrade,
 )
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.stored import StoredKeyspace
 
 SNAPSHOT_NOTE = "snapshot"
 """The name of the note with the `SnapshotHolder`.
@@ -87,14 +90,18 @@ class ClusterRollback:
             )
 
     def require_stopped(self, since: int | None = None) -> int:
-        """Raise if a node is running or became leader after epoch `since`. Return the epoch."""
+        """Raise if a node is running or has run after the mark `since`. Return a new mark."""
         deadline = time.monotonic() + _DISCONNECT_TIMEOUT_S
         with self._metadata.connect() as connection:
             while (
                 runs := connection.one(_OTHER_NODES_SQL) is not None
             ) and time.monotonic() < deadline:
                 time.sleep(0.1)
-            epoch = int(connection.all("SELECT max(epoch) FROM hearth_places")[0][0])
+            epoch = sum(
+                int(connection.all(f"SELECT coalesce(sum(epoch), 0) FROM {table}")[0][0])  # noqa: S608
+                for table in ("hearth_partitions", "hearth_places")
+                if _has_table(connection, table)
+            )
         if runs or since not in (None, epoch):
             raise StorageOpenError(
                 "Another node of the cluster is running. Stop Hearth on all machines, and repeat"
@@ -109,20 +116,21 @@ class ClusterRollback:
         sealed = self._key.seal(msgspec.msgpack.encode(identity))
         connection.execute("UPDATE hearth_shared SET sealed = ?", (sealed,))
         connection.execute("DELETE FROM hearth_notes WHERE name = ?", (SNAPSHOT_NOTE,))
+        # The upgrade has disabled the earlier version's elections. Its first node starts them anew.
+        connection.execute("DROP TABLE IF EXISTS hearth_voters")
 
-    def follow(self, keyspace: StoredKeyspace) -> bool:
-        """Delete this node's copy of the messages if another node has rolled them back.
+    def follow(self, keyspace: "StoredKeyspace") -> bool:
+        """Delete this node's derived data if another node has rolled the messages back.
 
-        Return whether that was the case. The next start loads the messages again.
+        Return whether that was the case.
         """
         local, shared = read_identity(self._data), self._read_shared_identity()
         if local is None or shared is None or local.messages == shared.messages:
             return False
         if replace(local, messages=shared.messages, files=shared.files) != shared:
             return False  # The directory belongs to another server.
-        if (
-            self._data / MESSAGES_FILE
-        ).exists() and keyspace.id() != shared.messages.decode().strip():
+        has_led = (self._data / VERSION_FILE).exists()  # Other nodes may not reach Cassandra.
+        if has_led and keyspace.id() != shared.messages.decode().strip():
             return False  # This node has moved the messages, and the others do not know it yet.
         delete_derived_data(self._data)
         (self._data / MESSAGES_FILE).unlink(missing_ok=True)
@@ -144,7 +152,11 @@ class ClusterRollback:
     def _select_value(self, table: str, source: str) -> bytes:
         """Return the only value of a query, or nothing. Earlier versions lack some tables."""
         with self._metadata.connect() as connection:
-            if connection.one(f"SELECT 1 WHERE to_regclass('{table}') IS NOT NULL") is None:
+            if not _has_table(connection, table):
                 return b""
             row = connection.one(f"SELECT {source.format(table)}")
         return b"" if row is None else bytes(row[0])
+
+
+def _has_table(connection: SqlConnection, name: str) -> bool:
+    return connection.one(f"SELECT 1 WHERE to_regclass('{name}') IS NOT NULL") is not None

@@ -2,7 +2,7 @@
 
 import sqlite3
 from collections.abc import Callable, Generator
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -39,6 +39,14 @@ def open_immutable(path: Path) -> Generator[sqlite3.Connection]:
         yield sql
 
 
+@contextmanager
+def open_writable(path: Path) -> Generator[SqlConnection]:
+    """Open an idle SQLite file for changes, without migrating it or changing its journal mode."""
+    uri = f"{path.absolute().as_uri()}?mode=rw"
+    with closing(sqlite3.connect(uri, uri=True, isolation_level=None)) as sql:
+        yield SqliteConnection(sql)
+
+
 def table_names(sql: sqlite3.Connection) -> list[str]:
     """Return the tables of an SQLite file, without those of SQLite and of the migrations."""
     return [name for name in sqlite_tools(sql).table_names() if "sqlite_" not in name]
@@ -47,7 +55,7 @@ def table_names(sql: sqlite3.Connection) -> list[str]:
 class StoredMetadata:
     """The metadata of the data directory `data`. `address` is the `metadata` setting.
 
-    `fence` is the slot that this node of a cluster owns.
+    `fence` is this node's fencing token in a cluster.
     """
 
     def __init__(
@@ -151,6 +159,10 @@ class StoredMetadata:
     @property
     def _wal(self) -> Path:
         return Path(f"{self.file.resolve()}-wal")
+
+    def edit(self) -> AbstractContextManager[SqlConnection]:
+        """Claim the metadata, and connect for changes."""
+        return open_writable(self.file) if self.address is None else self.connect(claim=True)
 
     @contextmanager
     def connect(self, *, claim: bool = False) -> Generator[SqlConnection]:

@@ -14,6 +14,7 @@ import sqlite3
 import time
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import lmdb
 import msgspec
@@ -40,8 +41,7 @@ from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.transfer.file_state import is_transferring
 from hearth.store.upgrades.changes import ChangeCount, find_changes
 from hearth.store.upgrades.cluster import ClusterRollback
-from hearth.store.upgrades.keyspace import StoredKeyspace
-from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.store.upgrades.metadata import StoredMetadata, known_schema, open_writable
 from hearth.store.upgrades.snapshot import (
     REPORT_FILE,
     ROLLBACK_DIR,
@@ -58,7 +58,13 @@ from hearth.store.upgrades.snapshot import (
     write_data_version,
 )
 
+if TYPE_CHECKING:
+    from hearth.store.cassandra.stored import StoredKeyspace
+
 logger = logging.getLogger(__name__)
+
+_PARTITIONS_MIGRATION = "0055_partitions"
+"""Versions without it read only the first keyspace format."""
 
 _RESTORE_HINT = "Restore a backup from before the upgrade instead."
 _CLUSTER_HINT = "The data belong to a cluster. Name the settings of this node with --config."
@@ -84,7 +90,7 @@ class RollbackStores(Struct, frozen=True):
     """The stores of a server. `nodes` are those of its cluster."""
 
     metadata: StoredMetadata
-    keyspace: StoredKeyspace | None
+    keyspace: "StoredKeyspace | None"
     nodes: ClusterRollback | None
 
 
@@ -151,7 +157,8 @@ def prepare(stores: RollbackStores, upgrade: UpgradeRecord, reserve_bytes: int) 
     metadata, keyspace, nodes = stores.metadata, stores.keyspace, stores.nodes
     epoch = None if nodes is None else nodes.require_stopped()
     if keyspace is not None:
-        keyspace.catch_up(metadata, epoch)
+        with metadata.connect(claim=True):
+            keyspace.fence()
     rollback = _back_up_and_plan(stores, upgrade, reserve_bytes)
     if nodes is not None:
         try:
@@ -175,7 +182,7 @@ def _back_up_and_plan(
     try:
         copier = FileCopier(data, reserve_bytes=reserve_bytes)
         _stage(metadata, copier)
-        create_offline_backup(metadata, work_dir / "kept", wall, reserve_bytes)
+        create_offline_backup(metadata, work_dir / "kept", wall, reserve_bytes, stores.keyspace)
         newer = immutable_uri(work_dir / "kept" / METADATA_FILE)
         older = staging_paths(data)[METADATA_FILE]
         if metadata.address is not None:
@@ -223,11 +230,15 @@ def _stage(metadata: StoredMetadata, copier: FileCopier) -> None:
             if name == METADATA_FILE and metadata.address is not None:
                 actual = digest_file(snapshot / name)
             else:
+                live = metadata.data / name
+                owner = (live if live.exists() else metadata.data).stat()
+                created = [target] if target.parent.exists() else [target, target.parent]
+                target.parent.mkdir(mode=0o700, exist_ok=True)
                 actual = copy_verified(copier, snapshot / name, target)
                 # Root's copy must belong to the server, also on another disk or after a kill.
-                stat = (metadata.data / name).stat()
                 with suppress(PermissionError):
-                    os.chown(target, stat.st_uid, stat.st_gid, follow_symlinks=False)
+                    for path in created:
+                        os.chown(path, owner.st_uid, owner.st_gid, follow_symlinks=False)
             if actual != files.get(name):
                 raise StorageOpenError(
                     f"{snapshot / name} is damaged, and nothing was changed. {_RESTORE_HINT}"
@@ -264,17 +275,21 @@ def switch(stores: RollbackStores, rollback: RollbackPlan) -> None:
     write_data_version(data, upgrade.version)
     fsync_dir(data)
     _replace(data, MESSAGES_FILE)
+    older = data / ROLLBACK_DIR / METADATA_FILE
+    if metadata.address is None:
+        older = staging_paths(data)[METADATA_FILE]
+    elif not older.exists():  # An earlier version has prepared this rollback.
+        older = data / SNAPSHOT_DIR / METADATA_FILE
     if stores.keyspace is not None:
-        stores.keyspace.refill(rollback.keyspace)
+        first_format = _PARTITIONS_MIGRATION not in upgrade.before
+        with open_writable(older) as sql:
+            stores.keyspace.refill(rollback.keyspace, sql, first_format=first_format)
     if metadata.address is None:
         metadata.checkpoint_wal()
         _replace(data, METADATA_FILE)
     else:
         later = data / rollback.kept / METADATA_FILE
         before_commit = _noop if stores.nodes is None else stores.nodes.publish_identity
-        older = data / ROLLBACK_DIR / METADATA_FILE
-        if not older.exists():  # An earlier version has prepared this rollback.
-            older = data / SNAPSHOT_DIR / METADATA_FILE
         metadata.roll_back(older, upgrade.before, later, before_commit)
 
 

@@ -12,6 +12,7 @@ import shutil
 import time
 from contextlib import suppress
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec import Struct
@@ -20,11 +21,14 @@ from hearth import __version__
 from hearth.core.backups.manifest import MESSAGES_FILE
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnreachableError
 from hearth.store.backups.offline import create_offline_backup, estimate_backup_bytes
-from hearth.store.data_directory import has_messages, require_messages
+from hearth.store.data_directory import delete_search_index, has_messages, require_messages
 from hearth.store.filesystem import fsync_dir, sync_filesystem, write_durably
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
 from hearth.store.messages.backend import read_keyspace_id
 from hearth.store.upgrades.metadata import Schema, StoredMetadata, known_schema
+
+if TYPE_CHECKING:
+    from hearth.store.cassandra.stored import StoredKeyspace
 
 logger = logging.getLogger(__name__)
 
@@ -91,7 +95,12 @@ def require_space(metadata: StoredMetadata, reserve_bytes: int) -> None:
         raise _no_space_error(disk_full_error(metadata.data, needed))
 
 
-def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> None:
+def take_snapshot(
+    metadata: StoredMetadata,
+    wall: float,
+    reserve_bytes: int,
+    keyspace: "StoredKeyspace | None" = None,
+) -> None:
     """Replace the snapshot with one of the current data. The caller must hold the lock.
 
     A failure changes nothing. Raises `StorageFullError`, `StorageOpenError` or
@@ -105,7 +114,7 @@ def take_snapshot(metadata: StoredMetadata, wall: float, reserve_bytes: int) -> 
     new = data / SCRATCH_DIR / "new"
     logger.info("making a snapshot before the upgrade path=%s", data / SNAPSHOT_DIR)
     try:
-        manifest = create_offline_backup(metadata, new, wall, reserve_bytes)
+        manifest = create_offline_backup(metadata, new, wall, reserve_bytes, keyspace)
         schema = frozenset(manifest.schema)
         backends = metadata.id(), manifest.bucket, read_keyspace_id(data)
         upgrade = UpgradeRecord(read_data_version(data), wall, schema, known_schema(), *backends)
@@ -168,8 +177,9 @@ def staging_paths(data: Path) -> dict[str, Path]:
 
 def delete_derived_data(data: Path) -> None:
     """Delete saved sessions and the search index, which a rollback makes stale."""
-    for path in (*data.glob("sessions*"), *data.glob("search.db*")):
+    for path in data.glob("sessions*"):
         path.unlink()
+    delete_search_index(data)
 
 
 def read_data_version(data: Path) -> str:

@@ -1,4 +1,4 @@
-"""The tables in Cassandra, and how rows of the local copy are stored in them.
+"""The first format's tables, which mirrored an LMDB replica on every node.
 
     changes   (part), n                      each transaction: its time, and what it changed
     messages  (channel_id, bucket), id, item   records, pins, reactions
@@ -9,10 +9,11 @@ A bucket has the messages of 12.4 days. An item is empty for the record of a mes
 its first byte tells the table (`ITEMS`), and the rest is the key within it.
 
 The write timestamp is `epoch << 40 | counter`, so a later leader's write wins, whatever the
-clocks say. All formats are permanent: extend them, never change them.
+clocks say.
 """
 
 import struct
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -20,16 +21,13 @@ import msgspec
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
+from hearth.store.cassandra.bulk.requests import batched, write_each
+from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.session import Statement
 
-TABLES = (
+CREATE_CHANGES = (
     "CREATE TABLE IF NOT EXISTS {}.changes (part bigint, n bigint, at bigint, changes blob,"
-    " journal bigint, PRIMARY KEY (part, n))",
-    "CREATE TABLE IF NOT EXISTS {}.messages (channel_id bigint, bucket int, id bigint, item blob,"
-    " value blob, PRIMARY KEY ((channel_id, bucket), id, item))"
-    " WITH CLUSTERING ORDER BY (id DESC, item ASC)",
-    "CREATE TABLE IF NOT EXISTS {}.epochs (log int, epoch bigint, first bigint,"
-    " PRIMARY KEY (log, epoch))",
-    "CREATE TABLE IF NOT EXISTS {}.server (name text PRIMARY KEY, value text)",
+    " journal bigint, PRIMARY KEY (part, n))"
 )
 
 LOCAL_TABLES = (
@@ -44,7 +42,7 @@ LOCAL_TABLES = (
 )
 """The replica's tables. Stored changes refer to them by index."""
 
-MESSAGES, JOURNAL, PURGED, PINS, TALLIES, MARKS = 0, 1, 3, 4, 5, 6
+MESSAGES, JOURNAL, NONCES, PURGED, PINS, TALLIES, MARKS, NEWEST = range(len(LOCAL_TABLES))
 
 ATTACHED = (PINS, TALLIES, MARKS)
 """Tables whose keys begin with the key of a message."""
@@ -52,8 +50,6 @@ ATTACHED = (PINS, TALLIES, MARKS)
 ITEMS = {MESSAGES: b"", PINS: b"p", TALLIES: b"t", MARKS: b"m"}
 
 _TABLE_OF = {item: number for number, item in ITEMS.items()}
-
-EPOCH_BITS = 40
 
 PART_BITS = 12
 """Low bits of a row number that do not affect its partition."""
@@ -95,7 +91,6 @@ Changes = Mapping[tuple[int, bytes], bytes | None]
 """Values by table and key; None for a deletion. Deleting a message deletes all that is attached."""
 
 _VERSION = b"\x01"
-_MAX_TOKEN = (1 << 63) - 1
 
 _key = struct.Struct(">QQ")
 _encode = msgspec.msgpack.Encoder().encode
@@ -104,15 +99,7 @@ _decode = msgspec.msgpack.Decoder(list[tuple[int, bytes, bytes | None]]).decode
 
 def encode_changes(changes: Changes) -> bytes:
     """Return the changes of a transaction as they are stored."""
-    deleted = {
-        key for (table, key), value in changes.items() if table == MESSAGES and value is None
-    }
-    rows = [
-        (table, key, value)
-        for (table, key), value in changes.items()
-        if not (deleted and table in ATTACHED and key[: _key.size] in deleted)
-    ]
-    return _VERSION + _encode(rows)
+    return _VERSION + _encode([(table, key, value) for (table, key), value in changes.items()])
 
 
 def decode_changes(stored: bytes) -> Changes:
@@ -130,13 +117,13 @@ def changes_partition(n: int) -> int:
     return n >> PART_BITS
 
 
-def split_message_key(key: bytes) -> tuple[int, int, int]:
+def _split_key(key: bytes) -> tuple[int, int, int]:
     """Return the channel, the bucket and the ID of a message by its key."""
     channel_id, id = _key.unpack_from(key)
     return channel_id, id >> 52, id
 
 
-def build_statements(
+def _build_statements(
     changes: Changes, at: int
 ) -> Iterator[tuple[tuple[int, int], str, Sequence[Any]]]:
     """Yield the statements that apply changes to `messages`, each with its partition.
@@ -154,7 +141,7 @@ def build_statements(
         if item is None:
             continue
         message, rest = key[: _key.size], key[_key.size :]
-        primary_key = split_message_key(key)
+        primary_key = _split_key(key)
         partition = primary_key[:2]
         if table == MESSAGES and value is None and key[:8] in purged:
             if partition not in dropped:
@@ -170,13 +157,20 @@ def build_statements(
             yield partition, INSERT_ITEM, (*primary_key, item + rest, value, at)
 
 
-def local_row(channel_id: int, id: int, item: bytes) -> tuple[int, bytes]:
-    """Return the table and the key of the local copy for a row of the `messages` table."""
-    return _TABLE_OF[item[:1]], _key.pack(channel_id, id) + item[1:]
+def write_changes(connection: CassandraConnection, rows: Iterable[tuple[Changes, int]]) -> None:
+    """Apply transactions to `messages`, each with its timestamp."""
+    partitions = defaultdict[tuple[int, int], list[Statement]](list)
+    for changes, at in rows:
+        for partition, cql, values in _build_statements(changes, at):
+            partitions[partition].append((cql, values))
+    write_each(connection, (some for group in partitions.values() for some in batched(group, 64)))
 
 
-def token_ranges(count: int) -> Iterable[tuple[int, int]]:
-    """Split the token ring into ranges of (exclusive start, inclusive end)."""
-    step = (1 << 64) // count
-    edges = [number * step - (1 << 63) for number in range(count)]
-    return zip(edges, [*edges[1:], _MAX_TOKEN], strict=True)
+def scan_items(connection: CassandraConnection) -> Iterator[dict[tuple[int, bytes], bytes]]:
+    """Yield the `messages` table in pages, as rows of the replica."""
+    for page in connection.pages("SELECT channel_id, id, item, value FROM {}.messages", (), 5_000):
+        yield {
+            (_TABLE_OF[item[:1]], _key.pack(channel_id, id) + item[1:]): value
+            for channel_id, id, item, value in page
+            if value is not None  # An interrupted migration may have written only the tallies.
+        }

@@ -1,0 +1,1 @@
+"""Copies all messages between a keyspace and a log file, for backups, transfers and upgrades."""
