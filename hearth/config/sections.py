@@ -310,10 +310,9 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
     before you change this on a server with data."""
 
     messages: CassandraUrl | None = None
-    """The keyspace of a Cassandra cluster (version 5 or later) that keeps all messages. The data
-    directory then has a copy of them. Without this setting, they are in the data directory alone.
-    See [Cassandra](../scale/cassandra.md) before you change this on a server with
-    data."""
+    """The keyspace of a Cassandra cluster (version 5 or later) that stores all messages. Without
+    this setting, they are in the data directory. See [Cassandra](../scale/cassandra.md) before you
+    change this on a server with data."""
 
     counters: ValkeyUrl | None = None
     """The servers of Valkey or Redis (version 7 or later) that keep failed logins, upload quotas

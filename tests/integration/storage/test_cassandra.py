@@ -17,6 +17,7 @@ import pytest
 
 from hearth.store.cassandra import keyspace
 from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.tables import TABLES
 from hearth.store.cassandra.url import parse_cassandra_url
 from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cli import hearth
@@ -53,20 +54,27 @@ async def contents(client: Client, channel: int) -> list[str]:
     return [item["content"] for item in reversed(page.body)]
 
 
-async def test_messages_survive_a_crash_without_a_local_copy(server: Server, ann: Client) -> None:
-    _, channel = server.guild("Den", "ann")
+async def test_a_crash_keeps_messages_but_no_purged_text(server: Server, ann: Client) -> None:
+    guild, channel = server.guild("Den", "ann")
     place = f"/channels/{channel}/messages"
     first = (await ann.post(place, {"content": "one"})).body["id"]
     second = (await ann.post(place, {"content": "two"})).body["id"]
     assert (await ann.patch(f"{place}/{first}", {"content": "edited"})).status == 200
     assert (await ann.put(f"{place}/{first}/reactions/\N{SEEDLING}/@me")).status == 204
     assert (await ann.put(f"{place}/pins/{second}")).status == 204
+    bob = server.create_user("bob")
+    server.join(guild, "bob")
+    assert (await bob.post(place, {"content": "forget-this"})).status == 200
+    await bob.close()
+    on_cassandra("admin", "--data", server.data, "user", "delete", str(bob.id), "--purge", "--yes")
     before = (await ann.get(place)).body
     server.kill()
     assert not (server.data / "messages").exists()
     server.start()
     assert (await ann.get(place)).body == before
     assert (await ann.post(place, {"content": "three"})).status == 200
+    stored = repr([cassandra.shared_connection().all(f"SELECT * FROM {{}}.{t}") for t in TABLES])
+    assert ("three" in stored, "forget-this" in stored) == (True, False)
 
 
 async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> None:
