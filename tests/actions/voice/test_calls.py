@@ -79,6 +79,8 @@ async def test_a_call_rings_and_ends_with_its_last_participant(app: AppHarness) 
     await hang_up(app, BOB, channel)
     names = app.take_events()
     assert names[:2] == ["VOICE_STATE_UPDATE", "CALL_DELETE"]
+    await app.leader_of(channel).tasks.wait("call-end")
+    await app.call("get_call", BOB, channel_id=channel)  # Lets the log write its batch.
     ((message),) = await app.call("list_messages", BOB, channel_id=channel)
     assert message["call"]["participants"] == [str(ANN), str(BOB)]
     assert message["call"]["ended_timestamp"] is not None

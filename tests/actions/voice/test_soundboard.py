@@ -30,10 +30,10 @@ CREATE, SEND = "create_guild_soundboard_sound", "send_soundboard_sound"
 
 async def put(app: AppHarness, guild_id: int, *ids: int) -> None:
     """Give a guild sounds without files, which takes no process that measures them."""
-    aggregate = await app.leader.load_aggregate(guild_id)
+    aggregate = await app.leader_of(guild_id).load_aggregate(guild_id)
     sounds = [Sound(id=id, guild_id=guild_id, name="honk", volume_ppm=250_000) for id in ids]
     async with aggregate.call_state.lock:
-        await app.leader.commit(aggregate, sounds, [], [])
+        await app.leader_of(guild_id).commit(aggregate, sounds, [], [])
     await app.call("get_guild", BOB, guild_id=guild_id)
     app.take_events()
 
