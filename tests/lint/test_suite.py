@@ -30,12 +30,8 @@ def test_the_listed_exclusive_tests_exist() -> None:
     assert EXCLUSIVE_TESTS.difference(*functions().values()) == set()
 
 
-def test_the_ci_backlog_names_existing_tests_and_does_not_grow() -> None:
-    entries, known = (ROOT / ".ci/slow-backlog.txt").read_text().split(), functions()
-    assert len(entries) <= 7
-    for entry in entries:
-        path, _, name = entry.removeprefix("--deselect=").partition("::")
-        assert name in ("", *known[ROOT / path])
+def test_ci_deselects_no_tests() -> None:
+    assert not re.search(r"--deselect|--ignore| -k | @\S", (ROOT / ".ci/run").read_text())
 
 
 def test_ci_runs_every_tier_but_soak() -> None:
