@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from msgspec import Raw, Struct, UnsetType
+from msgspec import UNSET, Raw, Struct, UnsetType
 
 from hearth.core.messages.expressions.stickers import StickerItemObject
 from hearth.core.messages.files.attachments import AttachmentObject
@@ -35,7 +35,7 @@ class ForwardedObject(Struct, gc=False, kw_only=True):
     flags: int
     attachments: tuple[AttachmentObject, ...]
     components: Raw | tuple[Any, ...]
-    sticker_items: list[StickerItemObject] | UnsetType
+    sticker_items: list[StickerItemObject] | UnsetType = UNSET
 
 
 class SnapshotObject(Struct, gc=False):

@@ -226,7 +226,7 @@ class MessageReferenceObject(Struct, gc=False, kw_only=True):
 
     type: int
     channel_id: str
-    message_id: str | UnsetType
+    message_id: str | UnsetType = UNSET
     guild_id: str | UnsetType = UNSET
 
 

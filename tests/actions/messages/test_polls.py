@@ -198,11 +198,11 @@ async def test_polls_end_at_their_time(app: AppHarness) -> None:
     await vote(app, CAT, tie, 2)
     await app.call("delete_message", BOB, **deleted)
     app.clock.seconds += HOUR_S - 2
-    assert await end_due_polls(app.leader) == 2
+    assert await app.run_job(end_due_polls) == 2
     app.clock.seconds += 2
     app.take_events()
     await app.expect_error(POLL_EXPIRED, "create_poll_vote", BOB, {"answer_ids": [1]}, **tie)
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     expected = {"poll_question_text": "Drink?", "victor_answer_votes": "1", "total_votes": "2"}
     assert await results(app) == [expected]
     assert len(await app.leader.metadata.open_polls(9)) == 1
@@ -218,10 +218,10 @@ async def test_a_restored_poll_has_its_votes_and_gets_its_result(app: AppHarness
     app.clock.seconds += HOUR_S - 10
     await app.call("delete_message", CAT, **at)
     app.clock.seconds += 10
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     await undo(app)
     app.clock.seconds += 24 * HOUR_S
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     assert [item["victor_answer_text"] for item in await results(app)] == ["Coffee"]
 
 
@@ -235,7 +235,7 @@ async def test_a_poll_in_a_thread_ends_while_the_thread_is_archived(app: AppHarn
     app.take_events()
     await app.expect_error(THREAD_ARCHIVED, "create_poll_vote", ANN, {"answer_ids": [1]}, **at)
     app.clock.seconds += HOUR_S
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     assert [item["type"] for item in await app.call("list_messages", BOB, **there)] == [46, 0]
 
 
@@ -248,7 +248,7 @@ async def test_an_open_poll_keeps_a_quiet_thread_active(app: AppHarness) -> None
     await vote(app, CAT, there | {"message_id": int(poll["id"])}, 1)
     for is_archived in False, True:  # The result counts as the thread's last message.
         app.clock.seconds += 73 * HOUR_S
-        await end_due_polls(app.leader)
+        await app.run_job(end_due_polls)
         await archive_idle(app.leader)
         thread = await app.call("get_channel", BOB, **there)
         assert thread["thread_metadata"]["archived"] is is_archived
@@ -307,7 +307,7 @@ async def test_webhooks_and_interactions_post_polls(app: AppHarness) -> None:
         await play.hook("update_original_webhook_message", got, poll)
     assert refused.value.error is POLL_STAYS
     app.clock.seconds += HOUR_S
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     authors = [
         message["author"]["username"] for message in await play.history() if message["type"] == 46
     ]

@@ -208,7 +208,7 @@ async def test_the_persons_poll_ends_without_a_new_message(app: AppHarness, kind
     await app.call("create_message", BOB, {"poll": question(duration=1)}, channel_id=channel)
     await sanction(app, kind)
     app.clock.seconds += 3601
-    await end_due_polls(app.leader)
+    await app.run_job(end_due_polls)
     (message,) = await app.call("list_messages", ANN, channel_id=channel)
     assert message["poll"]["results"]["is_finalized"]
 

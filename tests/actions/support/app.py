@@ -107,11 +107,11 @@ class FollowerLog(RemoteLog):
     """A cluster worker's message log, which reads channel heads from the leader's log."""
 
     def __init__(self, log: MemoryLog) -> None:
-        async def ask(kind: FrameKind, data: bytes) -> bytes:
-            return await handle_log_read(log, data) if kind is FrameKind.READ else b""
+        async def ask(aggregate_id: int, kind: FrameKind, data: bytes) -> bytes:
+            return await handle_log_read(log, data)
 
         super().__init__(ask)
-        for name in ("last_id", "last_pin_ms", "is_pinned", "pins"):
+        for name in ("load_heads", "last_id", "last_pin_ms", "is_pinned", "pins"):
             setattr(self, name, getattr(log, name))
 
 
