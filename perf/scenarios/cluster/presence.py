@@ -69,7 +69,8 @@ async def measure_huge_guild(members: int = 100_000, sessions: int = 100) -> dic
     """Return the megabytes of Python heap that sessions in a huge guild cost a worker.
 
     A tenth of the members are online. Every session shows the member list, and receives messages
-    from members without a session. The leader's state for these sessions is included.
+    from members without a session. The leader's state for these sessions is included, and so are
+    their resume buffers, in which the unacknowledged lists take most of a partial replica's figure.
     """
     env, user_ids = await GatewayEnv.build(), range(FIRST_USER_ID, FIRST_USER_ID + members)
     try:

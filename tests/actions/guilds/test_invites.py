@@ -270,6 +270,7 @@ async def presence(app: AppHarness, user: int, session: str, status: str | None)
     params: dict[str, int | str] = {"user_id": user, "session_id": session, "client": "web"}
     body = None if status is None else PresencePut(status=status)  # pyright: ignore
     await dispatch(app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, body)
+    await app.leader.tasks.wait("presences")
     await settle()
 
 

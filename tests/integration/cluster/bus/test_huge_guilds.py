@@ -1,0 +1,45 @@
+"""A partial replica outlasts a failover, unless it has missed a change to any member."""
+
+import pytest
+
+from hearth.core.guilds import partial
+from tests.integration.cluster.bus.conftest import with_and_without_valkey
+from tests.integration.support.bus import ClusterWorker, InProcessCluster
+from tests.integration.support.followers import INVALID_SESSION, next_event
+from tests.integration.support.gateway import ANN, GUILD_ID, TEXT, MemoryClient
+
+
+@pytest.fixture(autouse=True)
+def every_guild_is_huge(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 1)
+
+
+@with_and_without_valkey
+async def test_replayed_messages_and_member_lists_come_from_the_next_leader(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    await worker.call("update_my_guild_member", ANN, {"nick": "Annie"}, guild_id=GUILD_ID)
+    bob.say((14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 9]]}}))
+    await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
+    cluster.presence.sweep()
+    assert ANN not in worker.runtime.aggregates[GUILD_ID].snapshot.members
+    await cluster.leader.network.flush()
+    cluster.leader.broker.blocks_publishing = True
+    await cluster.leader.say("unpublished")
+    await cluster.fail_over()
+    await worker.verify()
+    assert (await next_event(bob, "MESSAGE_CREATE"))["member"]["nick"] == "Annie"
+    await worker.call("update_my_guild_member", ANN, {"nick": "Nan"}, guild_id=GUILD_ID)
+    while "Nan" not in str(await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")):
+        pass
+
+
+async def test_a_lost_change_to_a_member_who_is_not_held_is_noticed(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    await cluster.leader.network.flush()
+    cluster.leader.broker.blocks_publishing = True
+    await cluster.leader.call("update_my_guild_member", ANN, {"nick": "Nan"}, guild_id=GUILD_ID)
+    await cluster.fail_over()
+    await worker.verify()
+    assert INVALID_SESSION in bob.ops()
