@@ -33,6 +33,7 @@
  * hear count= [wait=30]   reads `count` messages that others send; "at" is the time of the last one
  *     on the monotonic clock, in ns.
  * idle seconds=           reads and beats for so long
+ * logout                  closes all gateway sessions with code 1000, so that none can resume
  * stall k= [bytes=4096] | unstall
  *     stops reading (and beating) the first k open sessions (receive buffer cut to `bytes`); reads them again.
  */
@@ -348,6 +349,13 @@ static void unstall(void) {
     }
 }
 
+static void log_out(void) {
+    static const char frame[] = "\x88\x82\0\0\0\0\x03\xe8"; /* close, a zero mask, code 1000 */
+    for (int i = 0; i < session_count; i++)
+        if (sessions[i]->kind == GATEWAY && sessions[i]->state == LIVE)
+            put(sessions[i], frame, sizeof frame - 1);
+}
+
 static void begin(void) {
     job.trouble[0] = 0;
     job.begun = now_ns();
@@ -370,6 +378,10 @@ static void begin(void) {
         job.deadline = job.begun + (int64_t)(number("seconds", 1) * 1e9);
     } else if (!strncmp(command, "stall ", 6)) {
         stall((int)number("k", 1), (int)number("bytes", 4096));
+        finish(NULL);
+        printf("}\n");
+    } else if (!strncmp(command, "logout", 6)) {
+        log_out();
         finish(NULL);
         printf("}\n");
     } else if (!strncmp(command, "unstall", 7)) {

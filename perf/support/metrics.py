@@ -19,6 +19,8 @@ _IMPORT = "import of 1 million messages, during 50 messages/s to 100 users"
 _BIG = "10 million messages, 50,000 members"
 _FAILURES = "200 random failures; clients on all nodes"
 _OUTAGES = ("kill", "is killed"), ("freeze", "hangs"), ("cut", "is partitioned")
+_PACED = "600 guilds on {}, 20 messages/s per node"
+_COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _CALL = "30 users, 8 speaking, separate voice process"
 
 METRICS = {
@@ -321,15 +323,26 @@ METRICS = {
         "cluster", "one message at a time", "leader CPU per additional worker", "µs"
     ),
     **{
-        f"jobs.{job}{part}": MetricLabel("cluster", scenario, measure, unit)
-        for job, scenario in (
-            ("search", "a search that finds 10,000 messages"),
-            ("preview", "a message with a link, and its preview with an image"),
-            ("push", "a test notification"),
-        )
-        for part, measure, unit in (
-            (".alone", "CPU of the only node with `jobs`", "ms"),
-            ("", "leader node CPU with / without a second job node", "×"),
+        f"scaleout.{key}": MetricLabel("scale-out", *label)
+        for key, *label in (
+            ("share3", _PACED.format("3 nodes"), "busiest node's share of CPU", "%"),
+            ("share6", _PACED.format("6 nodes"), "busiest node's share of CPU", "%"),
+            ("paced", _PACED.format("1 node"), "CPU per message, including idle work", "ms"),
+            ("growth3", _PACED.format("3 nodes"), "CPU per message / 1 node", "×"),
+            ("growth6", _PACED.format("6 nodes"), "CPU per message / 1 node", "×"),
+            ("moved", "a fourth node joins", "partitions that move", "%"),
+            ("post", "3 nodes at full load: a message with one reader", _COSTS, "ms"),
+            ("spread", "6 nodes at full load: a message with a reader on each", _COSTS, "ms"),
+            ("page", "3 nodes at full load: a page of 50 messages", _COSTS, "ms"),
+            ("login", "3 nodes at full load: a first login", _COSTS, "ms"),
+            ("disk", "from 5,000 to 55,000 messages", "growth of a node's disk", "MB"),
+            ("queries", "first read of a channel after a handover", "Cassandra", "queries"),
+            ("dm", "a DM with a mention and a read state", "bus traffic to others", "bytes"),
+            ("resumed", "a node with 1,000 sessions is killed", "exact resumes", "sessions"),
+            ("rounds", "100 simulated nodes, 10% loss, a split", "presence agrees", "rounds"),
+            ("change", "a presence change", "CPU / traffic / table, per node", "µs / B / B"),
+            ("guild", "100 sessions in a guild of 100,000", "worker heap", "MB"),
+            ("guild.full", "the same with a full replica", "worker heap", "MB"),
         )
     },
     "scroll": MetricLabel(

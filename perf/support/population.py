@@ -27,9 +27,9 @@ from hearth.core.users.models import User
 from hearth.core.users.relationships import Relationship
 from hearth.store.metadata.backends import open_metadata
 from perf.scenarios.cluster.failover import error_with_logs
-from perf.support.harness import CORES, LoadGenerator, descendants, progress
+from perf.support.harness import CORES, BenchmarkError, LoadGenerator, descendants, progress
 from perf.support.seed import API, create_token
-from tests.support.cluster.nodes import Node, cluster
+from tests.support.cluster.nodes import Node, cluster, wait_balanced
 from tests.support.cluster.outages import START_TIMEOUT_S, kill, start_all
 from tests.support.harness import Server
 from tests.support.services import postgres
@@ -102,16 +102,21 @@ async def _store(server: Server, rows: list[Struct]) -> None:
     await store.close()
 
 
-def _fill(server: Server, accounts: int) -> list[SeededUser]:
-    """Create a server without a cluster, and fill it. Return the users who come online."""
-    progress(f"  seeding {accounts} accounts")
+def store_rows(server: Server, rows: list[Struct]) -> None:
+    """Create a server without a cluster, and add these rows to its metadata."""
     env = server.env
     server.env = {name: value for name, value in env.items() if "_CLUSTER_" not in name}
     server.start().stop()
     server.env = env
     server.log.unlink()
-    users, rows = _population(accounts)
     asyncio.run(_store(server, rows))
+
+
+def _fill(server: Server, accounts: int) -> list[SeededUser]:
+    """Create and fill a server. Return the users who come online."""
+    progress(f"  seeding {accounts} accounts")
+    users, rows = _population(accounts)
+    store_rows(server, rows)
     return users[: accounts // ACCOUNTS_PER_SESSION]
 
 
@@ -146,16 +151,20 @@ class Population:
         self._ask("open", {"tokens": "tokens"}, n=item, window=window, calm=1, wait=self._wait_s)
         return item * len(nodes)
 
-    def run(self, requests: str, seconds: float) -> int:
-        """Send `posts` or `pages` without a pause, and return their number."""
+    def run(self, requests: str, **pacing: float) -> int:
+        """Send `posts` or `pages`, and return their number. c/load.c describes `pacing`."""
         values = {
             "conns": CONCURRENCY // len(self.frontends),
             "size": 100,
             "sleeps": 1,
             "shared": 1,
         }
-        responses = self._ask("run", {"requests": requests}, seconds=seconds, **values)
+        responses = self._ask("run", {"requests": requests}, **pacing, **values)
         return sum(answer["acked"] for answer in responses)
+
+    def leave(self) -> None:
+        """Log all users out."""
+        self._ask("logout", {})
 
     def lost(self) -> int:
         """Return the number of sessions that have ended."""
@@ -167,7 +176,8 @@ class Population:
 
         def ask(node: Server) -> dict[str, Any]:
             own = {name: node.data.with_suffix(f".{suffix}") for name, suffix in files.items()}
-            return self._loads[node].ask(command, self._wait_s, **own, **values)
+            seed = 1 + self.frontends.index(node)  # Paced requests must not arrive in lockstep.
+            return self._loads[node].ask(command, self._wait_s, seed=seed, **own, **values)
 
         return [*self._threads.map(ask, self._loads)]
 
@@ -201,35 +211,40 @@ def run_on_one_machine(accounts: int, workers: int) -> Generator[Population]:
 
 
 @contextmanager
+def create_cluster(
+    count: int, workers: int
+) -> Generator[tuple[list[Node], postgres.PostgresServer]]:
+    """Start the engines for `count` nodes, which the caller starts. Failures quote their logs."""
+    with ExitStack() as stack:
+        path = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
+        s3 = S3Server(path)
+        stack.callback(s3.kill)
+        database = postgres.PostgresServer(connections=count * (20 + 3 * workers))
+        stack.callback(database.delete)
+        nodes = asyncio.run(cluster(path, s3, database.create(), count))
+        for node in nodes:
+            stack.callback(kill, node)
+        try:
+            yield nodes, database
+        except (AssertionError, BenchmarkError, ExceptionGroup, OSError) as error:
+            raise error_with_logs(path, error) from error
+
+
+@contextmanager
 def run_in_cluster(
     accounts: int, gateway_nodes: int, workers: int
 ) -> Generator[tuple[Population, list[Node]]]:
-    """Run two nodes that can be the leader, and `gateway_nodes` nodes for users.
-
-    Yield all nodes too.
-    """
-    with ExitStack() as stack:
-        path = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-perf-")))
-        s3, server = (
-            S3Server(path),
-            postgres.PostgresServer(connections=30 + 3 * gateway_nodes * (1 + workers)),
-        )
-        stack.callback(s3.kill)
-        stack.callback(server.delete)
-        database = server.create()
-        nodes = asyncio.run(cluster(path, s3, database, 2 + gateway_nodes))
+    """Run two leaders, and `gateway_nodes` nodes for users. Yield all nodes too."""
+    with create_cluster(2 + gateway_nodes, workers) as (nodes, database), ExitStack() as stack:
         for node in nodes:
             node.env["HEARTH_CLUSTER_ROLES"] = "jobs" if node in nodes[:2] else "gateway,rest"
             node.env["HEARTH_SERVER_WORKERS"] = "1" if node in nodes[:2] else str(workers)
-            stack.callback(kill, node)
         users = _fill(nodes[0], accounts)
-        server.run("ANALYZE", database.rpartition("/")[2])
-        try:
-            for node in nodes:
-                asyncio.run(asyncio.wait_for(start_all([node]), START_TIMEOUT_S))
-                _wait_for_workers(node, int(node.env["HEARTH_SERVER_WORKERS"]))
-                if workers > 1:
-                    _lower_priority(node)
-            yield Population(stack, nodes[2:], users), nodes
-        except (AssertionError, ExceptionGroup, OSError) as error:
-            raise error_with_logs(path, error) from error
+        database.run("ANALYZE", nodes[0].env["HEARTH_STORAGE_METADATA"].rpartition("/")[2])
+        for node in nodes:
+            asyncio.run(asyncio.wait_for(start_all([node]), START_TIMEOUT_S))
+            _wait_for_workers(node, int(node.env["HEARTH_SERVER_WORKERS"]))
+            if workers > 1:
+                _lower_priority(node)
+        asyncio.run(wait_balanced(nodes))
+        yield Population(stack, nodes[2:], users), nodes

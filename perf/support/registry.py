@@ -46,6 +46,7 @@ ALIASES = {
     "crowd": "connections_100k",
     "gap": "voice_failover",
     "hundred": "cluster_100_workers",
+    "jobs": "scaleout",
     "owngap": "browser_voice_failover",
     "ownpause": "browser_failover",
     "ring": "speaking_indicator",

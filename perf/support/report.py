@@ -46,6 +46,7 @@ SECTIONS = {
     "Voice and video": ("voice",),
     "Web client": ("web client",),
     "Multiple workers": ("workers",),
+    "Scaling out": ("scale-out",),
     "Cluster and storage failover": ("cluster", "storage"),
 }
 """The metric areas under each heading."""

@@ -32,7 +32,7 @@ SAMPLED_USERS = 40
 """Number of users whose messages count only once their own session has them."""
 
 WARMUP_S = 12.0
-"""Time in which a node that has started gets its vote and all messages, in seconds."""
+"""Time in which a node that has started takes over its partitions, in seconds."""
 
 
 async def _pause_s(population: Population, fail: Callable[[], object], seconds: float) -> float:
@@ -79,12 +79,14 @@ async def _pause_s(population: Population, fail: Callable[[], object], seconds: 
 
 
 def _cpu_ms(nodes: list[Node], work: Callable[[], int], rounds: int) -> str:
-    """Return the CPU time for a unit of `work`: of the leader, and of the workers with users."""
-    pid = asyncio.run(wait_for_leader(nodes[:2])).member()
+    """Return the CPU time for a unit of `work`: of the leaders, and of the workers with users."""
+    leaders = [node.member() for node in nodes[:2]]
     gateway_nodes = [(item.process.pid, item.member()) for item in nodes[2:] if item.process]
 
     def used() -> tuple[int, int]:
-        return cpu_ns(pid), sum(cpu_ns(node) - cpu_ns(member) for node, member in gateway_nodes)
+        return sum(map(cpu_ns, leaders)), sum(
+            cpu_ns(node) - cpu_ns(member) for node, member in gateway_nodes
+        )
 
     found: list[Values] = [[], []]
     for _ in range(rounds):
@@ -120,8 +122,8 @@ def _measure(
     with run_in_cluster(accounts, gateway_nodes, workers) as (population, nodes):
         costs = {"login": _cpu_ms(nodes, population.enter, 1)}
         for name in "posts", "pages":
-            population.run(name, seconds)
-            costs[name] = _cpu_ms(nodes, partial(population.run, name, seconds), rounds)
+            population.run(name, seconds=seconds)
+            costs[name] = _cpu_ms(nodes, partial(population.run, name, seconds=seconds), rounds)
         pauses: Values = []
         for _ in range(rounds):
             time.sleep(WARMUP_S)

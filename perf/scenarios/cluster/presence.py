@@ -19,6 +19,7 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.net.gateway.connection import Gateway
 from hearth.store.presence import PRESENCE_DIR, PresenceStore
+from perf.support.registry import Result, Scale
 from tests.integration.support.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient, token_of
 from tests.integration.support.gossip_workers import GossipWorkers
 from tests.sim.presence_network import measure_convergence
@@ -26,11 +27,6 @@ from tests.support.harness import wait_until
 
 FIRST_USER_ID = 1 << 60
 CHANGES_PER_ROUND = 400
-
-
-def measure_gossip_rounds() -> dict[str, int]:
-    """Return the rounds until 100 simulated nodes agree, with 10% of messages lost."""
-    return measure_convergence(100)
 
 
 def measure_change_cost(sessions: int = 50_000, rounds: int = 25) -> dict[str, float]:
@@ -117,5 +113,14 @@ async def _open_guild(workers: GossipWorkers, worker: Gateway, users: range) -> 
     return clients
 
 
-if __name__ == "__main__":
-    print(measure_gossip_rounds(), measure_change_cost(), asyncio.run(measure_huge_guild()))
+def presence_results(scale: Scale) -> list[Result]:
+    """Return this module's part of the `scaleout` benchmark."""
+    rounds = measure_convergence(scale.of(100, 10))
+    slowest, change = max(rounds.values()), measure_change_cost(scale.of(50_000, 1_000))
+    guild = asyncio.run(measure_huge_guild(scale.of(100_000, 3_000)))
+    return [
+        Result("scaleout.rounds", str(slowest), "≤ 10", slowest <= 10, rounds),
+        Result("scaleout.change", " / ".join(map(str, change.values())), "", None, change),
+        Result("scaleout.guild", str(guild["partial_mb"]), "< 10", guild["partial_mb"] < 10),
+        Result("scaleout.guild.full", str(guild["full_mb"]), "", None),
+    ]

@@ -146,6 +146,7 @@ def _run_while_locked() -> None:
     folder.mkdir()
     port = free_port()
     node = start_node(folder, "127.0.0.1", port, free_port(), ["127.0.0.1"])
+    (FOLDER / "pid").write_text(str(node.pid))
     ready = False
     users = (FOLDER / "users").open("w")
     while node.poll() is None:
@@ -198,6 +199,12 @@ def port() -> int:
             assert time.monotonic() < end, "Cassandra does not start"
             time.sleep(0.1)
         return int(received.read_text())
+
+
+def pid() -> int:
+    """Return the process ID of the server."""
+    port()
+    return int((FOLDER / "pid").read_text())
 
 
 @cache
