@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -24,6 +24,7 @@ help:
 	@echo "make demo    start a temporary server with a demo community; options: ARGS='--port 9000'"
 	@echo "make test    run the fast tests; a selection: ARGS='tests/unit -k config'"
 	@echo ""
+	@echo "make demo-cluster  start the demo on three nodes, with PostgreSQL, Cassandra, Valkey and S3"
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
 	@echo "make quick   run tests that need Python only: ARGS='tests/unit/server/test_config.py'"
 	@echo "make format  format the Python code"
@@ -64,6 +65,10 @@ serve: $(RUN) $(WEB)
 
 demo: $(RUN) $(WEB)
 	@exec $(BIN)/python -m tests.demo $(ARGS)
+
+demo-cluster: $(DEV) $(WEB)
+	@packaging/test-deps.sh cluster
+	@exec $(BIN)/python -m tests.demo --cluster $(ARGS)
 
 # Three workers pay off for the whole run only: each of them takes four seconds to start.
 test: $(DEV) $(WEB)

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs the test programs that PyPI lacks: `test-deps.sh fast` for `make test`, and
 # `test-deps.sh slow` for all tests. System packages need root; the script never asks for it.
+# `test-deps.sh cluster` installs only the storage engines, for `make demo-cluster`.
 # It names what it could not install, and still succeeds: the tests decide whether to skip or fail.
 # With --system-only as the second argument, it installs only system packages and needs no .venv.
 # shellcheck disable=SC2086
@@ -10,8 +11,8 @@ exec </dev/null
 
 tier=${1:-slow}
 case $tier in
-fast | slow) ;;
-*) echo "usage: $0 [fast|slow] [--system-only]" >&2 && exit 2 ;;
+fast | slow | cluster) ;;
+*) echo "usage: $0 [fast|slow|cluster] [--system-only]" >&2 && exit 2 ;;
 esac
 root=$PWD
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/hearth
@@ -46,6 +47,13 @@ want() {
 
 find_missing() {
     missing=
+    want postgresql /usr/lib/postgresql/*/bin/initdb initdb
+    want redis-server valkey-server redis-server
+    if [ "$tier" != fast ]; then
+        want maven mvn
+        want openjdk-17-jdk-headless javac # Cassandra 5 runs on Java 11 and 17.
+    fi
+    [ "$tier" != cluster ] || return 0
     if [ -z "${HEARTH_TEST_CHROMIUM:-}" ]; then
         want chromium /usr/bin/chromium
         want chromium-headless-shell /usr/bin/chromium-headless-shell
@@ -56,8 +64,6 @@ find_missing() {
     want minisign minisign
     want openssh-sftp-server /usr/lib/openssh/sftp-server
     want openssl openssl
-    want postgresql /usr/lib/postgresql/*/bin/initdb initdb
-    want redis-server valkey-server redis-server
     want strace strace
     want tzdata /usr/share/zoneinfo/UTC
     want zstd zstd
@@ -73,9 +79,7 @@ find_missing() {
     want haproxy haproxy
     want libc6-dev /usr/include/stdio.h
     want libnss3-tools certutil
-    want maven mvn
     want nginx-light nginx
-    want openjdk-17-jdk-headless javac # Cassandra 5 runs on Java 11 and 17.
     want passwd useradd
     want pebble pebble
     want pgbouncer pgbouncer
@@ -120,10 +124,10 @@ npm() {
 }
 
 js=tests/conformance/js
-[ "$js/node_modules/.package-lock.json" -nt "$js/package-lock.json" ] ||
+[ "$tier" = cluster ] || [ "$js/node_modules/.package-lock.json" -nt "$js/package-lock.json" ] ||
     (cd "$js" && attempt discord.js npm ci) || rm -rf "$js/node_modules"
 
-[ "$tier" = slow ] || exit 0
+[ "$tier" != fast ] || exit 0
 
 # provide FOLDER COMMAND...: fills a folder of the cache, which all clones on this machine share.
 provide() {
@@ -142,6 +146,7 @@ conda() { cd .. && rmdir "$folder" && micromamba create -q -y -p "$folder" -c co
 pebble() { GOBIN=$folder go install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3; }
 
 provide cassandra-5.0.5 jars packaging/cassandra.xml
+[ "$tier" = slow ] || exit 0
 provide pebble-2.10.3 pebble
 provide seaweedfs-4.18 conda seaweedfs=4.18
 provide traefik-3.7.1 conda traefik=3.7.1
