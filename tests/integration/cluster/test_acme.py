@@ -51,7 +51,7 @@ async def start(*nodes: Node) -> None:
 
 
 @pytest.mark.parametrize("kind", [TLS_ALPN_01, HTTP_01])
-async def test_the_leader_orders_and_all_nodes_serve(
+async def test_the_coordinator_orders_and_all_nodes_serve(
     tmp_path: Path, nodes: list[Node], kind: str
 ) -> None:
     with pebbles.run_pebble(tmp_path / "pebble") as pebble:
@@ -60,7 +60,7 @@ async def test_the_leader_orders_and_all_nodes_serve(
             node.port = port
             plain = f"{node.host}:{pebble.http_port}" if kind == HTTP_01 else ""
             node.env |= pebble.env | {"HEARTH_TLS_NAMES": NAME, "HEARTH_TLS_REDIRECT": plain}
-        # The authority reaches only the first node, which cannot be the leader.
+        # The authority reaches only the first node, which cannot be the coordinator.
         front, second, third, late = nodes
         front.env["HEARTH_CLUSTER_ROLES"] = "gateway,rest"
         await start(front, second)
@@ -72,7 +72,7 @@ async def test_the_leader_orders_and_all_nodes_serve(
         await start(third, late)
         await wait_until(lambda: shown(third) == shown(late) == certificate)
         second.kill()
-        await wait_until(lambda: said("ready listeners=0", third, late) == 1)
+        await wait_until(lambda: said("is the coordinator now", third, late) == 1)
         assert said("certificate issued", *nodes) == 1
         assert shown(third) == certificate
     with connect(parse_postgres_url(front.env["HEARTH_STORAGE_METADATA"], "test")) as wire:
@@ -86,7 +86,7 @@ async def test_the_leader_orders_and_all_nodes_serve(
             assert reply.headers["Location"] == f"https://{NAME}:{port}/a?b"
 
 
-async def test_a_new_leader_goes_on_renewing(tmp_path: Path, nodes: list[Node]) -> None:
+async def test_a_new_coordinator_goes_on_renewing(tmp_path: Path, nodes: list[Node]) -> None:
     with pebbles.run_pebble(tmp_path / "pebble", valid_s=20) as pebble:
         for node in nodes:
             node.port = pebble.https_port

@@ -15,6 +15,7 @@ from typing import NamedTuple, Self
 import pytest
 
 from tests.support.cluster import namespaces
+from tests.support.cluster.nodes import wait_balanced
 from tests.support.cluster.outages import (
     ClusterGuild,
     Outage,
@@ -50,10 +51,9 @@ class Plan(NamedTuple):
 
     outage: Outage
     place: int
-    """Counted from the leader."""
+    """Counted from the guild's leader."""
     after_s: float
     lasts_s: float
-    """With 0, the failure lasts until the other nodes serve again."""
 
     @classmethod
     def draw(cls, seed: int) -> Self:
@@ -63,7 +63,7 @@ class Plan(NamedTuple):
         return cls(outage, place, chance.random() / 2, chance.uniform(0.2, 7.0))
 
     def __str__(self) -> str:
-        return f"{self.outage} {'other' if self.place else 'owner'}"
+        return f"{self.outage} {'other' if self.place else 'leader'}"
 
 
 class Result(NamedTuple):
@@ -104,6 +104,7 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
     try:
         async with asyncio.timeout(RUN_S):
             await start_all(nodes)
+            await wait_balanced(nodes)
             traffic, node = await crowd.traffic(), await crowd.at(plan.place)
             async with (
                 traffic.running(),
@@ -111,8 +112,8 @@ async def run(crowd: ClusterGuild, plan: Plan) -> Result:
                 crowd.failure(plan.outage, node, plan.after_s),
             ):
                 had_room = callers[0].host == node.host
-                await (asyncio.sleep(plan.lasts_s) if plan.lasts_s else traffic.flows(node))
-                if not 0 < plan.lasts_s < GAP_S:
+                await asyncio.sleep(plan.lasts_s)
+                if plan.lasts_s >= GAP_S:
                     await wait_for_audio(
                         callers, *(item.host for item in nodes if item is not node)
                     )
@@ -146,13 +147,6 @@ async def test_a_call_leaves_a_node_that_is_killed(crowd: ClusterGuild) -> None:
         assert (result.had_room, result.lost) == (True, 0)
 
     await retry_on_lease_loss(crowd.nodes, attempt)
-
-
-@pytest.mark.parametrize("outage", ["cut", "kill"])
-async def test_the_other_nodes_go_on_without_the_leader(
-    crowd: ClusterGuild, outage: Outage
-) -> None:
-    await run(crowd, Plan(outage, 0, 0, 0))
 
 
 @pytest.mark.soak

@@ -1,13 +1,14 @@
-"""Three nodes that serve one Hearth: all serve users, and each one can be the leader."""
+"""Three nodes that serve one Hearth: all serve users, and each leads a share of the partitions."""
 
 import asyncio
 import json
+import os
 import re
 import signal
 import sys
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, asynccontextmanager
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -20,24 +21,27 @@ from hearth.commands.admin.stored_settings import load_stored_settings
 from hearth.config import load
 from hearth.core.cluster.leases import Generation
 from hearth.core.cluster.nodes import NodeAddress
-from hearth.net.workers.follower import STATUS_TIMEOUT_S
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
 from tests.integration.bots.test_interactions import EPHEMERAL, callback, hook
 from tests.integration.imports.test_uploads import in_console
 from tests.integration.support.maintenance import change_settings, run_task
-from tests.integration.support.personal_data import download_export, has_indexed, wait_for_export
+from tests.integration.support.personal_data import download_export, wait_for_export
 from tests.support.cli import hearth
 from tests.support.cluster import namespaces
 from tests.support.cluster.nodes import (
     KEY,
     Node,
+    assignment,
     cluster,
+    coordinator,
+    guild_led_by,
     isolate_nodes,
     retry_at_leader,
     try_post,
-    wait_connected,
-    wait_for_leader,
+    wait_balanced,
 )
+from tests.support.cluster.outages import kill
 from tests.support.harness import PASSWORD, Client, Gateway, Server, wait_until
 from tests.support.requirements import unsupported
 from tests.support.samples.components import button, row
@@ -57,13 +61,11 @@ def started(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[
         created = threads.submit(asyncio.run, cluster(folder, s3)).result()
         if namespaces.can_create_namespaces():
             stack.callback(isolate_nodes(created).close)
+        for node in created:
+            stack.callback(kill, node)
         created[0].start()
         assert len([*threads.map(Node.start, created[1:3])]) == 2
         yield created
-        for item in created:
-            if item.process is not None:
-                item.signal(signal.SIGCONT)
-                item.kill()
 
 
 @pytest.fixture
@@ -72,7 +74,7 @@ async def nodes(started: list[Node]) -> list[Node]:
     for node in started[:3]:
         if node.process is None:
             await asyncio.to_thread(node.start)
-    await wait_connected(started[:3])
+    await wait_balanced(started[:3])
     return started[:3]
 
 
@@ -95,10 +97,10 @@ class RetryingWriter:
 
     @classmethod
     async def begin(cls, nodes: list[Node]) -> Self:
-        """Create the user and the channel."""
-        serving, name = await wait_for_leader(nodes), f"ann{next(_names)}"
+        """Create the user and a guild, which the coordinator leads."""
+        serving, name = await coordinator(nodes), f"ann{next(_names)}"
         ann = await asyncio.to_thread(serving.create_user, name, PASSWORD)
-        guild, channel = await asyncio.to_thread(serving.guild, "Den", name)
+        guild, channel = await guild_led_by(nodes, serving, name)
         return cls(nodes, ann, guild, channel)
 
     async def say(self, content: str) -> None:
@@ -114,7 +116,7 @@ class RetryingWriter:
 
 
 async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     ann, place = talk.ann, talk.place.replace("messages", "threads")
     thread = (
         f"/channels/{(await retry_at_leader(ann, nodes, 'POST', place, json={'name': 't'}))['id']}"
@@ -126,7 +128,7 @@ async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) 
     # The next leader does not have the archived thread in memory.
     await asyncio.to_thread(first.kill)
     nodes.remove(first)
-    second = await wait_for_leader(nodes)
+    second = await coordinator(nodes)
     (ann.server,) = (node for node in nodes if node is not second)
     await ann.connect()
     await talk.say("two")
@@ -139,32 +141,78 @@ async def test_a_private_thread_goes_on_with_the_next_leader(nodes: list[Node]) 
     await talk.end()
 
 
-async def test_another_node_takes_over(nodes: list[Node]) -> None:
-    talk = await RetryingWriter.begin(nodes)
-    await talk.say("one")
-    first = await wait_for_leader(nodes)
-    first.kill()
-    nodes.remove(first)
-    await talk.say("two")
-    await asyncio.to_thread(first.start)  # Two of three nodes would not survive the next failure.
-    nodes.append(first)
+@asynccontextmanager
+async def posting(ann: Client, channels: list[int]) -> AsyncIterator[None]:
+    """Post during the block. Each post must succeed at once, and its event must arrive once."""
+    gateway, done = await ann.connect(), asyncio.Event()
+    posted = {str(channel): list[str]() for channel in channels}
 
-    # A node that was stopped notices that another one has replaced it, and follows it.
-    second = await wait_for_leader(nodes)
-    second.signal(signal.SIGSTOP)
-    late = asyncio.create_task(try_post(second, talk.ann, talk.place))
-    nodes.remove(second)
-    await talk.say("three")
-    second.signal(signal.SIGCONT)
+    async def post(channel: str) -> None:
+        is_last = False
+        while not is_last:
+            is_last = done.is_set()
+            response = await ann.post(f"/channels/{channel}/messages", {"content": "hello"})
+            assert response.status == 200, response.body
+            posted[channel].append(response.body["id"])
+            await asyncio.sleep(0.1)
+
+    async with asyncio.TaskGroup() as group:
+        for channel in posted:
+            group.create_task(post(channel))
+        yield
+        done.set()
+    received = {channel: list[str]() for channel in posted}
+    for _ in range(sum(map(len, posted.values()))):
+        event = await gateway.event("MESSAGE_CREATE")
+        received[event["channel_id"]].append(event["id"])
+    assert received == posted
+    await ann.close()
+
+
+async def test_a_node_joins_and_leaves_without_a_refused_post(
+    fourth: Node, nodes: list[Node]
+) -> None:
+    ann = await asyncio.to_thread(nodes[0].create_user, f"ann{next(_names)}")
+    before, everyone = assignment(nodes[0]), [*nodes, fourth]
+    await asyncio.to_thread(fourth.start)
+    await wait_balanced(everyone)
+    moved = [new for old, new in zip(before, assignment(nodes[0]), strict=True) if old != new]
+    assert [name for name, _ in moved] == ["node4"] * (PARTITIONS // 4)
+    guilds = [await guild_led_by(everyone, node, ann.name) for node in (*everyone, fourth, fourth)]
+    async with posting(ann, [channel for _, channel in guilds]):
+        assert await asyncio.to_thread(fourth.stop) == 0
+        await wait_balanced(nodes)
+        await asyncio.to_thread(fourth.start)
+        await wait_balanced(everyone)
+    assert await asyncio.to_thread(fourth.stop) == 0
+
+
+async def test_one_node_takes_over_from_two_without_refusing_its_own_posts(
+    nodes: list[Node],
+) -> None:
+    talk, frozen = await RetryingWriter.begin(nodes), await coordinator(nodes)
+    killed, survivor = (node for node in nodes if node is not frozen)
+    bob = await asyncio.to_thread(survivor.create_user, f"bob{next(_names)}")
+    _, channel = await guild_led_by(nodes, survivor, bob.name)
+    await talk.say("one")
+    async with posting(bob, [channel]):
+        frozen.signal(signal.SIGSTOP)
+        try:
+            kill(killed)
+            late = asyncio.create_task(try_post(frozen, talk.ann, talk.place))
+            talk.nodes = [survivor]
+            await talk.say("two")
+            await wait_balanced([survivor])
+        finally:
+            frozen.signal(signal.SIGCONT)
     last = ["late"] if await late == 200 else []
-    nodes.append(second)
-    await wait_connected(nodes)
-    assert await talk.end() == ["one", "two", "three", *last]
+    await wait_balanced([survivor, frozen])
+    assert await talk.end() == ["one", "two", *last]
 
 
 async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) -> None:
     """It reaches neither the other nodes nor the databases, but clients still reach it."""
-    first = await wait_for_leader(nodes)
+    first = await coordinator(nodes)
     if first.machine is None:
         unsupported("network namespaces")
     talk = await RetryingWriter.begin(nodes)
@@ -174,28 +222,28 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
     nodes.remove(first)
     await talk.say("two")
     assert await late != 200
+    assert await first.status() == (503, "another node serves")
     first.machine.reconnect()
     nodes.append(first)
-    await wait_connected(nodes)
+    await wait_balanced(nodes)
     assert await talk.end() == ["one", "two"]
 
 
 async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
-    """The other nodes have its data exports, and a search index of their own."""
+    """The other nodes have its data exports, and index its guilds."""
     talk = await RetryingWriter.begin(nodes)
     reported = ["heron", "heron two"]
     for item in reported:
         await talk.say(item)
     while (await talk.ann.post("/users/@me/harvest")).status == 503:
-        await wait_connected(nodes)
+        await wait_balanced(nodes)
     export = await wait_for_export(talk.ann)
-    await wait_until(lambda: all(has_indexed(node, "heron") for node in nodes))
-    hung = await wait_for_leader(nodes)
+    hung = await coordinator(nodes)
     starts = hung.log.read_text().count("this node is restarting")
     hung.hang()
     await talk.say("three")
     await wait_until(lambda: hung.log.read_text().count("this node is restarting") > starts)
-    await wait_connected(nodes)
+    await wait_balanced(nodes)
     for node in nodes:
         assert b"heron two" in await download_export(talk.ann, node, export)
     found: dict[str, Any] = {}
@@ -210,7 +258,7 @@ async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list
     talk = await RetryingWriter.begin(nodes)
     fourth.env |= {"HEARTH_CLUSTER_ROLES": "gateway", "HEARTH_SERVER_WORKERS": "2"}
     await asyncio.to_thread(fourth.start)
-    await wait_connected([*nodes, fourth])
+    await wait_balanced([*nodes, fourth])
     ann = Client(fourth, talk.ann.id, talk.ann.token, name=talk.ann.name)
     refused = await ann.get("/users/@me")
     assert (refused.status, "role" in refused.body["message"]) == (503, True)
@@ -235,7 +283,7 @@ async def test_a_node_for_the_gateway_joins_and_leaves(fourth: Node, nodes: list
 
 
 async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     bob = await asyncio.to_thread(first.create_user, "bob")
     await asyncio.to_thread(first.join, talk.guild, "bob")
     bob.server = next(node for node in nodes if node is not first)
@@ -246,14 +294,13 @@ async def test_a_mention_counts_at_a_log_in_on_another_node(nodes: list[Node]) -
     await asyncio.gather(bob.close(), talk.end())
 
 
-@pytest.mark.parametrize("failure", ["frozen", "killed owner"])
-async def test_the_users_of_a_dead_node_go_offline(nodes: list[Node], failure: str) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+async def test_the_users_of_a_dead_node_go_offline(nodes: list[Node]) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     ann, name = talk.ann, f"bob{next(_names)}"
     bob = await asyncio.to_thread(first.create_user, name)
     await asyncio.to_thread(first.join, talk.guild, name)
-    ann.server, other = (node for node in nodes if node is not first)
-    bob.server = dead = other if failure == "frozen" else first
+    ann.server = next(node for node in nodes if node is not first)
+    bob.server = dead = first
 
     async def next_status() -> str:
         """Return Bob's next status. Ann must not be shown as offline meanwhile."""
@@ -261,29 +308,19 @@ async def test_the_users_of_a_dead_node_go_offline(nodes: list[Node], failure: s
             assert shown["status"] == "online"
         return shown["status"]
 
-    before = await ann.connect()
+    await ann.connect()
     await bob.connect()
     assert await next_status() == "online"
     dead.signal(signal.SIGSTOP)  # Its sockets stay open, as after a loss of power.
     try:
-        if failure != "frozen":
-            dead.kill()
-            await wait_for_leader([ann.server, other])
-            await wait_connected([ann.server, other])
-        if before.socket.closed:  # Soon after the start of a node, the majority can lapse.
-            await before.close()
-            ann.gateway = await Gateway.open(ann.server)
-            resume = {"token": ann.token, "session_id": before.session_id, "seq": before.seq}
-            await ann.gateway.send(6, resume)
         assert await next_status() == "offline"
     finally:
-        if dead.process is not None:
-            dead.kill()
+        kill(dead)
         await asyncio.gather(bob.close(), ann.close())
 
 
 async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: list[Node]) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     other = next(node for node in nodes if node is not first)
     listener = Client(other, talk.ann.id, talk.ann.token, name=talk.ann.name)
     staying, moving = await listener.connect(), await talk.ann.connect()
@@ -297,7 +334,7 @@ async def test_sessions_go_on_while_the_leader_replaces_its_processes(nodes: lis
 
 @pytest.mark.parametrize("ending", ["stop", "kill"])
 async def test_an_interaction_goes_on_with_the_next_leader(nodes: list[Node], ending: str) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     bot = await asyncio.to_thread(first.bot, f"bot{next(_names)}", talk.ann.name, talk.guild)
     bot.server, talk.ann.server = (node for node in nodes if node is not first)
     await asyncio.gather(bot.connect(), talk.ann.connect())
@@ -324,7 +361,7 @@ async def test_machines_without_the_key_or_a_name_cannot_join(
     fourth: Node, nodes: list[Node]
 ) -> None:
     """They learn the reason."""
-    name = (await wait_for_leader(nodes)).data.name
+    name = (await coordinator(nodes)).data.name
 
     def reason(**env: str) -> str:
         fourth.env |= env
@@ -381,76 +418,52 @@ def start_refused(node: Node, folder: Path, **env: str) -> str:
 async def test_an_earlier_version_neither_joins_nor_takes_over(
     started: list[Node], nodes: list[Node], tmp_path: Path
 ) -> None:
-    """A row of a later migration makes all nodes outdated. A rollback would delete the row."""
-    first, database = (
-        await wait_for_leader(nodes),
-        nodes[0].env["HEARTH_STORAGE_METADATA"].split("/")[-1],
-    )
-    others = [node for node in nodes if node is not first]
-    logged = [len(other.log.read_text()) for other in others]
-
-    def logs() -> list[str]:
-        return [item.log.read_text()[at:] for item, at in zip(others, logged, strict=True)]
-
+    """A row of a later migration makes this version outdated. A rollback would delete the row."""
+    node, database = nodes[0], nodes[0].env["HEARTH_STORAGE_METADATA"].split("/")[-1]
     run = partial(postgres.server().run, database=database)
     run("INSERT INTO _sqlite_migrations VALUES (9999, 'hearth', '9999_later', '')")
     try:
-        await wait_until(lambda: all("cannot take over; update it" in item for item in logs()))
-        await asyncio.to_thread(first.stop)
-        await wait_until(lambda: all("node=none" in item for item in logs()))
+        os.kill(node.member(), signal.SIGKILL)
+        await wait_until(lambda: "cannot take over; update it" in node.log.read_text())
         output = await asyncio.to_thread(start_refused, started[3], tmp_path)
         assert "newer version of Hearth (9999_later). Install the version" in output
-        args = "cluster", "--data", others[0].data
-        shown = await asyncio.to_thread(hearth, *args, **others[0].env)
+        await wait_balanced(nodes[1:])
+        shown = await asyncio.to_thread(hearth, "cluster", "--data", node.data, **node.env)
         assert "cannot take over: a newer version of Hearth" in shown.stdout
-        assert not any("is the leader now" in item for item in logs())
+        assert await node.status() == (200, "ready")
     finally:
         run("DELETE FROM _sqlite_migrations WHERE id = 9999")
-    await wait_for_leader(others)
+    await wait_balanced(nodes)
 
 
-async def test_operators_see_the_nodes(nodes: list[Node]) -> None:
-    await asyncio.to_thread(_tells_operators, nodes)
+async def test_operators_see_the_partitions_and_load_of_each_node(nodes: list[Node]) -> None:
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
+    node = next(node for node in nodes if node is not first)
+    await talk.say("one")
+    await talk.end()
 
+    def run(command: str, *arguments: str | Path) -> Any:
+        return asyncio.to_thread(hearth, command, "--data", node.data, *arguments, **node.env)
 
-def _tells_operators(nodes: list[Node]) -> None:
-    """Check what the commands say on a node that is not the leader."""
-    while True:
-        for node in nodes:
-            before = _state(node)
-            if before["owner"] in (None, before["address"]):
-                continue
-            shown = hearth("cluster", "--data", node.data, **node.env)
-            users = hearth("admin", "--data", node.data, "user", "list", **node.env)
-            backup = hearth(
-                "admin", "--data", node.data, "backup", node.data.with_suffix(".backup"), **node.env
-            )
-            # On a busy machine, another node can take over meanwhile.
-            lines = shown.stdout.splitlines()[:3]  # Warnings can follow.
-            is_calm = "accepts no connection" not in shown.stdout and " waits" not in "".join(lines)
-            if before == _state(node) and is_calm:
-                assert [line.split()[0] for line in lines] == ["node1", "node2", "node3"]
-                [serves] = [line for line in lines if " serves since " in line]
-                assert serves.split()[1] == before["owner"]
-                assert all("roles gateway rest voice jobs" in line for line in lines)
-                # Only the leader's line does not say whether its workers have an answer yet.
-                lags = [re.search(r", lag (\d+) ms$", line) for line in lines if line != serves]
-                assert all(lag and int(lag[1]) < 1000 * STATUS_TIMEOUT_S for lag in lags), lines
-                assert users.returncode == 0
-                assert f"Run it on {serves.split()[0]}." in backup.stderr
-                return
+    shown = (await run("cluster")).stdout
+    lines = re.findall(r"^(node\d) .* partitions 34[01], leader CPU \d+%, writes", shown, re.M)
+    assert lines == ["node1", "node2", "node3"], shown
+    assert re.findall(r"^(node\d) .* coordinator since ", shown, re.M) == [first.data.name]
+    status = json.loads((await run("cluster", "--json")).stdout)
+    assert (status["owner"], status["leaderless"]) == (first.env["HEARTH_CLUSTER_ADDRESS"], 0)
+    assert await first.metric("hearth_cluster_writes_total")
 
-
-def _state(node: Node) -> dict[str, Any]:
-    """Return a node's address, and the leader that it sees."""
-    state = json.loads(hearth("cluster", "--json", "--data", node.data, **node.env).stdout)
-    return {name: state[name] for name in ("address", "owner", "epoch")}
+    rows = (await asyncio.to_thread(node.admin_call, "show_server"))["machine"]["nodes"]
+    assert sum(row["partitions"] for row in rows) == PARTITIONS
+    assert [row["load"]["messages"] > 0 for row in rows if row["coordinator"]] == [True]
+    backup = await run("admin", "backup", node.data.with_suffix(".backup"))
+    assert f"Run it on {first.data.name}." in backup.stderr
 
 
 async def test_the_console_exports_through_any_node_and_with_the_next_leader(
     nodes: list[Node],
 ) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     ann, others = talk.ann, [node for node in nodes if node is not first]
     await talk.say("kept for years")
     await asyncio.to_thread(first.admin_call, "add_operator", {"user": str(ann.id)})
@@ -462,8 +475,8 @@ async def test_the_console_exports_through_any_node_and_with_the_next_leader(
 
     assert b"kept for years" in await exported(*others)
     await asyncio.to_thread(first.kill)
-    await wait_for_leader(others)
-    await wait_connected(others)
+    await coordinator(others)
+    await wait_balanced(others)
     assert b"kept for years" in await exported(*others)
     assert b"kept for years" in await exported(*reversed(others))
     await ann.close()
@@ -472,7 +485,7 @@ async def test_the_console_exports_through_any_node_and_with_the_next_leader(
 async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
     nodes: list[Node],
 ) -> None:
-    talk, first = await RetryingWriter.begin(nodes), await wait_for_leader(nodes)
+    talk, first = await RetryingWriter.begin(nodes), await coordinator(nodes)
     shown = await asyncio.to_thread(change_settings, first, {"media.file_bytes": 10})
     assert shown["voice.addresses"]["fixed"]
     for node in nodes:  # Commands read them from the database.
@@ -483,7 +496,7 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
     await talk.say("one")
     await asyncio.to_thread(first.start)
     nodes.append(first)
-    await wait_connected(nodes)
+    await wait_balanced(nodes)
 
     async def statuses() -> set[int]:
         found: set[int] = set()
@@ -494,7 +507,7 @@ async def test_settings_of_the_console_reach_all_nodes_and_the_next_leader(
         return found
 
     assert await statuses() == {400}
-    second = await wait_for_leader(nodes)
+    second = await coordinator(nodes)
     await asyncio.to_thread(change_settings, second, {"media.file_bytes": None})
     await talk.say("two")
     assert await statuses() == {200}
@@ -521,7 +534,7 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
     try:
         for node in nodes:
             await asyncio.to_thread(node.start)
-        await wait_connected(nodes)
+        await wait_balanced(nodes)
         assert "waiting for the node that has the server" in second.log.read_text()
     finally:
         for node in nodes:

@@ -1,4 +1,4 @@
-"""Nodes of a cluster on three addresses of this machine: membership, leases and links."""
+"""Nodes of a cluster on three addresses of this machine: membership and connections."""
 
 import asyncio
 import socket

@@ -1,4 +1,4 @@
-"""All three nodes lose Cassandra or PostgreSQL, and recover."""
+"""All three nodes lose Cassandra, Valkey or PostgreSQL, and recover without moving a partition."""
 
 import asyncio
 import time
@@ -13,10 +13,12 @@ from hearth.core.cluster.leases import LEASE_S
 from tests.support.cluster import namespaces
 from tests.support.cluster.nodes import (
     Node,
+    assignment,
     cluster,
     isolate_nodes,
-    wait_connected,
-    wait_for_leader,
+    leader_of,
+    shared_valkey,
+    wait_balanced,
 )
 from tests.support.cluster.outages import kill, start_all
 from tests.support.harness import WAIT_TIMEOUT_S, ApiResponse, Client, poll_until
@@ -33,20 +35,19 @@ OUTAGE_S = LEASE_S + REMOTE_GRACE_S + 3.0
 class Scene:
     """Three nodes, and a user at each of them who writes to one channel."""
 
-    def __init__(self, nodes: list[Node], first: Node, cables: namespaces.NamespaceBridge) -> None:
-        self.nodes, self.owner, self.cables = nodes, first, cables
-        ann = first.create_user("ann")
-        self.guild, channel = first.guild("Den", "ann")
+    def __init__(self, nodes: list[Node], cables: namespaces.NamespaceBridge) -> None:
+        self.nodes, self.cables = nodes, cables
+        ann = nodes[0].create_user("ann")
+        self.guild, channel = nodes[0].guild("Den", "ann")
         self.people = [Client(node, ann.id, ann.token, name="ann") for node in nodes]
         self.place = f"/channels/{channel}/messages"
         self.acknowledged: list[str] = []
-        self._epoch: float | None = None
 
     async def begin(self) -> None:
         """Write a message at each node."""
         for who in self.people:
             assert (await self.say(who)).status == 200
-        self._epoch = await self.owner.metric("hearth_cluster_epoch")
+        self._assignment = assignment(self.nodes[0])
 
     async def say(self, who: Client) -> ApiResponse:
         """Post a message, and remember it if it is acknowledged."""
@@ -65,29 +66,21 @@ class Scene:
                 return found == sorted(self.acknowledged, key=int)
             found += [item["id"] for item in reversed(page.body)]
 
-    async def during_outage(self, check: Callable[[Client], Awaitable[None]]) -> None:
-        """Repeat a check at each node, and read the history there, until the outage is over."""
-        end = time.monotonic() + OUTAGE_S
+    async def during_outage(
+        self, check: Callable[[Client], Awaitable[None]], seconds: float = OUTAGE_S
+    ) -> None:
+        """Repeat a check at each node until the outage is over."""
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            await asyncio.gather(*map(check, self.people), asyncio.sleep(0.5))
 
-        async def is_over() -> bool:
-            await asyncio.gather(*map(check, self.people))
-            for who in self.people:
-                assert await self.has_history(who)
-            return time.monotonic() > end
-
-        await poll_until(is_over)
-
-    async def end(self) -> None:
-        """Check that the leader has stayed, and that the next leader has the same messages."""
-        assert await wait_for_leader(self.nodes) is self.owner
-        for who, node in zip(self.people, self.nodes, strict=True):
-            assert await node.metric("hearth_cluster_epoch") == self._epoch
+    async def recover(self) -> None:
+        """Check that every node accepts posts again, and that no partition has moved."""
+        for who in self.people:
+            await until_accepted(lambda who=who: self.say(who))
+        for who in self.people:
             assert await self.has_history(who)
-        assert await asyncio.to_thread(self.owner.stop) == 0
-        others = [node for node in self.nodes if node is not self.owner]
-        next_owner = await wait_for_leader(others)
-        await wait_connected(others)
-        assert await self.has_history(self.people[self.nodes.index(next_owner)])
+        assert assignment(self.nodes[0]) == self._assignment
 
 
 def check_refusal(answer: ApiResponse, reason: str) -> None:
@@ -126,43 +119,62 @@ async def scene(
             stack.callback(kill, node)
         await asyncio.to_thread(nodes[0].start)
         await start_all(nodes)
-        await wait_connected(nodes)
-        created = await asyncio.to_thread(Scene, nodes, await wait_for_leader(nodes), cables)
+        await wait_balanced(nodes)
+        created = await asyncio.to_thread(Scene, nodes, cables)
         await created.begin()
         yield created
         for who in created.people:
             await who.close()
 
 
-async def test_all_nodes_refuse_messages_while_cassandra_is_away(scene: Scene) -> None:
+async def test_an_outage_of_any_engine_moves_and_loses_nothing(
+    scene: Scene, database: postgres.PostgresServer
+) -> None:
+    await lose_cassandra(scene)
+    await lose_postgresql(scene, database)
+    await lose_valkey(scene)
+    leader = await leader_of(scene.nodes, scene.guild)
+    assert await asyncio.to_thread(leader.stop) == 0
+    who = next(who for who in scene.people if who.server is not leader)
+    assert await scene.has_history(who)
+    names = [item["name"] for item in (await who.get(f"/guilds/{scene.guild}/channels")).body]
+    assert (names.count("kept"), names.count("refused")) == (len(scene.people), 0)
+
+
+async def lose_cassandra(scene: Scene) -> None:
     async def is_refused(who: Client) -> None:
         check_refusal(await scene.say(who), "messages away")
 
     scene.cables.refuse(cassandra.port())
     await scene.during_outage(is_refused)
     scene.cables.refuse(cassandra.port(), False)
-    for who in scene.people:
-        await until_accepted(lambda who=who: scene.say(who))
-    await scene.end()
+    await scene.recover()
 
 
-async def test_all_nodes_refuse_changes_while_postgresql_is_away(
-    scene: Scene, database: postgres.PostgresServer
-) -> None:
+async def lose_valkey(scene: Scene) -> None:
+    async def is_refused(who: Client) -> None:
+        response = await scene.say(who)
+        assert (response.status, "Retry-After" in response.headers) == (503, True)
+
+    scene.cables.refuse(shared_valkey().port)
+    await scene.during_outage(is_refused)
+    scene.cables.refuse(shared_valkey().port, False)
+    await scene.recover()
+
+
+async def lose_postgresql(scene: Scene, database: postgres.PostgresServer) -> None:
     """Messages go on, because the guild is in memory."""
     place = f"/guilds/{scene.guild}/channels"
 
     async def only_writes_messages(who: Client) -> None:
         check_refusal(await who.post(place, {"name": "refused"}), "database away")
         assert (await scene.say(who)).status == 200
+        assert await scene.has_history(who)
 
     await asyncio.to_thread(database.stop, "immediate")
-    await scene.during_outage(only_writes_messages)
+    await scene.during_outage(only_writes_messages, 30.0)
     await asyncio.to_thread(database.start)
     for who in scene.people:
         await until_accepted(lambda who=who: who.post(place, {"name": "kept"}))
         assert (await scene.say(who)).status == 200
-    await scene.end()
-    stored = await next(item for item in scene.people if item.server.process).get(place)
-    names = [item["name"] for item in stored.body]
-    assert (names.count("kept"), names.count("refused")) == (len(scene.people), 0)
+    await scene.recover()
