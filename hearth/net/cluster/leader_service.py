@@ -201,7 +201,11 @@ class LeaderService:
         epoch = 0 if aggregate_id is None else bus.epochs[partition_of(aggregate_id)]
         added, topic = bus.publisher.added, aggregate_topic(aggregate_id or 0)
         payload = await self._handle(connection, kind, aggregate_id or 0, request.payload)
-        if bus.publisher.added != added or bus.publisher.has_unsent(topic):
+        if bus.publisher.added != added:
+            await network.publish()
+        elif bus.publisher.has_unsent(topic):  # The response may reflect those commits.
+            if not bus.publisher.is_available:
+                raise bus_unavailable()
             await network.publish()
         position = bus.publisher.positions.get(topic)
         return Response(Status.OK, payload, subscriber.position(BROADCAST), position, epoch)

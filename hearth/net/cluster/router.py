@@ -78,7 +78,7 @@ class Router:
     ) -> None:
         self.identity, self.local = identity, local
         self._discovery, self._path = discovery, path
-        self._subscriber, self._tasks = subscriber, tasks
+        self.subscriber, self._tasks = subscriber, tasks
         self.replicas: ReplicaSource | None = None
         self.metrics: Callable[[], str] = str
         self.isolated = asyncio.Event()
@@ -179,14 +179,14 @@ class Router:
     async def settle(self, target: int | LeaderLink, response: Response) -> None:
         """Apply the commits that a response has overtaken. Raises a 503."""
         if response.broadcast is not None:
-            await self._subscriber.catch_up(BROADCAST, response.broadcast)
+            await self.subscriber.catch_up(BROADCAST, response.broadcast)
         if self.replicas is not None and response.epoch and isinstance(target, int):
             await self.replicas.settle(target, response)
 
     async def _send(
         self, connection: RpcConnection, kind: FrameKind, aggregate_id: int | None, payload: bytes
     ) -> Response:
-        request = Request(aggregate_id, self._subscriber.position(BROADCAST), payload)
+        request = Request(aggregate_id, self.subscriber.position(BROADCAST), payload)
         try:
             return _decode_response(await connection.request(kind, _encode(request)))
         except RemoteError:
@@ -263,6 +263,8 @@ class RemoteLeader:
         router, operation = self._router, OPERATIONS.get(name)
         if router.local is not None:
             await router.local.publish()
+        elif caller.token:  # A new leader doesn't know the tokens that were revoked before it.
+            await router.subscriber.require_current()
         # A worker's internal calls set state. A leader's can be any step of a larger change.
         safe_methods = ("GET",) if router.local else ("GET", "")
         is_safe = operation is None or operation.method in safe_methods or rpc.has_nonce(body)
@@ -281,6 +283,7 @@ class RemoteLeader:
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
         """Charge a call's rate limit, and bring the replica up to date for it."""
+        await self._router.subscriber.require_current()
         frame = rpc.encode_count(name, caller, params)
         response = await self._router.request(self._target, FrameKind.CALL, frame)
         await self._router.settle(self._target, response)

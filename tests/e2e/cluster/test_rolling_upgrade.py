@@ -43,7 +43,7 @@ HOUR_S = float(os.environ.get("HEARTH_HOUR_S", "3600"))
 
 
 FORMER = Path(os.environ.get("HEARTH_FORMER", ROOT)).resolve()
-"""A checkout of another version, after `make setup`. The long run changes to it and back."""
+"""A checkout with the same migrations, after `make setup`. The long run changes to it and back."""
 
 STEP_S = 0.5
 """Pause of a bot after each step, in seconds. The user needs three times as long."""

@@ -102,11 +102,14 @@ class InProcessMachine:
         self.gateway_env, self.folder, self.stack = gateway_env, folder, stack
         self.path = folder / "owner.sock"
         self.epoch = 0
-        # A process can open LMDB only once, so all runtimes share one log.
-        self.log = LmdbLog(folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
-        stack.push_async_callback(self.log.close)
+        self.open_log()
+        stack.push_async_callback(lambda: self.log.close())
         self._owning = AsyncExitStack()
         stack.push_async_callback(self._owning.aclose)
+
+    def open_log(self) -> None:
+        """Open the log that all runtimes share, because a process can open LMDB only once."""
+        self.log = LmdbLog(self.folder / "log", map_size_bytes=1 << 26, reserve_bytes=0, sync=False)
 
     def make_runtime(
         self, log: Any, bus: MemoryBus, placement: Any, tasks: BackgroundTasks

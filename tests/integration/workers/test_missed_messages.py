@@ -42,6 +42,7 @@ class Machine(InProcessMachine):
     ) -> None:
         super().__init__(gateway_env, folder, stack)
         if store != "lmdb":  # A worker reads this log through the leader.
+            stack.push_async_callback(self.log.close)
             self.log = PartitionedMemoryLog(LogData(), range(PARTITIONS))
         self.line = LeaderClient(self.path, 1, 1, MemoryBus(), BackgroundTasks())
 

@@ -18,7 +18,7 @@ from hearth.core.operations import OPERATIONS, OperationResult, Principal
 from hearth.core.serialization import decode_query
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime import replica_demand
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.dispatch import RequestContent, dispatch
 from hearth.runtime.runtime import IDLE_TTL_S, Runtime
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.reader import ReadOnlyLog
@@ -26,7 +26,6 @@ from hearth.store.messages.tables import message_key
 from tests.integration.support.followers import (
     Follower,
     InProcessMachine,
-    id_of,
     in_process_machine,
     next_event,
 )
@@ -55,7 +54,11 @@ async def read(
     operation = OPERATIONS[name]
     query = operation.query and decode_query(operation.query, params.pop("query", {}))
     caller = Principal(kind="user", user_id=who)
-    return await dispatch(runtime, operation, caller, params or {"channel_id": TEXT}, None, query)
+    content = RequestContent(query=query)
+    params = params or {"channel_id": TEXT}
+    return await dispatch(
+        runtime, operation, caller, params, read=lambda _: asyncio.sleep(0, content)
+    )
 
 
 def ran_in_owner(reply: OperationResult) -> bool:
@@ -75,45 +78,6 @@ def test_only_reads_run_anywhere() -> None:
         if operation.anywhere
     }
     assert kinds == {("GET", False)}
-
-
-async def test_a_worker_shows_messages_as_the_leader_does(
-    group: InProcessMachine, worker: Follower
-) -> None:
-    do, first = group.gateway_env.call, await group.say("one")
-    at = {"channel_id": TEXT, "message_id": first}
-    await do("add_my_message_reaction", BOB, emoji_name="🔥", **at)
-    await do("create_pin", ANN, **at)
-    reply = {"content": f"<@{BOB}>", "message_reference": {"message_id": str(first)}}
-    await do("create_message", ANN, reply, channel_id=TEXT)
-    for name, params in (
-        ("list_messages", {"channel_id": TEXT}),
-        ("list_messages", {"channel_id": TEXT, "query": {"limit": "1"}}),
-        ("list_messages", {"channel_id": TEXT, "query": {"around": str(first)}}),
-        ("list_messages", {"channel_id": TEXT, "query": {"after": str(first)}}),
-        ("get_message", at),
-        ("list_pins", {"channel_id": TEXT}),
-        ("count_messages", {"channel_id": TEXT, "query": {"after": str(first)}}),
-        ("list_message_reactions_by_emoji", {**at, "emoji_name": "🔥"}),
-        ("list_guild_channels", {"guild_id": GUILD_ID}),
-    ):
-        local = await read(worker.runtime, name, **params)
-        assert not ran_in_owner(local)
-        assert data(local) == data(await read(group.runtime, name, **params)) != []
-
-
-async def test_an_archived_thread_keeps_its_newest_message(group: InProcessMachine) -> None:
-    do, first = group.gateway_env.call, await group.say("one")
-    await do("create_thread_from_message", ANN, {"name": "t"}, channel_id=TEXT, message_id=first)
-    inner = await group.say("inner", first)
-    await do("update_channel", ANN, {"archived": True}, channel_id=first)
-    await group.replace_leader()
-    worker = await group.follower()
-    await worker.runtime.load_aggregate(GUILD_ID)
-    page = await read(worker.runtime)
-    assert not ran_in_owner(page)
-    assert data(page)[0]["thread"]["last_message_id"] == str(inner)
-    assert id_of(data(await read(worker.runtime, channel_id=first))[0]) == inner
 
 
 async def test_a_read_waits_for_changes_that_are_on_their_way(
@@ -160,27 +124,9 @@ async def test_a_leader_of_another_version_runs_reads_itself(group: InProcessMac
     assert ran_in_owner(await read(worker.runtime))
 
 
-async def test_a_read_outlasts_a_broken_wire(group: InProcessMachine, worker: Follower) -> None:
-    """The wire breaks at each question of a read in turn."""
-    await group.say("one")
-    in_owner = []
-    for questions in (1, 2, 3):
-        wire, requested = worker.line._connection, worker.line._connection._last_request_id
-        reading = asyncio.ensure_future(read(worker.runtime))
-        while wire._last_request_id < requested + questions:
-            assert not reading.done()
-            await asyncio.sleep(0)
-        wire.abort()
-        assert [item["content"] for item in data(await reading)] == ["one"]
-        in_owner.append(ran_in_owner(await reading))
-        await worker.reconnect()
-        await worker.line.wait_synced()
-    assert in_owner[1:] == [True, True]
-
-
 def test_each_part_of_a_snapshot_is_compared_with_a_new_leader() -> None:
     in_memory = {"presences", "voice_states", "voice_channels", "stages", "calls", "joined", "n"}
-    in_other_ways = {"guild", "users", "threads", "archived"}
+    in_other_ways = {"guild", "users", "threads", "archived", "summary", "is_partial", "counts"}
     assert set(Snapshot.__struct_fields__) == {*STORED_TABLES, *in_memory, *in_other_ways}
 
 
@@ -254,20 +200,12 @@ async def test_a_replica_for_reads_stays_for_a_member_who_joins_later(
     assert (await next_event(client, "MESSAGE_CREATE"))["content"] == "later"
 
 
-async def test_removed_pins_leave_the_list(group: InProcessMachine, worker: Follower) -> None:
-    do, ids = group.gateway_env.call, [await group.say(item) for item in "abc"]
-    for id in ids:
-        await do("create_pin", ANN, channel_id=TEXT, message_id=id)
-    await do("delete_pin", ANN, channel_id=TEXT, message_id=ids[0])
-    await do("delete_message", ANN, channel_id=TEXT, message_id=ids[1])
-    pins = data(await read(worker.runtime, "deprecated_list_pins"))
-    assert [pin["content"] for pin in pins] == ["c"]
-
-
 async def test_the_leader_learns_of_damage_that_a_worker_finds(
     group: InProcessMachine, tmp_path: Path
 ) -> None:
     damaged = await group.say("one")
+    await group.log.close()  # It has the message in its cache.
+    group.open_log()
     await group.replace_leader()
     log, worker = group.runtime.log, await group.follower()
     assert isinstance(log, LmdbLog)
@@ -280,6 +218,7 @@ async def test_the_leader_learns_of_damage_that_a_worker_finds(
     assert log.damaged() == []
     assert await copy.page(TEXT, 50, before=damaged + 1) == []
     await wait_until(lambda: log.damaged() == [(TEXT, damaged)])
+    log._tables.damaged.clear()
     await group.replace_leader()
     await worker.reconnect()
     await wait_until(lambda: group.runtime.log.damaged() == [(TEXT, damaged)])

@@ -160,7 +160,15 @@ async def test_voice_states_expire_only_in_a_partition_that_moved(
     guilds = [await worker.runtime.load_aggregate(id) for id in (GUILD_ID, OTHER_GUILD_ID)]
     for id in GUILD_ID, OTHER_GUILD_ID:
         runtime = cluster.leader_of(id).runtime
-        state = VoiceState(home_id=id, user_id=ANN, channel_id=id + 1, session="gone")
+        state = VoiceState(
+            home_id=id,
+            user_id=ANN,
+            channel_id=id + 1,
+            session_id="",
+            session="",
+            endpoint="",
+            joined_at_ms=1,
+        )
         runtime.publish(runtime.aggregates[id], [state])
     await worker.catch_up()
     assert all(guild.snapshot.voice_states for guild in guilds)
@@ -217,7 +225,7 @@ async def test_faults_and_a_flush_with_valkey(
 ) -> None:
     monkeypatch.setattr(connection, "REQUEST_TIMEOUT_S", WAIT_TIMEOUT_S)
     with Valkey(tmp_path) as valkey:
-        broker = ValkeyBroker(parse_valkey_url(address(valkey)), secrets.token_bytes(32))
+        broker = ValkeyBroker(parse_valkey_url(address(valkey.port)), secrets.token_bytes(32))
         try:
             async with in_process_cluster(gateway_env, tmp_path, broker) as cluster:
                 await run_random_faults(cluster, seed=1)

@@ -26,6 +26,7 @@ from tests.integration.support.gateway import (
     TEXT,
     MemoryClient,
 )
+from tests.integration.workers.test_replica_reads import data, ran_in_owner, read
 from tests.support.harness import wait_until
 
 
@@ -92,6 +93,57 @@ async def test_a_read_on_a_replica_sees_earlier_writes(
     assert await status_of(worker.call("list_guild_roles", BOB, guild_id=GUILD_ID)) in (403, 404)
 
 
+async def test_a_worker_shows_messages_as_the_leader_does(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    do, first = cluster.leader.call, await cluster.leader.say("one")
+    at = {"channel_id": TEXT, "message_id": first}
+    await do("add_my_message_reaction", BOB, emoji_name="🔥", **at)
+    await do("create_pin", ANN, **at)
+    reply = {"content": f"<@{BOB}>", "message_reference": {"message_id": str(first)}}
+    await do("create_message", ANN, reply, channel_id=TEXT)
+    for name, params in (
+        ("list_messages", {"channel_id": TEXT}),
+        ("list_messages", {"channel_id": TEXT, "query": {"limit": "1"}}),
+        ("list_messages", {"channel_id": TEXT, "query": {"around": str(first)}}),
+        ("list_messages", {"channel_id": TEXT, "query": {"after": str(first)}}),
+        ("get_message", at),
+        ("list_pins", {"channel_id": TEXT}),
+        ("count_messages", {"channel_id": TEXT, "query": {"after": str(first)}}),
+        ("list_message_reactions_by_emoji", {**at, "emoji_name": "🔥"}),
+        ("list_guild_channels", {"guild_id": GUILD_ID}),
+    ):
+        local = await read(worker.runtime, name, **params)
+        assert not ran_in_owner(local)
+        assert data(local) == data(await read(cluster.leader.runtime, name, **params)) != []
+
+
+async def test_an_archived_thread_keeps_its_newest_message(cluster: InProcessCluster) -> None:
+    do, first = cluster.leader.call, await cluster.leader.say("one")
+    await do("create_thread_from_message", ANN, {"name": "t"}, channel_id=TEXT, message_id=first)
+    inner = await cluster.leader.say("inner", first)
+    await do("update_channel", ANN, {"archived": True}, channel_id=first)
+    await cluster.fail_over()
+    worker = await cluster.add_worker()
+    await worker.runtime.load_aggregate(GUILD_ID)
+    page = await read(worker.runtime)
+    assert not ran_in_owner(page)
+    assert data(page)[0]["thread"]["last_message_id"] == str(inner)
+    assert id_of(data(await read(worker.runtime, channel_id=first))[0]) == inner
+
+
+async def test_removed_pins_leave_the_list(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    do, ids = cluster.leader.call, [await cluster.leader.say(item) for item in "abc"]
+    for id in ids:
+        await do("create_pin", ANN, channel_id=TEXT, message_id=id)
+    await do("delete_pin", ANN, channel_id=TEXT, message_id=ids[0])
+    await do("delete_message", ANN, channel_id=TEXT, message_id=ids[1])
+    pins = data(await read(worker.runtime, "deprecated_list_pins"))
+    assert [pin["content"] for pin in pins] == ["c"]
+
+
 async def test_a_read_outlasts_a_broken_connection(
     cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
 ) -> None:
@@ -153,7 +205,7 @@ async def test_a_worker_without_the_broker_fails_closed(
     monkeypatch.setattr(client, "ISOLATION_TIMEOUT_S", 0.0)
     worker.client.subscriber._grace_s = 0.0
     worker.broker.cut()
-    await worker.say("stored, so it succeeds")
+    assert await status_of(worker.say("refused")) == 503
     assert await status_of(worker.call("list_messages", BOB, channel_id=TEXT)) == 503
     second = worker.identify(BOB)
     await wait_until(lambda: RECONNECT in second.ops())
