@@ -40,6 +40,9 @@ IDLE_TIMEOUT_S = 600.0
 MAX_OPEN_FILES = 64
 """Per source. An import abandons the files that it rejects, so the least recently read go."""
 
+_REBUILD_STRUCT = ImportLoss(reason="").__reduce__()[0]
+"""The function with which msgspec unpickles Structs that have keyword-only fields."""
+
 Method = Literal[
     "survey", "get_guild", "iter_threads", "iter_members", "iter_bans", "iter_messages", "read_file"
 ]
@@ -128,7 +131,7 @@ class _DataUnpickler(pickle.Unpickler):
         is_data = (
             module.startswith("hearth.") and isinstance(value, type) and issubclass(value, kinds)
         )
-        if is_data or (module, name) == ("msgspec._core", "_rebuild"):
+        if is_data or value is _REBUILD_STRUCT:
             return value
         raise pickle.UnpicklingError(f"{module}.{name} is not import data")
 

@@ -159,7 +159,7 @@ async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Impor
     assert [item.size for item in await runtime.metadata.message_files([old_id(50)])] == [7]
     assert (await app.call("get_channel", move.owner, channel_id=THREAD))["message_count"] == 3
     assert runtime.search.index is not None
-    assert await runtime.search.index.count() == 39
+    assert await runtime.search.index.count() == (0 if runtime.search.is_lazy else 39)
     assert await check_stores(runtime) == []
 
 

@@ -137,7 +137,7 @@ async def test_a_restored_original_fills_its_copy_again(news_env: AnnouncementEn
 
 async def test_a_crash_neither_loses_nor_repeats_a_copy(news_env: AnnouncementEnv) -> None:
     runtime, at = news_env.app.leader, await news_env.publish()
-    rows = await runtime.log.journal(0, 100)
+    rows = await news_env.app.journal()
     await crossposts.derive(runtime, rows)
     # The copy is posted, but neither its row nor the consumer's cursor were stored.
     (row,) = await runtime.metadata.list_crossposts([at["message_id"]])

@@ -24,6 +24,7 @@ from hearth.core.messages.models import Message, MessageFlag, MessageReference, 
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P
+from hearth.runtime.cursors import cursor_name
 from hearth.runtime.dispatch import dispatch
 from hearth.server.storage.compaction import finish_pending
 from hearth.store.metadata.schema import TABLES
@@ -58,11 +59,18 @@ async def remains(app: AppHarness) -> dict[str, set[str]]:
     """Return each marked word that is stored anywhere, with the places that have it."""
     runtime: Any = app.leader
     await wait_for_deletions(app)
-    await finish_pending(runtime)
-    stores = {"log": [await runtime.log.page(id, 999) for id in await runtime.log.channels()]}
-    stores["index"] = await runtime.search.index._database.read(
-        lambda c: c.all("SELECT * FROM documents")
-    )
+    # One leader's work changes copies in the others, whose consumers then follow.
+    while True:
+        rows = await app.log.last_rows()
+        await app.run_job(finish_pending)
+        if app.cluster is None or rows == await app.log.last_rows():
+            break
+    leaders: Any = app.leaders
+    stores = {"log": [await r.log.page(id, 999) for r in leaders for id in await r.log.channels()]}
+    stores["index"] = [
+        await leader.search.index._database.read(lambda c: c.all("SELECT * FROM documents"))
+        for leader in leaders
+    ]
     stores |= await runtime.metadata._database.read(
         lambda c: {t.name: t.few(c, "") for t in TABLES}
     )
@@ -263,7 +271,8 @@ async def test_no_undo_brings_back_the_titles_of_a_deleted_account(scene: Scene)
 
 
 async def test_a_refill_shows_nothing_that_was_never_forwarded(scene: Scene) -> None:
-    runtime, at = scene.app.leader, {"channel_id": scene.news, "message_id": scene.messages[0]}
+    runtime = scene.app.leader_of(scene.dm)
+    at = {"channel_id": scene.news, "message_id": scene.messages[0]}
     await scene.call("update_message", BOB, {"content": "zqsecret0"}, **at)
     forged = Message(
         id=77,
@@ -325,7 +334,8 @@ async def test_copies_from_before_the_index_are_found(app: AppHarness) -> None:
     scene, runtime = Scene(app), app.leader
     await scene.write()
     await scene.delete_each(BOB)
-    await runtime.metadata.consume(crossposts.NAME, runtime.log.last_row(), (), ())
+    for journal, row in (await runtime.log.last_rows()).items():
+        await runtime.metadata.consume(cursor_name(runtime, crossposts.NAME, journal), row, (), ())
     assert (await remains(app)).keys() == WRITTEN - MESSAGE
 
 

@@ -19,7 +19,7 @@ from hearth.server.operator.stored_settings import LiveSettings
 from hearth.server.previews import create_page_reader
 from tests.actions.messages.files.test_attachments import post, uploaded_file
 from tests.actions.messages.test_previews import PreviewEnv
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
 from tests.support.samples.images import animation
 
@@ -159,7 +159,7 @@ async def test_lists_are_bounded(app: AppHarness, monkeypatch: pytest.MonkeyPatc
 )
 async def test_search(app: AppHarness, site: GifSite, provider: str, rating: str) -> None:
     configure(app, site, provider=provider, api_key=API_KEY, rating="g")
-    page = await app.call("search_gifs", BOB, query={"q": "Käse & co"})
+    page = await app.call("search_gifs", CAT, query={"q": "Käse & co"})
     assert page == await app.call("search_gifs", ANN, query={"q": " käse & co"})
     (request,) = site.requests
     assert request.path.endswith("/gifs/search")

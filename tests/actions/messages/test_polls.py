@@ -198,7 +198,7 @@ async def test_polls_end_at_their_time(app: AppHarness) -> None:
     await vote(app, CAT, tie, 2)
     await app.call("delete_message", BOB, **deleted)
     app.clock.seconds += HOUR_S - 2
-    assert await app.run_job(end_due_polls) == 2
+    assert await end_due_polls(app.leader) == 2
     app.clock.seconds += 2
     app.take_events()
     await app.expect_error(POLL_EXPIRED, "create_poll_vote", BOB, {"answer_ids": [1]}, **tie)
@@ -256,7 +256,7 @@ async def test_an_open_poll_keeps_a_quiet_thread_active(app: AppHarness) -> None
 
 async def test_an_interrupted_end_gives_one_result(app: AppHarness) -> None:
     runtime, at = app.leader, await ask(app)
-    message = try_decode_message(runtime.log.get(TEXT, at["message_id"]))
+    message = try_decode_message(app.log.get(TEXT, at["message_id"]))
     assert message is not None
     assert message.poll is not None
     counted = replace(message.poll, counts=(0, 0, 0), result_id=runtime.make_id())

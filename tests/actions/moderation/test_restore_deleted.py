@@ -75,7 +75,7 @@ async def traces(app: AppHarness, file_id: int) -> tuple[int, int, bool]:
     await search.prune_deleted_channels(runtime)
     app.clock.seconds += BLOB_GRACE_S + 1
     await erase_expired(runtime)
-    await collect_blobs(runtime)
+    await app.run_job(collect_blobs)
     assert await check_stores(runtime) == []
     found = await app.call("guild_search", ANN, query={"content": "treasure"}, **GUILD_PARAMS)
     mentions = await app.call("list_recent_mentions", ANN)

@@ -197,7 +197,7 @@ async def test_backups_need_a_data_directory(app: AppHarness) -> None:
 
 
 async def test_no_blob_is_deleted_during_a_backup(app: AppHarness) -> None:
-    runtime = app.leader
+    runtime = app.coordinator
 
     async def bytes_of() -> Any:
         yield b"x"

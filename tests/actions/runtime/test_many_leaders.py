@@ -104,7 +104,9 @@ async def test_a_load_that_outlasts_a_handover_is_not_kept(
 
 async def test_posts_reactions_and_logins_involve_one_leader(app: AppHarness) -> None:
     assert app.cluster is not None
-    await app.leader.write([Emoji(id=77, guild_id=GUILD, name="wave", user_id=ANN)])
+    guild, wave = app.leader.aggregates[GUILD], Emoji(id=77, guild_id=GUILD, name="wave")
+    async with guild.call_state.lock:
+        await app.leader.commit(guild, [wave], [], [])
     dm = int((await app.call("create_dm", ANN, {"recipient_id": BOB}))["id"])
     await register(app, "dan")
     dan = await app.entry.metadata.user_by_name("dan")

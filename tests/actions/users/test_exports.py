@@ -314,7 +314,7 @@ async def test_an_interrupted_export_restarts_with_the_server(
 
 
 async def test_a_stopped_export_leaves_no_partial_file(app: AppHarness, folder: Path) -> None:
-    log, reached = app.leader.log, asyncio.Event()
+    log, reached = app.leader_of(BOB).log, asyncio.Event()
 
     async def held(*args: Any, **more: Any) -> list[bytes]:
         reached.set()

@@ -9,7 +9,7 @@ import pytest
 from tests.integration.imports.test_discord import BotImport, got, history
 from tests.integration.storage.test_transfer import run_move, sides
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import FakeDiscord, fake_discord_thread
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.discord_guild import sample
@@ -116,26 +116,26 @@ async def test_claims_pass_a_move_and_a_restore(tmp_path: Path, sides: tuple[Pat
                 server.kill()
 
 
-async def test_the_next_owner_of_a_cluster_ends_a_sweep(tmp_path: Path, s3: S3Server) -> None:
+async def test_the_guilds_next_leader_ends_a_sweep(tmp_path: Path, s3: S3Server) -> None:
     nodes = (await cluster(tmp_path, s3))[:3]
     with fake_discord_thread(sample(messages=0)) as discord:
         try:
             for node in nodes:
                 node.env |= discord.settings()
                 await asyncio.to_thread(node.start)
-            await wait_connected(nodes)
-            first = await wait_for_leader(nodes)
+            await wait_balanced(nodes)
+            it = ClaimEnv(nodes[0], discord)
+            await it.bring(nodes[0])
+            first = await leader_of(nodes, int(discord.guild_id))
             rest = [node for node in nodes if node is not first]
-            it = ClaimEnv(first, discord)
-            await it.bring(first)
             it.ann.server, it.bob.server = rest
             await it.shows(dan="dan", cat="cat")
             assert await it.claim("request", username="dan") == "requested"
             await it.steer(it.ann, "dan", "assign", user_id=str(it.bob.id))
             await it.steer(it.ann, "cat", "erase")
             first.kill()
-            second = await wait_for_leader(rest)
-            await wait_connected(rest)
+            second = await coordinator(rest)
+            await wait_balanced(rest)
             for it.ann.server in rest:
                 await it.shows(dan="bob", cat=None)
                 cat = await got(it.ann, f"/users/{discord.community.id('cat')}")

@@ -17,7 +17,7 @@ from hearth.runtime.load import LoadTracker
 from hearth.server.imports.reader_process import ReaderOptions, SubprocessSource, create_source
 from hearth.store.imports.archive import ImportArchive
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import fake_discord
 from tests.support.harness import POLL_INTERVAL_S, Server, wait_until
 from tests.support.samples.dce_export import GUILD_ID, write_export
@@ -210,21 +210,21 @@ async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
-async def test_the_next_owner_of_a_cluster_goes_on(tmp_path: Path, s3: S3Server) -> None:
+async def test_the_guilds_next_leader_resumes_its_import(tmp_path: Path, s3: S3Server) -> None:
     counts = write_export(tmp_path / "export", 8_000, channels=5, people=30, file_every=500)
     nodes = (await cluster(tmp_path, s3))[:3]
     try:
         for node in nodes:
             await asyncio.to_thread(node.start)
-        await wait_connected(nodes)
-        first = await wait_for_leader(nodes)
+        await wait_balanced(nodes)
+        first = await leader_of(nodes, GUILD_ID)
         ann = first.create_user("ann")
         import_id = start_import(first, tmp_path / "export")
         assert wait_for_import(first, import_id, "done", 1)["state"] == "running"
         first.kill()
         rest = [node for node in nodes if node is not first]
-        second = await wait_for_leader(rest)
-        await wait_connected(rest)
+        second = await coordinator(rest)
+        await wait_balanced(rest)
         (ann.server,) = (item for item in rest if item is not second)
         await ann.connect()
         await asyncio.to_thread(assert_whole, second, import_id, 8_000)

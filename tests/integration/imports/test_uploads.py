@@ -10,7 +10,7 @@ import pytest
 
 from hearth.core.imports.forms import MAX_CHUNK_BYTES
 from tests.integration.imports.test_imports import wait_for_import
-from tests.support.cluster.nodes import cluster, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator, wait_balanced
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import still
 from tests.support.samples.slack_export import channel, slack_message, ts, write_export
@@ -84,13 +84,13 @@ async def test_an_upload_goes_through_any_worker(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-async def test_a_cluster_keeps_an_upload_on_its_owner(tmp_path: Path, s3: S3Server) -> None:
+async def test_a_cluster_keeps_an_upload_on_its_coordinator(tmp_path: Path, s3: S3Server) -> None:
     data, nodes = packed(tmp_path / "export"), (await cluster(tmp_path, s3))[:3]
     try:
         for node in nodes:
             await asyncio.to_thread(node.start)
-        await wait_connected(nodes)
-        first = await wait_for_leader(nodes)
+        await wait_balanced(nodes)
+        first = await coordinator(nodes)
         rest = [node for node in nodes if node is not first]
         ann = first.create_user("ann", PASSWORD)
         first.admin_call("add_operator", {"user": "ann"})
@@ -100,8 +100,8 @@ async def test_a_cluster_keeps_an_upload_on_its_owner(tmp_path: Path, s3: S3Serv
         id = (await in_console(ann, "check_import", kind="slack", path="old.zip"))["id"]
         wait_for_import(first, id, "checked")
         first.kill()
-        second = await wait_for_leader(rest)
-        await wait_connected(rest)
+        second = await coordinator(rest)
+        await wait_balanced(rest)
         await in_console(ann, "steer_import", id=id, step="start", owner="ann")
         assert wait_for_import(second, id, "stopped")["problem"]["reason"] == "export_on_other_node"
         assert await upload(ann, data, len(data)) == 0

@@ -22,7 +22,7 @@ from hearth.core.permissions import P
 from hearth.net.cluster.admin import LEADER_DISK_OPERATIONS
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from tests.conformance.facts import response_errors
-from tests.support.cluster.nodes import Node
+from tests.support.cluster.nodes import Node, assignment
 from tests.support.cluster.outages import three_nodes
 from tests.support.harness import PASSWORD, AdminError, ApiResponse, Client, Gateway, Server
 from tests.support.samples.audio_video import mp3
@@ -1366,12 +1366,12 @@ def server(
 ) -> Iterator[Server]:
     """Start a server. With two workers, all connections reach one that owns nothing.
 
-    In the cluster, all connections reach a node that cannot become the owner.
+    In the cluster, all connections reach a node that leads nothing, in front of two leaders.
     """
     data = tmp_path_factory.mktemp("server") / "data"
     env = {"HEARTH_APPLICATIONS_PER_PERSON": "100"}
     if not request.param:
-        roles = "jobs", "voice", "gateway,rest,voice"
+        roles = "jobs", "jobs,voice", "gateway,rest,voice"
         with three_nodes(data.parent, request.getfixturevalue("s3"), roles=roles, **env) as nodes:
             yield nodes[2]
         return
@@ -1459,9 +1459,10 @@ async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) ->
         }
         server = app.server
         if isinstance(server, Node) and name in LEADER_DISK_OPERATIONS:
-            with pytest.raises(AdminError, match="Run it on node1"):
+            coordinator, _ = assignment(server)[0]
+            with pytest.raises(AdminError, match=f"Run it on {coordinator}"):
                 server.admin_call(name, filled)
-            server = Server(server.data.with_name("node1"))
+            server = Server(server.data.with_name(coordinator))
         value = server.admin_call(name, filled, **params)
         if name == "create_guild":
             app.server.join(int(value["id"]), "member")

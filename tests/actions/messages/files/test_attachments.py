@@ -208,13 +208,13 @@ async def test_files_are_deleted_with_their_message_and_blobs_later(app: AppHarn
     assert await stored(app, gone) == [None]
     (file,) = await stored(app, kept)
     app.clock.seconds += BLOB_GRACE_S + 1
-    assert await collect_blobs(runtime) == 1
+    assert await app.run_job(collect_blobs) == 1
     assert await runtime.blobs.size(file.blob) == 5
     await app.call("delete_channel", ANN, channel_id=TEXT)
     assert await stored(app, kept) == [None]
-    assert await collect_blobs(runtime) == 0
+    assert await app.run_job(collect_blobs) == 0
     await expire(app)
-    assert await collect_blobs(runtime) == 1
+    assert await app.run_job(collect_blobs) == 1
 
 
 async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) -> None:

@@ -16,19 +16,19 @@ async def test_only_unreferenced_blobs_are_deleted(app: AppHarness) -> None:
     runtime = app.leader
     emoji = await make(app)
     orphan = (await store_blob(runtime, b"orphan")).hash
-    assert await collect_blobs(runtime) == 0
+    assert await app.run_job(collect_blobs) == 0
     app.clock.seconds += BLOB_GRACE_S
     young = (await store_blob(runtime, b"young")).hash
-    assert await collect_blobs(runtime) == 0, "not before the grace period is over"
+    assert await app.run_job(collect_blobs) == 0, "not before the grace period is over"
     app.clock.seconds += 1
-    assert await collect_blobs(runtime) == 1
+    assert await app.run_job(collect_blobs) == 1
     assert await runtime.blobs.size(orphan) is None
     assert await runtime.blobs.size(young) == 5
     assert await read_image(app, emoji["id"]) is not None
     await app.call("delete_guild_emoji", ANN, guild_id=GUILD, emoji_id=int(emoji["id"]))
-    assert await collect_blobs(runtime) == 1
+    assert await app.run_job(collect_blobs) == 1
     app.clock.seconds += BLOB_GRACE_S
-    assert await collect_blobs(runtime) == 1
+    assert await app.run_job(collect_blobs) == 1
     assert [some async for some in runtime.blobs.iter_older_than(1e12)] == [[]]
 
 
@@ -49,10 +49,10 @@ async def test_unused_variants_are_deleted(app: AppHarness) -> None:
         app.clock.seconds += IMAGE_CACHE_TTL_S
         await runtime.blobs.touch(hash)
         key = await runtime.images.make_variant(hash, "webp", 16, animated=False)
-        await collect_blobs(runtime)
+        await app.run_job(collect_blobs)
         assert await runtime.images.cache.size(key) is not None, requested
     app.clock.seconds += IMAGE_CACHE_TTL_S + 1
-    await collect_blobs(runtime)
+    await app.run_job(collect_blobs)
     assert await runtime.images.cache.size(key) is None
 
 
