@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import random
 import time
 from collections.abc import Callable, Generator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 
 from msgspec import Struct
 
@@ -80,6 +82,12 @@ def _seed(node: Node, count: int) -> dict[int, SeededUser]:
     return owners
 
 
+def _cpu_ns(pid: int) -> float:
+    """Like `cpu_ns`, but include children that have exited, such as PostgreSQL's backends."""
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return cpu_ns(pid) + (int(fields[13]) + int(fields[14])) * 1e9 / os.sysconf("SC_CLK_TCK")
+
+
 def _disk_mb(node: Node) -> float:
     files = (path for path in node.data.rglob("*") if not path.name.startswith("search.db"))
     return sum(path.stat().st_blocks for path in files if path.is_file()) * 512 / 1e6
@@ -121,8 +129,8 @@ class GrowingCluster:
         size = len(self.nodes)
         pids = [node.process.pid for node in self.nodes if node.process]
         pids += [*(node.member() for node in self.nodes), *self._engines]
-        before, units = [*map(cpu_ns, pids)], work()
-        used = [(cpu_ns(pid) - was) / 1e6 / units for pid, was in zip(pids, before, strict=True)]
+        before, units = [*map(_cpu_ns, pids)], work()
+        used = [(_cpu_ns(pid) - was) / 1e6 / units for pid, was in zip(pids, before, strict=True)]
         cost = Cost(used[:size], sum(used[size : 2 * size]), used[2 * size :])
         progress(f"  {size} nodes, {units} units: {cost} ms")
         return cost
@@ -142,7 +150,7 @@ class GrowingCluster:
     async def cold_page_queries(self) -> list[float]:
         """Return the queries for the first read of channels that the newest node has taken over."""
         node, leaders, counts = self.nodes[-1], assignment(self.nodes[0]), list[float]()
-        name, metric = node.data.name, "hearth_cassandra_queries_total"
+        name, metric = node.data.name, 'hearth_cassandra_queries_total{kind="read"}'
         for guild in [id for id in self._owners if leaders[partition_of(id)][0] == name][:25]:
             owner = self._owners[guild]
             client = Client(node, owner.id, owner.token, name="")
@@ -212,7 +220,7 @@ def _measure(cluster: GrowingCluster, scale: Scale) -> Generator[Result]:
     moved = cluster.grow(4)
     yield _result("moved", f"{moved:.0f}", "≤ 30", moved <= 30)
     queries = asyncio.run(cluster.cold_page_queries())
-    yield _result("queries", format_spread(queries, 0), "≤ 4", median(queries) <= 4)
+    yield _result("queries", format_spread(queries, 0), "≤ 4", max(queries) <= 4)
 
     cluster.grow(6)
     with cluster.population() as population:
