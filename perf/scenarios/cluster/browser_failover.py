@@ -16,7 +16,7 @@ from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.e2e.voice.test_voice import Speaker
-from tests.support.cluster.nodes import Node, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import Outage, take_down, three_nodes
 from tests.support.harness import Client
 from tests.support.services.proxies import Proxy, haproxy
@@ -32,7 +32,7 @@ FAILURES: dict[str, tuple[bool, Outage]] = {
 GOAL_S = 5
 
 WARMUP_S = 4.0
-"""Delay before a failure. A freshly started node does not vote for this long."""
+"""Delay before a failure, in which a restarted node settles."""
 
 POST_INTERVAL_S = 0.1
 
@@ -91,13 +91,14 @@ async def _pauses_s(cat: Speaker, ann: Client, node: Node, outage: Outage) -> tu
 
 
 async def _measure(nodes: list[Node], proxy: Proxy) -> list[Result]:
-    ann = (await create_voice_guild(nodes[0], "ann", "cat"))[2]["ann"]
+    guild, _, clients = await create_voice_guild(nodes[0], "ann", "cat")
+    ann = clients["ann"]
     results: list[Result] = []
     async with async_playwright() as playwright:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         for key, (is_owner, outage) in FAILURES.items():
-            await wait_connected(nodes)
-            owning = await wait_for_leader(nodes)
+            await wait_balanced(nodes)
+            owning = await leader_of(nodes, guild)
             ann.server, other = (node for node in nodes if node is not owning)
             node = owning if is_owner else other
             others = [item for item in nodes if item is not node]

@@ -18,7 +18,7 @@ from perf.support.harness import BenchmarkError, cpu_ns, format_spread, progress
 from perf.support.population import Population, SeededUser, run_in_cluster, run_on_one_machine
 from perf.support.registry import Result, Scale, Values, scenario
 from tests.integration.workers.test_workers import leader_pid
-from tests.support.cluster.nodes import Node, wait_for_leader
+from tests.support.cluster.nodes import Node, coordinator
 from tests.support.cluster.outages import kill, start_all
 from tests.support.cluster.text_traffic import FailoverClient, Listener
 from tests.support.harness import Client, Server, wait_until
@@ -127,7 +127,7 @@ def _measure(
         pauses: Values = []
         for _ in range(rounds):
             time.sleep(WARMUP_S)
-            fail = partial(kill, asyncio.run(wait_for_leader(nodes[:2])))
+            fail = partial(kill, asyncio.run(coordinator(nodes[:2])))
             pauses.append(asyncio.run(_pause_s(population, fail, scale.of(30, 8))))
             asyncio.run(start_all(nodes[:2]))
         lost = population.lost()

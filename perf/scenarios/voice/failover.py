@@ -15,7 +15,7 @@ from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.e2e.voice.test_voice import Speaker
-from tests.support.cluster.nodes import Node, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import Outage, take_down, three_nodes
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.harness import Client, poll_until
@@ -79,8 +79,8 @@ class Call:
 
     async def gaps_s(self, browser: Browser, whose: str, outage: Outage) -> tuple[float, float]:
         """Return the longest gap for the bots, and for the browser."""
-        await wait_connected(self.nodes)
-        owning = await wait_for_leader(self.nodes)
+        await wait_balanced(self.nodes)
+        owning = await leader_of(self.nodes, self.guild)
         room, near = (node for node in self.nodes if node is not owning)
         self.ann.server = self.bob.server = near
 
@@ -121,7 +121,7 @@ class Call:
         for bot in bots:
             bot.gap_s = 0.0
         async with take_down(node, outage):
-            await wait_for_leader(others)
+            await leader_of(others, self.guild)
             await asyncio.sleep(0 if has_room else SETTLE_S)
             await wait_for_audio(bots, *(other.host for other in others))
             if self.proxy is not None:

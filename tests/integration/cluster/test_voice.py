@@ -1,9 +1,10 @@
 """Voice on three nodes in three regions: rooms move, and calls survive the loss of any node."""
 
 import asyncio
+import os
 import signal
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import Any
 
 import pytest
@@ -12,8 +13,8 @@ from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S
 from tests.integration.conftest import GuildEnv
 from tests.integration.voice.test_gateway import connect_peer, open_voice_guild
 from tests.sfu.support.peer import TestPeer
-from tests.support.cluster.nodes import Node, wait_connected, wait_for_leader
-from tests.support.cluster.outages import kill, retry_on_lease_loss, three_nodes
+from tests.support.cluster.nodes import Node, leader_of, wait_balanced
+from tests.support.cluster.outages import retry_on_lease_loss, take_down, three_nodes
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.harness import poll_until, wait_until
 from tests.support.services.s3 import S3Server
@@ -36,10 +37,11 @@ def nodes(tmp_path_factory: pytest.TempPathFactory, s3: S3Server) -> Iterator[li
 class Call:
     """A voice channel. Its users connect to the node `near`, and `far` is not the leader either."""
 
-    def __init__(self, nodes: list[Node], owning: Node) -> None:
-        self.owner = owning
-        self.near, self.far = (node for node in nodes if node is not owning)
-        self.guild_env = GuildEnv(self.near)
+    def __init__(self, nodes: list[Node], leader: Node, guild_env: GuildEnv) -> None:
+        self.leader = leader
+        self.near, self.far = (node for node in nodes if node is not leader)
+        self.guild_env = guild_env
+        guild_env.server = guild_env.ann.server = guild_env.bob.server = self.near
         self.channel = 0
         self.callers: list[Caller] = []
 
@@ -68,9 +70,8 @@ async def in_call(nodes: list[Node], test: Callable[[Call], Awaitable[None]]) ->
     """Run a test while two users talk in a room on the node `far`."""
 
     async def attempt() -> None:
-        await wait_connected(nodes)
-        call = await asyncio.to_thread(Call, nodes, await wait_for_leader(nodes))
-        guild_env = call.guild_env
+        guild_env = await asyncio.to_thread(GuildEnv, nodes[0])
+        call = Call(nodes, await leader_of(nodes, guild_env.guild), guild_env)
 
         async def all_listed() -> bool:
             return await call.regions() == REGIONS
@@ -141,7 +142,7 @@ async def test_the_region_of_a_channel_moves_its_room(nodes: list[Node]) -> None
         ann, guild = call.guild_env.ann, f"/guilds/{call.guild_env.guild}"
         assert await call.regions(f"{guild}/regions") == REGIONS
         await call.mute_works()
-        await call.choose(call.owner)
+        await call.choose(call.leader)
         # Bots name regions of Discord. An unknown one counts as automatic.
         await ann.patch(f"/channels/{call.channel}", {"rtc_region": "us-west"})
         await wait_for_audio(call.callers, call.near.host, call.far.host)
@@ -158,39 +159,44 @@ async def test_a_room_leaves_a_node_that_hangs_or_stops(nodes: list[Node]) -> No
     async def test(call: Call) -> None:
         call.far.signal(signal.SIGSTOP)
         try:
-            await wait_for_audio(call.callers, call.near.host, call.owner.host)
+            await wait_for_audio(call.callers, call.near.host, call.leader.host)
         finally:
             call.far.signal(signal.SIGCONT)
         await wait_for_audio(call.callers, call.far.host)
         assert await asyncio.to_thread(call.far.stop) == 0
-        await wait_for_audio(call.callers, call.near.host, call.owner.host)
+        await wait_for_audio(call.callers, call.near.host, call.leader.host)
 
     await in_call(nodes, test)
 
 
-async def test_a_call_survives_the_leader_but_not_on_a_node_that_is_alone(
+async def test_a_call_survives_failover_and_handover_but_not_without_a_leader(
     nodes: list[Node],
 ) -> None:
     async def test(call: Call) -> None:
-        kill(call.owner)
-        await wait_for_leader([call.near, call.far])
         bob = call.callers[1]
 
         async def adopted() -> bool:
             state = await bob.client.get(f"/guilds/{call.guild_env.guild}/voice-states/@me")
             return state.body.get("session_id") == bob.bot.state["session_id"]
 
-        await poll_until(adopted)
-        await wait_for_audio(call.callers, call.far.host)
-        await call.mute_works()
-        # Both still send to the room, whose node can no longer know their rights.
-        call.near.signal(signal.SIGSTOP)
-        try:
-            async with asyncio.timeout(3 * LEADER_TIMEOUT_S):
-                await wait_until(lambda: all(caller.is_silent() for caller in call.callers))
-        except TimeoutError:
-            pytest.fail("a node without an owner forwards sound")  # No other attempt follows.
-        finally:
-            call.near.signal(signal.SIGCONT)
+        async def check_call() -> None:
+            await wait_balanced([node for node in nodes if node.process])
+            await poll_until(adopted)
+            await wait_for_audio(call.callers, call.far.host)
+            await call.mute_works()
+
+        async with take_down(call.leader, "kill"):
+            await check_call()
+        await check_call()
+        # Both still send to the room, whose node can no longer know their permissions.
+        with ExitStack() as frozen:
+            for pid in [node.member() for node in nodes]:
+                os.kill(pid, signal.SIGSTOP)
+                frozen.callback(os.kill, pid, signal.SIGCONT)
+            try:
+                async with asyncio.timeout(3 * LEADER_TIMEOUT_S):
+                    await wait_until(lambda: all(caller.is_silent() for caller in call.callers))
+            except TimeoutError:
+                pytest.fail("a room without a leader forwards audio")  # No other attempt follows.
 
     await in_call(nodes, test)
