@@ -11,8 +11,8 @@ from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError
 from hearth.core.retry import FailureKind
 from hearth.core.service_health import OUTAGE_THRESHOLD_S
 from hearth.store.cache import connection
-from hearth.store.cassandra.connection import translate_error
 from hearth.store.cassandra.errors import SERVER_ERRORS
+from hearth.store.cassandra.session import translate_error
 from hearth.store.health import RECOVERY_S, StoreHealth, classify
 from hearth.store.sql.postgres import PostgresEngine
 from hearth.store.sql.sqlite import SqliteEngine
