@@ -51,6 +51,9 @@ from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
 from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
+from hearth.net.cluster.sessions import mailbox
+from hearth.net.cluster.sessions.locations import Location as SessionLocation
+from hearth.net.cluster.sessions.records import SessionRecord, SessionState
 from hearth.net.gateway.protocol import Identify as GatewayIdentify
 from hearth.net.gateway.protocol import Resume as GatewayResume
 from hearth.net.gateway.protocol import _IdentifyFields, _Qos
@@ -98,6 +101,7 @@ from hearth.runtime.languages import _LocaleSetting
 from hearth.runtime.rpc import RpcRequest, _RpcResponse
 from hearth.server.backups.recovery import RestoreRequest, RestoreResponse
 from hearth.server.backups.schedule import BackupRequest, SchedulerState
+from hearth.server.cluster.broker import BrokerNote
 from hearth.server.cluster.tls import TlsSyncRequest
 from hearth.server.imports.reader_process import ReaderOptions, _End
 from hearth.server.operator.maintenance import DoctorOutput
@@ -245,6 +249,13 @@ FORMATS: dict[str, object] = {
     "search_document": SearchDocument,
     "search_embed": _Embed,
     "search_progress": IndexProgress,
+    "session_broker_note": BrokerNote,
+    "session_claimed": mailbox.Claimed,
+    "session_location": SessionLocation,
+    "session_record": SessionRecord,
+    "session_reply": mailbox.Reply,
+    "session_request": mailbox.Request,
+    "session_state": SessionState,
     "setup_request": SetupRequest,
     "setup_state": SetupState,
     "sfu_event": ControlEvent,

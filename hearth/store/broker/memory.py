@@ -23,6 +23,9 @@ from hearth.core.ports.clock import Clock
 MAX_BYTES = 64 << 20
 """The budget for all entries, and again for all values. The oldest are evicted first."""
 
+MAX_DUMPED_BYTES = 8 << 20
+"""The budget for the entries in a dump, which a handover has to wait for."""
+
 _OVERHEAD_BYTES = 200
 """The approximate memory of an empty entry or value."""
 
@@ -136,7 +139,8 @@ class MemoryBroker:
         pass
 
     def dump(self) -> BrokerDump:
-        """Return the content, for a successor to `load`."""
+        """Return the values and the newest entries, for a successor to `load`. Call this last."""
+        self._max_bytes = min(self._max_bytes, MAX_DUMPED_BYTES)
         offset_s = self._clock.wall() - self._expire()
         topics = {stream: topic for topic, stream in self._streams.items()}
         return BrokerDump(

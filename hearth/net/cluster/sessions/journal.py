@@ -5,6 +5,7 @@ journal is a valid state. A client that is ahead of it, as after an outage, cann
 """
 
 import asyncio
+import logging
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from itertools import count
@@ -32,6 +33,8 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import Cohort, QueuedPayload, Session
 from hearth.runtime.aggregate import Aggregate
+
+logger = logging.getLogger(__name__)
 
 JOURNAL = "journal"
 """The kind of the topic, and the group of the value that says where to start reading it."""
@@ -107,8 +110,15 @@ class SessionJournal:
         while True:
             await self._due.wait()
             self._due.clear()
+            deliveries: _Deliveries
+            try:
+                deliveries = await self._record()
+            except Exception:  # Clients must get their events even so.
+                logger.exception("session journal failed")
+                self._start_over()
+                deliveries = {(): ([], [(session, session.last) for session in self._tracked])}
             written = 0
-            for events, (_, recipients) in (await self._record()).items():
+            for events, (_, recipients) in deliveries.items():
                 for start in range(0, len(recipients), SESSIONS_PER_STEP):
                     step = recipients[start : start + SESSIONS_PER_STEP]
                     self._hub.pump.write_run(events, step)

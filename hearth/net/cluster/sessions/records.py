@@ -27,9 +27,8 @@ PositionOf = Callable[[Topic], Position | None]
 
 
 class SessionState(Struct, array_like=True):
-    """A session without its events. The deliveries to its `slot` follow `saved.base`."""
+    """A session without its events. Its deliveries follow `saved.base`."""
 
-    slot: int
     claim: bytes | None
     """The session's location value. A state with another claim is from an earlier stay."""
     saved: SavedSession
@@ -49,7 +48,8 @@ class SessionRecord(Struct, array_like=True):
     wall: float
     sequence: int = 0
     ended: list[int] = []
-    states: list[SessionState] = []
+    states: dict[int, bytes] = {}
+    """By slot. Each is encoded separately, so that one client's values cannot spoil the rest."""
     payloads: list[tuple[str, bytes] | None] = []
     """Events as name and JSON. None stands for one that is too large to record."""
     deliveries: list[tuple[list[int], list[int]]] = []
@@ -76,6 +76,7 @@ class Checkpoint(NamedTuple):
 _compress = ZstdCompressor(level=1).compress
 _decompress = ZstdDecompressor().decompress
 _encode = msgspec.msgpack.Encoder().encode
+_decode_state = msgspec.msgpack.Decoder(SessionState).decode
 _decode = msgspec.msgpack.Decoder(SessionRecord).decode
 
 
@@ -105,9 +106,12 @@ class RecordBuilder:
         """Describe a session, and the aggregates that it follows."""
         gateway, record = self._gateway, self._record
         dm_ids = followed_dms(gateway, self._position_of, session.user_id)
-        state = SessionState(slot, claim, dump_session(gateway, session, []), dm_ids)
+        state = SessionState(claim, dump_session(gateway, session, []), dm_ids)
         state.saved.base = base
-        record.states.append(state)
+        try:
+            record.states[slot] = _encode(state)
+        except (OverflowError, UnicodeError, RecursionError):
+            record.ended.append(slot)
         self._known.discard(session.user_id)  # The topic is not followed between sessions.
         for topic in state.topics:
             if topic.id not in self._known:
@@ -166,13 +170,18 @@ class RecordedSessions:
         self._positions |= record.positions
         for slot in record.ended:
             by_slot.pop(slot, None)
-        for state in record.states:
-            self._slots[state.saved.id] = state.slot
-            known = by_slot.get(state.slot)
+        for slot, encoded in record.states.items():
+            try:
+                state = _decode_state(encoded)
+            except (msgspec.DecodeError, RecursionError):
+                by_slot.pop(slot, None)
+                continue
+            self._slots[state.saved.id] = slot
+            known = by_slot.get(slot)
             if known is not None and known.base + len(known.events) == state.saved.base:
                 known.state = state
             else:
-                by_slot[state.slot] = _RecordedSession(state, state.saved.base, [])
+                by_slot[slot] = _RecordedSession(state, state.saved.base, [])
         payloads = [None if row is None else Payload.from_json(*row) for row in record.payloads]
         for indexes, slots in record.deliveries:
             events = [payloads[index] for index in indexes]

@@ -1,0 +1,326 @@
+"""A session resumes on another worker with each event once, or not at all."""
+
+import asyncio
+from typing import Any
+
+import pytest
+
+from hearth.core.guilds import partial
+from hearth.core.operations import Principal
+from hearth.core.permissions import P
+from hearth.net.cluster.sessions import journal, mailbox, service
+from hearth.net.cluster.sessions.service import ClusterSessions
+from tests.integration.cluster.bus.conftest import with_and_without_valkey
+from tests.integration.support.bus import ClusterWorker, InProcessCluster
+from tests.integration.support.followers import id_of, next_event
+from tests.integration.support.gateway import (
+    ALL_INTENTS,
+    ANN,
+    BOB,
+    BOT,
+    CAT,
+    GUILD_ID,
+    OTHER_GUILD_ID,
+    TEXT,
+    MemoryClient,
+)
+from tests.support.harness import wait_until
+
+OPERATOR = Principal(kind="operator")
+
+LOCAL_EVENTS = "READY", "RESUMED", "PRESENCE_UPDATE", "SESSIONS_REPLACE"
+"""Events that don't come from the bus."""
+
+
+class Worker(ClusterWorker):
+    async def start(self) -> None:
+        await super().start()
+        self.sessions = ClusterSessions(self.gateway, self.client)
+        await self.sessions.start()
+
+    async def leave(self, how: str = "crash") -> None:
+        """Exit, and let this worker's heartbeat expire."""
+        if how == "drain":
+            await self.sessions.drain()
+        self.cluster.workers.remove(self)
+        await self.stack.aclose()
+        await pass_time(self.cluster, mailbox.HEARTBEAT_TTL_S)
+
+
+class User:
+    """A client, with the events of all its connections."""
+
+    def __init__(self, user_id: int, client: MemoryClient) -> None:
+        self.token, self.client, self.session_id = f"token{user_id}", client, client.session.id
+
+    @classmethod
+    async def at(cls, worker: Worker, user_id: int = BOB) -> "User":
+        client = MemoryClient(worker.gateway)
+        client.say((2, {"token": f"token{user_id}", "properties": {}, "intents": ALL_INTENTS}))
+        await next_event(client, "READY")
+        await worker.catch_up()
+        return cls(user_id, client)
+
+    async def resume(self, worker: Worker, seq: int | None = None) -> str | int:
+        """Return "RESUMED", or the opcode or close code of the refusal."""
+        self.client.take()
+        earlier, client = self.client.told[:seq], MemoryClient(worker.gateway)
+        self.client, client.told = client, earlier
+        client.say((6, {"token": self.token, "session_id": self.session_id, "seq": client.seq}))
+        await wait_until(lambda: client.take() or client.code or client.others[1:])
+        await worker.catch_up()
+        return client.code or ["RESUMED", *client.ops()[1:]][-1]
+
+    def events(self) -> list[tuple[str, Any]]:
+        self.client.take()
+        assert [s for s, _, _ in self.client.told] == [*range(1, self.client.seq + 1)]
+        return [(t, d) for _, t, d in self.client.told if t not in LOCAL_EVENTS]
+
+    def texts(self) -> list[str]:
+        return [d["content"] for t, d in self.events() if t == "MESSAGE_CREATE" and d["content"]]
+
+
+async def pass_time(cluster: InProcessCluster, seconds: float) -> None:
+    for step_s in 0.0, seconds:
+        cluster.env.clock.seconds += step_s
+        for worker in cluster.workers:
+            await worker.sessions._mailbox.beat()
+
+
+async def add_worker(cluster: InProcessCluster) -> Worker:
+    cluster.workers.append(worker := Worker(cluster, 1))
+    await worker.start()
+    return worker
+
+
+@pytest.fixture
+async def old(cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch) -> Worker:
+    for name in "REPLY_TIMEOUT_S", "RETRY_DELAY_S":
+        monkeypatch.setattr(service, name, 0.02)
+    return await add_worker(cluster)
+
+
+@pytest.fixture
+async def new(cluster: InProcessCluster) -> Worker:
+    return await add_worker(cluster)
+
+
+async def change_everything(at: Worker) -> None:
+    """Change Bob's access in many ways. He must not get the messages that say "secret"."""
+
+    async def call(name: str, body: Any = None, who: Any = ANN, **params: int) -> Any:
+        result = await at.call(name, who, body, **(params or {"guild_id": GUILD_ID}))
+        await at.catch_up()
+        return result
+
+    async def hide(channel_id: int, deny: int) -> None:
+        body = {"type": 0, "allow": "0", "deny": str(deny)}
+        await call(
+            "set_channel_permission_overwrite", body, channel_id=channel_id, overwrite_id=GUILD_ID
+        )
+
+    bob, cat = ({"guild_id": GUILD_ID, "user_id": user_id} for user_id in (BOB, CAT))
+    await call("ack_message", who=BOB, channel_id=TEXT, message_id=await at.say("first"))
+    await call("join_guild", {"user": f"user{CAT}"}, OPERATOR)
+    await call("update_guild_member", {"nick": "Kitty"}, **cat)
+    await call("create_message", {"content": "meow"}, CAT, channel_id=TEXT)
+    await call("delete_guild_member", **cat)
+    await hide(TEXT, int(P.VIEW_CHANNEL))
+    await at.say("secret")
+    role = id_of(await call("create_guild_role", {"permissions": str(int(P.ADMINISTRATOR))}))
+    for roles, text in ([str(role)], "as admin"), ([], "secret"):
+        await call("update_guild_member", {"roles": roles}, **bob)
+        await at.say(text)
+    await hide(TEXT, 0)
+    channel = id_of(await call("create_guild_channel", {"name": "new"}))
+    thread = id_of(await call("create_thread", {"name": "talk", "type": 12}, channel_id=channel))
+    for text, change in ("secret", "add_thread_member"), ("in thread", "delete_thread_member"):
+        await at.say(text, thread)
+        await call(change, channel_id=thread, user_id=BOB)
+    await at.say("secret", thread)
+    await call("delete_channel", channel_id=channel)
+    await at.say("in DM", id_of(await call("create_dm", {"recipient_id": str(BOB)})))
+    await at.say("secret", OTHER_GUILD_ID + 1)
+    await call("join_guild", {"user": f"user{BOB}"}, OPERATOR, guild_id=OTHER_GUILD_ID)
+    await at.say("in new guild", OTHER_GUILD_ID + 1)
+    await call("ban_user_from_guild", **bob)
+    await at.say("secret")
+
+
+def outline(user: User) -> list[list[object]]:
+    """Return the events in their order within each guild, without what is rendered as of now."""
+    fields = "id", "name", "content", "nick", "roles", "member", "user", "author", "reason"
+    rows = [
+        [d.get("guild_id") or (d["id"] if t.startswith("GUILD") else t), t, *map(d.get, fields)]
+        for t, d in user.events()
+    ]
+    return sorted(rows, key=lambda row: row[0])
+
+
+@pytest.mark.parametrize(
+    ("cluster", "how", "user_ids"),
+    [("shared", "crash", (BOB, BOT)), ("hosted", "drain", (BOB, BOT)), ("shared", "huge", (BOB,))],
+    indirect=["cluster"],
+)
+async def test_the_gap_equals_what_a_connected_session_got(
+    old: Worker, new: Worker, how: str, user_ids: tuple[int, ...], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if how == "huge":
+        monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 1)
+    away, present = [[await User.at(at, i) for i in user_ids] for at in (old, new)]
+    await old.leave(how)
+    await change_everything(new)
+    fresh = await add_worker(new.cluster)
+    assert {*await asyncio.gather(*(user.resume(fresh) for user in away))} == {"RESUMED"}
+    await new.catch_up()
+    assert [*map(outline, away)] == [*map(outline, present)]
+    assert {*away[0].texts()} == {"first", "meow", "as admin", "in thread", "in DM", "in new guild"}
+
+
+async def test_events_in_flight_survive_two_crashes(old: Worker, new: Worker) -> None:
+    bob = await User.at(old)
+    dm = id_of(await new.call("create_dm", ANN, {"recipient_id": str(BOB)}))
+    for number, (source, target) in enumerate([(old, new), (new, await add_worker(new.cluster))]):
+        await target.say(f"{number} sent", dm)
+        await source.catch_up()
+        await source.leave()
+        await target.say(f"{number} missed", dm)
+        assert await bob.resume(target, seq=1) == "RESUMED"
+    assert bob.texts() == ["0 sent", "0 missed", "1 sent", "1 missed"]
+
+
+async def test_a_message_that_the_crashed_leader_only_stored_arrives(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob = await User.at(old)
+    await old.leave()
+    await new.say("published")
+    cluster.leader.broker.blocks_publishing = True
+    await cluster.leader.say("stored")
+    await cluster.fail_over()
+    assert await bob.resume(new) == "RESUMED"
+    assert bob.texts() == ["published", "stored"]
+
+
+@pytest.mark.parametrize("loss", ["flush", "journal", "unpublished kick", "lineage", "token"])
+async def test_a_session_that_may_have_a_gap_gets_nothing(
+    cluster: InProcessCluster, old: Worker, new: Worker, loss: str
+) -> None:
+    bob = await User.at(old)
+    old.broker.blocks_publishing = loss == "journal"
+    await new.say("before")
+    await old.catch_up()
+    await old.leave()
+    if loss == "flush":
+        cluster.broker.clear()
+        await pass_time(cluster, mailbox.HEARTBEAT_TTL_S)
+    elif loss == "unpublished kick":
+        cluster.leader.broker.blocks_publishing = True
+        await cluster.leader.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+        await cluster.fail_over()
+    elif loss == "lineage":
+        new.sessions.set_lineage(b"restored")
+    elif loss == "token":
+        await new.call("logout", BOB)
+    await new.say("secret")
+    assert await bob.resume(new) == (4004 if loss == "token" else 9)
+    assert (bob.texts(), new.gateway.sessions) == (["before"], {})
+
+
+async def test_nothing_is_sent_before_it_is_in_the_journal(old: Worker, new: Worker) -> None:
+    bob, reached = await User.at(old), asyncio.Event()
+
+    async def hang(*arguments: object) -> None:
+        reached.set()
+        await asyncio.Event().wait()
+
+    old.broker.publish = hang
+    await new.say("held")
+    await reached.wait()
+    await old.leave()
+    assert bob.texts() == []
+    assert (await bob.resume(new), bob.texts()) == ("RESUMED", ["held"])
+
+
+async def test_the_journal_outlives_an_outage_and_its_retention(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob = await User.at(old)
+    for number in range(9):
+        old.broker.blocks_publishing = number == 1
+        await pass_time(cluster, journal.CYCLE_S)
+        await new.say(str(number))
+        await old.catch_up()
+    await old.leave()
+    assert await bob.resume(new, seq=-2) == "RESUMED"
+    assert bob.texts() == [*"012345678"]
+
+
+async def test_a_thawed_worker_does_not_serve_its_old_copy(old: Worker, new: Worker) -> None:
+    bob = await User.at(old)
+    old.broker.cut()
+    await new.say("one")
+    assert await bob.resume(new) == "RESUMED"
+    await new.say("two")
+    await asyncio.gather(old.catch_up(), new.catch_up())
+    assert (await bob.resume(old, seq=-1), bob.texts()) == ("RESUMED", ["one", "two"])
+    await wait_until(lambda: not new.gateway.sessions)
+
+
+@with_and_without_valkey
+async def test_a_live_session_moves_back_and_forth_across_failovers(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob = await User.at(old)
+    for number, (source, target) in enumerate([(old, new), (new, old)] * 2):
+        await source.say(str(number))
+        if number:
+            await cluster.fail_over()
+            await source.catch_up()
+            await pass_time(cluster, 0)
+        assert await bob.resume(target) == "RESUMED"
+        await wait_until(lambda: not source.gateway.sessions)  # noqa: B023
+    assert bob.texts() == [*"0123"]
+
+
+async def test_two_resumes_at_once_leave_one_copy(old: Worker, new: Worker) -> None:
+    bob, third = await User.at(old), await add_worker(new.cluster)
+    twin = User(BOB, bob.client)
+    assert "RESUMED" in await asyncio.gather(bob.resume(new), twin.resume(third))
+    await wait_until(lambda: sum(len(each.gateway.sessions) for each in (old, new, third)) == 1)
+
+
+async def test_a_wrong_resume_leaves_the_session_alone(old: Worker, new: Worker) -> None:
+    bob = await User.at(old)
+    for user_id, session_id in (CAT, bob.session_id), (BOB, "0" * 32), (BOB, "nonsense"):
+        other = User(user_id, bob.client)
+        other.session_id = session_id
+        assert await other.resume(new) == 9
+    assert await new.sessions.find_session(bob.session_id)
+    await old.leave()
+    assert not await new.sessions.find_session(bob.session_id)
+
+
+async def test_a_session_that_cannot_be_recorded_harms_no_other(old: Worker, new: Worker) -> None:
+    ann, bob = await User.at(old, ANN), await User.at(old)
+    ann.client.session.shard = 0, 1 << 70
+    await pass_time(old.cluster, journal.CYCLE_S)
+    await new.say("hello")
+    await old.catch_up()
+    await old.leave()
+    assert [await ann.resume(new), await bob.resume(new)] == [9, "RESUMED"]
+    assert ann.texts() == bob.texts() == ["hello"]
+
+
+async def test_presence_and_member_lists_survive_a_crash(old: Worker, new: Worker) -> None:
+    bob = await User.at(old)
+    status = {"status": "dnd", "since": None, "activities": [], "afk": False}
+    bob.client.say(
+        (3, status), (14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 99]]}})
+    )
+    await next_event(bob.client, "GUILD_MEMBER_LIST_UPDATE")
+    await old.leave()
+    assert await bob.resume(new) == "RESUMED"
+    assert bob.client.session.presence.status == "dnd"
+    await new.call("update_guild_member", ANN, {"nick": "Bobby"}, guild_id=GUILD_ID, user_id=BOB)
+    await wait_until(lambda: any("LIST" in t and "Bobby" in str(d) for t, d in bob.events()))
