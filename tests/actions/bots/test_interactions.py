@@ -453,6 +453,16 @@ async def test_old_rows_are_deleted(play: InteractionEnv) -> None:
     assert await owner.metadata.get_ephemeral_message(int(shown["id"])) is None
 
 
+@pytest.mark.parametrize("app", [2], indirect=True, ids=["cluster"])
+async def test_an_answered_interaction_outlasts_handovers(play: InteractionEnv) -> None:
+    app, first, got = play.app, play.app.leader, await play.run()
+    await play.say(got, flags=EPHEMERAL)
+    await app.move(GUILD, app.coordinator)
+    await play.hook("update_original_webhook_message", got, {"content": "Edited"})
+    await app.move(GUILD, first)
+    assert (await play.hook("get_original_webhook_message", got))["content"] == "Edited"
+
+
 async def test_memory_keeps_only_recent_rows(play: InteractionEnv) -> None:
     got = await play.run()
     await play.say(got)

@@ -1,5 +1,6 @@
 """Imported authors: their accounts, the moves of their messages, and their deletion."""
 
+import asyncio
 from pathlib import Path
 
 import pytest
@@ -239,7 +240,6 @@ async def test_an_erased_author_stays_out_after_an_undo_of_the_import(app: AppHa
     assert str(EVE.id) not in only["content"]
 
 
-@single_process
 async def test_a_deleted_account_takes_its_authors_along(app: AppHarness) -> None:
     old = await ImportedGuild.open(app)
     await old.write(EVE)
@@ -260,7 +260,6 @@ async def another_without_bob(app: AppHarness) -> ImportedGuild:
     return again
 
 
-@single_process
 async def test_an_objection_holds_before_and_after_imports(app: AppHarness) -> None:
     old = await ImportedGuild.open(app)
     await old.write(EVE)
@@ -329,3 +328,10 @@ async def test_a_user_of_slack_is_kept_out_by_member_id(app: AppHarness, tmp_pat
         == "SLACK_ID_INVALID"
     )
     assert await form_error_code(run_admin(app, "record_objection")) == "BASE_TYPE_REQUIRED"
+
+
+async def test_concurrent_imports_of_one_user_create_separate_authors(app: AppHarness) -> None:
+    guilds = await ImportedGuild.open(app), await another(app, OTHER)
+    one, other = await asyncio.gather(*(guild.authors.resolve([GUS]) for guild in guilds))
+    users = await app.leader.metadata.users({one.ids[GUS.id], other.ids[GUS.id]})
+    assert {user.imported_in for user in users} == {GUILD, OTHER}
