@@ -39,7 +39,7 @@ OWN_FAILURES: dict[str, tuple[str, Outage]] = {
 GOAL_S = 2
 
 WARMUP_S = 3.0
-"""Delay before a failure. A freshly started node does not vote for this long."""
+"""Delay before a failure, in which a restarted node settles."""
 
 SETTLE_S = 2.5
 """Time after a takeover in which the new leader could still move the room."""
