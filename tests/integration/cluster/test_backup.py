@@ -9,9 +9,8 @@ import pytest
 
 from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, retry_at_leader, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator, guild_led_by, retry_at_leader
 from tests.support.cluster.outages import kill, start_all, three_nodes
-from tests.support.harness import Server
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 
@@ -28,13 +27,32 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         form.add_field("content", "kept")
         form.add_field("files[0]", b"heron", filename="bird.txt")
         assert (await guild_env.ann.call("POST", place, data=form)).status == 200
-        serving = await wait_for_leader(nodes)
-        done = hearth("admin", "--data", serving.data, "backup", backup, **serving.env)
-        assert done.returncode == 0, done.stderr
+        serving = await coordinator(nodes)
+        channels = [(await guild_led_by(nodes, node, "ann"))[1] for node in nodes]
+        sent: list[str] = []
+
+        async def write() -> None:
+            """Post in turn through each leader. Every message also changes SQL."""
+            channel, upload = channels[len(sent) % 3], aiohttp.FormData()
+            upload.add_field("files[0]", b"%d" % len(sent), filename="number.txt")
+            response = await guild_env.ann.post(f"/channels/{channel}/messages", data=upload)
+            assert response.status == 200
+            sent.append(response.body["id"])
+
+        for _ in channels:
+            await write()
+        command = "admin", "--data", serving.data, "backup", backup
+        running = asyncio.create_task(asyncio.to_thread(hearth, *command, **serving.env))
+        while not running.done() and len(sent) < 60:
+            await write()
+        assert (done := await running).returncode == 0, done.stderr
+        assert serving.admin_call("show_stats")["messages"] > len(sent)
+        assert serving.admin_call("compact_storage", {})["failures"] == []
+        assert all((node.data / "compacted").exists() for node in nodes)
         await guild_env.say(guild_env.ann, "too late")
         await guild_env.ann.close()
 
-    nodes, database = (await cluster(new, s3))[:3], postgres.server().create()
+    nodes, database = await cluster(new, s3, count=2), postgres.server().create()
     with ExitStack() as stack:
         for node in nodes:
             node.env["HEARTH_STORAGE_METADATA"] = database
@@ -44,8 +62,6 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         first = nodes[0]
         done = hearth("admin", "--data", first.data, "restore", backup, **first.env)
         assert done.returncode == 0, done.stderr
-        storage = {name: text for name, text in first.env.items() if "_STORAGE_" in name}
-        assert Server(first.data, **storage).start().stop() == 0
         await start_all([first])
         await start_all(nodes)
 
@@ -56,4 +72,13 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
             path = kept["attachments"][0]["url"].split("/", 3)[3]
             async with guild_env.ann.session.get(f"{guild_env.ann.server.url}/{path}") as file:
                 assert await file.read() == b"heron"
+        restored: dict[str, bytes] = {}
+        for channel in channels:
+            for message in (await guild_env.ann.get(f"/channels/{channel}/messages")).body:
+                path = message["attachments"][0]["url"].split("/", 3)[3]
+                async with guild_env.ann.session.get(f"{first.url}/{path}") as file:
+                    restored[message["id"]] = await file.read()
+        assert len(restored) >= len(channels)
+        assert restored == {id: b"%d" % n for n, id in enumerate(sent[: len(restored)])}
+        assert first.admin_call("check_storage")["faults"] == []
         await guild_env.ann.close()

@@ -10,11 +10,12 @@ import pytest
 
 from tests.support import earlier_versions
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, retry_at_leader, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator, retry_at_leader, wait_balanced
 from tests.support.cluster.outages import kill, start_all
 from tests.support.earlier_versions import FILES, TEXTS, history
 from tests.support.harness import Server
 from tests.support.paths import ROOT
+from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
@@ -42,18 +43,19 @@ async def test_a_backup_is_restored(tmp_path: Path, previous: tuple[str, ...]) -
     assert new.stop() == 0
 
 
-@pytest.mark.parametrize("order", ["owner last", "owner first"])
+@pytest.mark.parametrize("order", ["leader last", "leader first"])
 async def test_a_cluster_upgrades_node_by_node(
     tmp_path: Path, s3: S3Server, previous: tuple[str, ...], order: str
 ) -> None:
     """The cluster takes a message after each step, and each node has all of them in the end."""
     nodes = await cluster(tmp_path, s3, count=3)
+    cassandra.allow_first_format()
     async with AsyncExitStack() as stack:
         for node in nodes:
             node.prefix = previous
             stack.callback(kill, node)
         await start_all(nodes)
-        first = await wait_for_leader(nodes)
+        first = await coordinator(nodes)
         lived = await earlier_versions.populate(first)
         bot, path = (
             earlier_versions.bot_client(first, lived),
@@ -61,7 +63,7 @@ async def test_a_cluster_upgrades_node_by_node(
         )
         stack.push_async_callback(bot.close)
         expected = [*TEXTS, *FILES]
-        for node in sorted(nodes, key=lambda item: item is first, reverse=order == "owner first"):
+        for node in sorted(nodes, key=lambda item: item is first, reverse=order == "leader first"):
             assert await asyncio.to_thread(node.stop) == 0
             node.install(ROOT)
             await asyncio.to_thread(node.start)
@@ -69,8 +71,9 @@ async def test_a_cluster_upgrades_node_by_node(
             await retry_at_leader(bot, nodes, "POST", path, json=message)
             expected.append(node.host)
         await start_all(nodes)
-        await wait_connected(nodes)
+        await wait_balanced(nodes)
         for node in nodes:
             assert await history(node, lived) == expected
+            assert not (node.data / "messages").exists()
             assert "Traceback" not in node.log.read_text()
-        assert (await wait_for_leader(nodes)).admin_call("check_storage")["faults"] == []
+        assert (await coordinator(nodes)).admin_call("check_storage")["faults"] == []

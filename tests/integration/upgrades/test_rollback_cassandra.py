@@ -7,14 +7,18 @@ import signal
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from itertools import count
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import pytest
 
-from hearth.store.messages.backend import read_keyspace_id, transfer_to_cassandra
+from hearth.store.cassandra.bulk.log_file import LogFile
+from hearth.store.cassandra.stored import StoredKeyspace
+from hearth.store.messages.backend import read_keyspace_id
+from hearth.store.upgrades.metadata import open_writable
 from tests.integration.upgrades.test_rollback import (
     Done,
     expect_error,
@@ -28,10 +32,12 @@ from tests.support import crash_injection, earlier_versions, fork_server
 from tests.support.cluster.nodes import (
     Node,
     cluster,
+    coordinator,
     retry_at_leader,
+    wait_balanced,
     wait_connected,
-    wait_for_leader,
 )
+from tests.support.cluster.outages import kill
 from tests.support.earlier_versions import FILES, TEXTS, history
 from tests.support.harness import Server, poll_until
 from tests.support.services import cassandra, postgres
@@ -64,8 +70,13 @@ def end(server: Server) -> None:
 
 
 def lose_copy(data: Path) -> None:
-    """Delete the copy of the messages, so that the next start shows what the keyspace has."""
+    """Delete the first format's replica, so that the next start shows what the keyspace has."""
     (data / "messages/data.mdb").unlink()
+
+
+def log_hash(data: Path) -> str:
+    with closing(LogFile(data / "messages", MAP_BYTES)) as file:
+        return file.hash().hexdigest()
 
 
 async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
@@ -74,7 +85,10 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace()}
     lived, server = earlier_versions.unpack_old_data(data), Server(data, **env)
     stack.callback(end, server)
-    transfer_to_cassandra(data, env["HEARTH_STORAGE_MESSAGES"], MAP_BYTES)
+    with open_writable(data / "metadata.db") as sql:
+        keyspace = StoredKeyspace(data, env["HEARTH_STORAGE_MESSAGES"], MAP_BYTES)
+        keyspace.refill("server", sql, first_format=True)
+    before = log_hash(data)
     lose_copy(data)  # The snapshot must have what Cassandra has.
     for step in count(1, 11):
         if upgrade(data, **env, **kill_at(step, data)).returncode != -signal.SIGKILL:
@@ -83,11 +97,11 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
     await bot.close()
     server.kill()
-    lose_copy(data)
 
     former = read_keyspace_id(data)
     assert kill_everywhere(data, (), env) > 2
     assert read_keyspace_id(data) != former
+    assert log_hash(data) == before
     assert "later" in (kept_in(data) / "messages.jsonl").read_text()
     lose_copy(data)
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
@@ -106,7 +120,7 @@ def kill_everywhere(data: Path, prefix: tuple[str, ...], env: dict[str, str]) ->
         done = run(data, prefix, env | kill_at(step, data))
         assert done.returncode in (0, -signal.SIGKILL), done.stderr
         if any(data.glob("upgrades/rolled-back-*")):
-            step, late = step + 1 if late else 1, late + 1
+            step, late = step + size(3, 1) if late else 1, late + 1
         else:
             step += size(15, 5)
     return late
@@ -126,84 +140,94 @@ def run(data: Path, prefix: tuple[str, ...], env: dict[str, str]) -> Done:
     return Done(args, code, text, text)
 
 
-async def test_a_cluster_goes_there_and_back(
+async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_back(
     tmp_path: Path, s3: S3Server, stack: ExitStack
 ) -> None:
-    nodes = (await cluster(tmp_path, s3))[:3]
-    code = earlier_versions.next_version(tmp_path / "next", "9.0.0", NEXT)
-    newer = "env", "-C", str(code)
-    # This version knows nothing of snapshots in a cluster.
-    older = earlier_versions.check_out("253a4e2e", tmp_path / "older")
+    holder, other = nodes = await cluster(tmp_path, s3, count=2)
+    cassandra.allow_first_format()
+    older = earlier_versions.check_out("7dd0b885", tmp_path / "older")
 
-    async def start(prefix: tuple[str, ...], *some: Node) -> Node:
+    async def start(prefix: tuple[str, ...], *some: Node) -> None:
         for item in some:
             item.prefix = prefix
         await asyncio.gather(*(asyncio.to_thread(item.start) for item in some))
-        await wait_connected(nodes)
-        return await wait_for_leader(nodes)
+        await wait_connected(some)
 
-    async def stop(*some: Node) -> None:
-        await asyncio.gather(*(asyncio.to_thread(item.stop) for item in some))
+    async def stop() -> None:
+        await asyncio.gather(*(asyncio.to_thread(item.stop) for item in nodes))
 
     async def found(word: str) -> int:
         path = f"/guilds/{lived['guild']}/messages/search?content={word}"
         return (await retry_at_leader(bot, nodes, "GET", path)).get("total_results", -1)
 
-    for item in nodes:
-        stack.callback(end, item)
-    lived = await earlier_versions.populate(await start(older, *nodes))
-    bot, messages = (
-        earlier_versions.bot_client(nodes[0], lived),
-        f"/channels/{lived['channel']}/messages",
-    )
-    last = await wait_for_leader(nodes)
-    for item in sorted(nodes, key=lambda node: node is last):
-        await stop(item)
-        item.prefix = newer
-        await asyncio.to_thread(item.start)
-    await wait_connected(nodes)
-    (holder,) = (node for node in nodes if (node.data / "upgrades/snapshot").exists())
-    others = [node for node in nodes if node is not holder]
-    newest = (await retry_at_leader(bot, nodes, "GET", messages))[0]
-    await retry_at_leader(bot, nodes, "DELETE", f"{messages}/{newest['id']}")
-    await stop(holder)  # Its copy lacks the next message.
-    await retry_at_leader(bot, others, "POST", messages, json={"content": "later"})
-    assert "Stop Hearth on all machines" in expect_error(run(holder.data, newer, holder.env))
-    await stop(*others)
-    name = holder.env["HEARTH_CLUSTER_NAME"]
-    assert f"was made on {name}" in expect_error(run(others[0].data, newer, others[0].env))
-    alone = {key: value for key, value in holder.env.items() if "_CLUSTER_" not in key}
-    assert "belong to a cluster" in expect_error(run(holder.data, newer, alone))
-
-    assert kill_everywhere(holder.data, newer, holder.env) > 2
-    assert "later" in (kept_in(holder.data) / "messages.jsonl").read_text()
-    others[0].prefix = older
-    with pytest.raises(RuntimeError, match="belongs to another server"):
-        others[0].start()
-    others[0].kill()
-    for item in others:
-        assert "Another node has rolled the data back" in good(run(item.data, newer, item.env))
-
-    for prefix in (older, newer):
-        first = await start(prefix, *nodes)
-        rest = [node for node in nodes if node is not first]
-        assert await history(first, lived) == [*TEXTS, *FILES]
-        await stop(first)
-        second = await wait_for_leader(rest)
-        await wait_connected(rest)
-        assert await history(second, lived) == [*TEXTS, *FILES]
-        assert second.admin_call("check_storage")["faults"] == []
-
+    async def verify() -> None:
         async def is_indexed() -> bool:
             return await found("three") == 1
 
+        for item in nodes:
+            assert await history(item, lived) == [*TEXTS, *FILES]
         await poll_until(is_indexed)
         assert await found("later") == 0
-        await stop(*rest)
+        assert (await coordinator(nodes)).admin_call("check_storage")["faults"] == []
+
+    for item in nodes:
+        stack.callback(kill, item)
+    await start(older, *nodes)
+    leader = await coordinator(nodes)
+    lived = await earlier_versions.populate(leader)
+    bot, messages = (
+        earlier_versions.bot_client(leader, lived),
+        f"/channels/{lived['channel']}/messages",
+    )
+    for item in nodes:
+        kill(item)
+    before = log_hash(leader.data)
+
+    # The migration cannot finish without writing cursors.
+    with psycopg.connect(holder.env["HEARTH_STORAGE_METADATA"]) as blocker:
+        blocker.execute("LOCK TABLE cursors IN SHARE MODE")
+        holder.prefix = ()
+        await asyncio.to_thread(holder.start)
+        waiting = "SELECT 1 FROM pg_locks WHERE relation = 'cursors'::regclass AND NOT granted"
+        while not blocker.execute(waiting).fetchone():  # noqa: ASYNC110
+            await asyncio.sleep(0.1)
+        kill(holder)
+    assert "migrating messages" in holder.log.read_text()
+    lose_copy(other.data)
+    await start((), other)
+    await start((), holder)
+    await wait_balanced(nodes)
+    assert f"hash={before}" in other.log.read_text()
+    assert not any((item.data / "messages").exists() for item in nodes)
+    await verify()
+
+    newest = (await retry_at_leader(bot, nodes, "GET", messages))[0]
+    await retry_at_leader(bot, nodes, "DELETE", f"{messages}/{newest['id']}")
+    await asyncio.to_thread(holder.stop)
+    assert "Stop Hearth on all machines" in expect_error(run(holder.data, (), holder.env))
+    await retry_at_leader(bot, [other], "POST", messages, json={"content": "later"})
+    kill(other)
+    assert "was made on node1" in expect_error(run(other.data, (), other.env))
+    alone = {key: value for key, value in holder.env.items() if "_CLUSTER_" not in key}
+    assert "belong to a cluster" in expect_error(run(holder.data, (), alone))
+    assert "- messages: 1 new, 1 deleted" in good(run(holder.data, (), holder.env))
+    assert "later" in (kept_in(holder.data) / "messages.jsonl").read_text()
+    with pytest.raises(RuntimeError, match="belongs to another server"):
+        await start(older, other)
+    other.kill()
+    assert "Another node has rolled the data back" in good(run(other.data, (), other.env))
+
+    await start(older, other)  # It leads, with what it reads from the keyspace.
+    await start(older, holder)
+    await verify()
+    await stop()
+    assert log_hash(holder.data) == log_hash(other.data) == before
+    await start((), *nodes)
+    await verify()
     await bot.close()
 
 
-async def test_a_rejected_start_of_a_newer_version_leaves_the_running_one_alone(
+async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_back(
     tmp_path: Path, stack: ExitStack
 ) -> None:
     env: dict[str, Any] = {
@@ -213,7 +237,7 @@ async def test_a_rejected_start_of_a_newer_version_leaves_the_running_one_alone(
     server, other = Server(tmp_path / "data", **env), Server(tmp_path / "other", **env)
     for item in (server, other):
         stack.callback(end, item)
-    await earlier_versions.populate(server.start())
+    lived = await earlier_versions.populate(server.start())
     shutil.copytree(server.data, other.data, ignore=shutil.ignore_patterns("*.sock", "messages"))
     other.prefix = "env", "-C", str(earlier_versions.next_version(tmp_path / "next", "9.0.0", NEXT))
     starts = "SELECT epoch FROM {}.epochs WHERE log = 0"
@@ -223,3 +247,14 @@ async def test_a_rejected_start_of_a_newer_version_leaves_the_running_one_alone(
     assert (
         cassandra.shared_connection().all(starts) == before
     )  # After a later one, the server stores nothing.
+
+    server.kill()
+    bot = earlier_versions.bot_client(other.start(), lived)
+    await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
+    await bot.close()
+    other.kill()
+    assert kill_everywhere(other.data, other.prefix, env) > 2
+    other.prefix = ()
+    assert await history(other.start(), lived) == [*TEXTS, *FILES]
+    assert other.admin_call("check_storage")["faults"] == []
+    assert not (other.data / "messages").exists()

@@ -262,8 +262,9 @@ def reset_keyspace() -> str:
     async def empty(table: str) -> None:
         *first, last = columns = [name for _, name in sorted(keys[table].items())]
         groups: dict[tuple[object, ...], list[object]] = {}
-        cql = f"SELECT DISTINCT {', '.join(columns)} FROM {{}}.{table}"
-        for key in await shared.session.select(cql):
+        # In Cassandra 5.0.5, DISTINCT can fail on deleted partitions.
+        cql = f"SELECT {', '.join(columns)} FROM {{}}.{table}"
+        for key in {*await shared.session.select(cql)}:
             groups.setdefault(key[:-1], []).append(key[-1])
         where = " AND ".join([*(f"{name} = ?" for name in first), f"{last} IN ?"])
         cql = f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {where}"
@@ -276,6 +277,13 @@ def reset_keyspace() -> str:
     for name, written in shared.all("SELECT name, WRITETIME(value) FROM {}.server"):
         shared.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (written, name))
     return address()
+
+
+def allow_first_format() -> None:
+    """Let an earlier version use the emptied keyspace. It creates tables only if there are few."""
+    from hearth.store.cassandra.legacy.schema import CREATE_CHANGES
+
+    shared_connection().execute_ddl(CREATE_CHANGES)
 
 
 async def open_log(*partitions: int, **options: Any) -> "CassandraLog":

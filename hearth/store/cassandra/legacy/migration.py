@@ -80,6 +80,6 @@ def delete_first_format(connection: CassandraConnection) -> None:
 
     heads = read_heads(connection)
     delete_items([(channel_id, id) for channel_id, head in heads.items() for _, id in head.pins])
-    for page in connection.pages("SELECT DISTINCT channel_id, id FROM {}.marks"):
-        delete_items(page)
+    for page in connection.pages("SELECT channel_id, id FROM {}.marks"):
+        delete_items([*{*page}])
     set_values(connection, migrating=None)
