@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.cluster.nodes import assignment
 from tests.support.cluster.outages import ClusterGuild, three_nodes
 from tests.support.cluster.standbys import (
     PROMOTE_DELAY_S,
@@ -35,7 +36,7 @@ def crowd(tmp_path: Path, s3: S3Server, engines: ReplicatedStorage) -> Iterator[
 async def test_the_nodes_go_on_with_the_standby_and_the_replica(
     crowd: ClusterGuild, engines: ReplicatedStorage
 ) -> None:
-    """The leader and the primary of PostgreSQL fail together, as if they had shared a machine."""
+    """A leader and the primary of PostgreSQL fail together, as if they had shared a machine."""
     traffic = await crowd.traffic()
     async with traffic.running():
         await engines.lose_valkey()
@@ -49,8 +50,9 @@ async def test_the_nodes_go_on_with_the_standby_and_the_replica(
 async def test_all_nodes_leave_a_primary_that_hangs(
     crowd: ClusterGuild, engines: ReplicatedStorage
 ) -> None:
-    """The leader writes to the standby, and the workers of each node read from there."""
-    traffic, owner = await crowd.traffic(), await crowd.at(0)
+    """Leaders and workers switch to the standby, and no partition moves."""
+    traffic = await crowd.traffic()
+    before = await asyncio.to_thread(assignment, crowd.nodes[0])
     ann = crowd.people[0]
 
     async def goes_on(who: Client) -> None:
@@ -76,4 +78,4 @@ async def test_all_nodes_leave_a_primary_that_hangs(
         async with asyncio.timeout(PROMOTE_DELAY_S + RESUME_TIMEOUT_S):
             clients = [Client(node, ann.id, ann.token, name=ann.name) for node in crowd.nodes]
             await asyncio.gather(*map(goes_on, clients))
-        assert await crowd.at(0) is owner
+    assert await asyncio.to_thread(assignment, crowd.nodes[0]) == before
