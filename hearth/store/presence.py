@@ -41,6 +41,7 @@ class PresenceStore:
         # This process may replace one that was killed while reading, which pins old pages.
         self._env.reader_check()
         self._txn: Any = None
+        self._cursor: Any = None
 
     def close(self) -> None:
         self._env.close()
@@ -49,11 +50,12 @@ class PresenceStore:
     def transaction(self, *, write: bool = False) -> Generator[None]:
         try:
             with self._env.begin(write=write) as self._txn:
+                self._cursor = self._txn.cursor()
                 yield
         except lmdb.Error as error:
             raise OSError(str(error)) from error
         finally:
-            self._txn = None
+            self._txn = self._cursor = None
 
     def get(self, key: bytes) -> bytes | None:
         if self._txn is not None:
@@ -61,15 +63,15 @@ class PresenceStore:
         with self._env.begin() as txn:
             return txn.get(key)
 
-    def put(self, key: bytes, value: bytes) -> None:
-        self._txn.put(key, value)
+    def put(self, key: bytes, value: bytes) -> bytes | None:
+        return self._cursor.replace(key, value)
 
     def delete(self, key: bytes) -> None:
         self._txn.delete(key)
 
     def scan(self, prefix: bytes, start: bytes = b"", limit: int = -1) -> list[tuple[bytes, bytes]]:
         if self._txn is not None:
-            return _scan(self._txn.cursor(), prefix, start, limit)
+            return _scan(self._cursor, prefix, start, limit)
         with self._env.begin() as txn:
             return _scan(txn.cursor(), prefix, start, limit)
 

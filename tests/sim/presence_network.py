@@ -6,7 +6,7 @@ from itertools import count
 
 from hearth.core.cluster.presence.gossip import ROUND_S, PresenceGossip, PresenceMessage
 from hearth.core.cluster.presence.origin import Origin
-from hearth.core.cluster.presence.records import SessionRecord, TableChanges
+from hearth.core.cluster.presence.records import PresenceRecord, TableChanges
 from hearth.core.cluster.presence.table import PresenceTable
 from hearth.core.users.presence import PresencePut
 from tests.support.cluster.presence import MemoryOrderedStore
@@ -36,7 +36,7 @@ class SimulatedNode:
             self.origin.expire(0)
         else:
             session_id = f"{self.origin.id:016x}{user_id:016x}"
-            record = SessionRecord(session_id, 1, "web", PresencePut(status=status))
+            record = PresenceRecord(session_id, 1, "web", PresencePut(status=status))
             self.origin.put(user_id, user_id, record)
 
     def report(self) -> None:

@@ -67,6 +67,8 @@ class RecipientCache:
             if user_id not in self._settings
             or (has_peers and now - self._loaded_at[user_id] >= max_age_s)
         ]
+        if has_peers and missing:
+            await self._runtime.presence.load_activity(missing)
         while missing:
             batch, missing = missing[:BATCH_SIZE], missing[BATCH_SIZE:]
             self._loading += 1

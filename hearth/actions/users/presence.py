@@ -23,6 +23,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.users.events import FriendPresence, PresenceUpdate, SessionsReplace
 from hearth.core.users.presence import (
     NO_ACTIVITIES,
+    ActivityBatch,
     ClientPresence,
     Presence,
     PresenceChange,
@@ -268,6 +269,19 @@ async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, 
         return {user_id: await get_presence(runtime, user_id) for user_id in user_ids}
     presences = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))
     return dict(zip(user_ids, presences, strict=True))
+
+
+@operation(name="record_activity")
+async def record_activity(scope: SystemUserScope, body: ActivityBatch) -> None:
+    """Record that users have just done something in another process of the cluster."""
+    scope.runtime.activity.active_at |= dict.fromkeys(body.user_ids, scope.runtime.clock.now())
+
+
+@operation(name="find_activity")
+async def find_activity(scope: SystemUserScope, body: ActivityBatch) -> dict[int, float]:
+    """Return how many seconds ago users last did something."""
+    now, active_at = scope.runtime.clock.now(), scope.runtime.activity.active_at
+    return {user_id: now - active_at[user_id] for user_id in body.user_ids if user_id in active_at}
 
 
 @operation(name="is_connected")

@@ -184,6 +184,12 @@ class SessionPresences(Struct):
     sessions: list[SessionPresence]
 
 
+class ActivityBatch(Struct):
+    """Users of one leader whose activity is reported or looked up."""
+
+    user_ids: list[int]
+
+
 class PresenceChange(Struct, frozen=True, gc=False):
     """A presence to publish to guilds and friends. None means offline or invisible."""
 

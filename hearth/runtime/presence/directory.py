@@ -1,6 +1,6 @@
 """Answers who is online, active or has a session, without I/O."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from hearth.core.users.models import User
 from hearth.core.users.presence import ClientPresence, Presence, SessionPresence, merge_presences
@@ -44,8 +44,11 @@ class PresenceDirectory:
         return any(session.session_id == session_id for session in self.sessions(user_id))
 
     def was_just_here(self, user_id: int) -> bool:
-        """Return whether a user has a session or, in a cluster, had one within the last minute."""
+        """Return whether a user has a session or, in a cluster, had one within the last minutes."""
         return bool(self.sessions(user_id))
+
+    async def load_activity(self, user_ids: Iterable[int]) -> None:
+        """Make `active_at` include what these users did in other leaders."""
 
     def active_at(self, user_id: int) -> float | None:
         """Return when a connected user last did something, in monotonic seconds."""

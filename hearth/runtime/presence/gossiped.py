@@ -1,20 +1,15 @@
 """A cluster process's presence directory: reads the node's table, and publishes its own records."""
 
 import secrets
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from hearth.core.cluster.presence.origin import Origin
 from hearth.core.cluster.presence.records import (
-    ActivityRecord,
-    LostClientRecord,
     PresenceRecord,
-    SessionRecord,
     TableChanges,
-    last_active_ms,
     live_sessions,
 )
 from hearth.core.cluster.presence.table import PresenceTable
-from hearth.core.notifications.rules import ACTIVE_WINDOW_MS
 from hearth.core.users.presence import (
     ClientPresence,
     Presence,
@@ -22,6 +17,7 @@ from hearth.core.users.presence import (
     SessionPresence,
     merge_presences,
 )
+from hearth.runtime.presence.activity import ActivityExchange
 from hearth.runtime.presence.directory import PresenceDirectory
 from hearth.runtime.presence.guilds import GuildPresences
 from hearth.runtime.runtime import Runtime
@@ -32,9 +28,6 @@ HANDOVER_S = 15.0
 
 ENDED_TTL_S = 60.0
 """How long a session's end is published. That outlasts the records of its earlier workers."""
-
-ACTIVITY_INTERVAL_MS = 60_000
-"""A user's activity is gossiped at most this often, because every node receives it."""
 
 
 class GossipDirectory(PresenceDirectory):
@@ -54,9 +47,7 @@ class GossipDirectory(PresenceDirectory):
         """Called after the table has changed, with None if the changes are unknown."""
         self.guilds = GuildPresences(runtime, self.get_many)
         runtime.presence = self
-        runtime.activity.on_record = self.report_activity
-        if not runtime.is_leader:
-            runtime.activity.hooks.append(self._report_lost_client)
+        self.activity = ActivityExchange(runtime, table)
 
     # Reading
 
@@ -74,18 +65,19 @@ class GossipDirectory(PresenceDirectory):
     def was_just_here(self, user_id: int) -> bool:
         return bool(self._table.records(user_id))
 
+    async def load_activity(self, user_ids: Iterable[int]) -> None:
+        await self.activity.load(user_ids)
+
     def active_at(self, user_id: int) -> float | None:
-        records = self._table.records(user_id)
-        active_ms = last_active_ms(records)
-        if not active_ms or all(session.disconnected_ms for session in live_sessions(records)):
+        if all(session.disconnected_ms for session in live_sessions(self._table.records(user_id))):
             return None
-        return self._to_monotonic(active_ms)
+        return self._activity.active_at.get(user_id)
 
     def remaining_grace_s(self, user_id: int) -> float:
         records = self._table.records(user_id)
         if not all(session.disconnected_ms for session in live_sessions(records)):
             return 0.0
-        times = [record.disconnected_ms for record in records if isinstance(record, SessionRecord)]
+        times = [record.disconnected_ms for record in records]
         ends_at = self._to_monotonic(max(times, default=0)) + RECONNECT_GRACE_S
         return max(0.0, ends_at - self._runtime.clock.now())
 
@@ -100,20 +92,22 @@ class GossipDirectory(PresenceDirectory):
 
     # Publishing
 
-    def report(self, session: SessionPresence, *, connected: bool = True) -> None:
+    def report(
+        self, session: SessionPresence, *, connected: bool = True, last_seen_ms: int = 0
+    ) -> None:
         user_id, put, now_ms = session.user_id, session.put, self._runtime.wall_ms()
         key = user_id, session.session_id
         previous = self.origin.get(key)
         if put is not None and connected:
             claim, disconnected_ms = self._next_claim(session), 0
-        elif isinstance(previous, SessionRecord):
+        elif previous is not None:
             # The client may have resumed elsewhere unnoticed. That worker's claim must stay ahead.
             claim, disconnected_ms = previous.claim, previous.disconnected_ms or now_ms
         elif put is not None:
             claim, disconnected_ms = self._next_claim(session), now_ms
         else:
             return
-        record = SessionRecord(
+        record = PresenceRecord(
             session.session_id,
             claim,
             session.client,
@@ -121,15 +115,19 @@ class GossipDirectory(PresenceDirectory):
             self._runtime.user(user_id).bot,
             disconnected_ms,
             ended=put is None,
+            last_seen_ms=last_seen_ms,
         )
-        self._publish(key, user_id, record, ENDED_TTL_S if record.ended else None)
+        self.origin.put(key, user_id, record)
+        if record.ended:
+            self.origin.delete_at(key, self._runtime.clock.now() + ENDED_TTL_S)
+        self.on_published()
 
     def _next_claim(self, session: SessionPresence) -> int:
         """Return a claim above all known ones. The time covers those that are still on the way."""
         claims = [
             record.claim + 1
             for record in self._table.records(session.user_id)
-            if isinstance(record, SessionRecord) and record.session_id == session.session_id
+            if record.session_id == session.session_id
         ]
         return max([self._runtime.wall_ms(), *claims])
 
@@ -137,30 +135,11 @@ class GossipDirectory(PresenceDirectory):
         """Let go of a session that moves to another process."""
         self.origin.delete_at((user_id, session_id), self._runtime.clock.now() + HANDOVER_S)
 
-    def report_activity(self, user_id: int) -> None:
-        """Gossip that a user did something, if that can affect their notifications."""
-        records, now_ms = self._table.records(user_id), self._runtime.wall_ms()
-        if now_ms - last_active_ms(records) >= ACTIVITY_INTERVAL_MS and live_sessions(records):
-            record = ActivityRecord(now_ms)
-            self._publish((user_id, ActivityRecord), user_id, record, ACTIVE_WINDOW_MS / 1000)
-
-    def _report_lost_client(self, user_id: int, last_seen: float) -> None:
-        now_ms, ago_s = self._runtime.wall_ms(), self._runtime.clock.now() - last_seen
-        record = LostClientRecord(now_ms, now_ms - int(ago_s * 1000))
-        self._publish((user_id, LostClientRecord), user_id, record, ACTIVE_WINDOW_MS / 1000)
-
-    def _publish(
-        self, key: Hashable, user_id: int, record: PresenceRecord, ttl_s: float | None
-    ) -> None:
-        self.origin.put(key, user_id, record)
-        if ttl_s is not None:
-            self.origin.delete_at(key, self._runtime.clock.now() + ttl_s)
-        self.on_published()
-
     def sweep(self) -> None:
-        """Delete expired records, and forget evicted guilds. Call this every second."""
+        """Drop expired records and evicted guilds, and report activity. Call this every second."""
         self.origin.expire(self._runtime.clock.now())
         self.guilds.sweep()
+        self.activity.flush()
         self.on_published()
 
     # Following the table
@@ -172,10 +151,11 @@ class GossipDirectory(PresenceDirectory):
             listener(changes)
         if changes is None:
             return
+        self.activity.rearm(changes.lost)
         if self._runtime.is_leader:
             self._activity.visitors.update(filter(self._runtime.leads, changes.users))
-            for user_id, last_seen_ms in changes.lost:
+            for user_id, last_seen_ms in changes.lost.items():
                 self._activity.on_client_lost(user_id, self._to_monotonic(last_seen_ms))
-        for user_id, session_id in changes.ended:
-            for hook in self.session_ended:
+        for hook in self.session_ended:
+            for user_id, session_id in changes.ended:
                 hook(user_id, session_id)

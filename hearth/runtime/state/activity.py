@@ -29,13 +29,12 @@ class ActivityTracker:
         self.hooks: list[Callable[[int, float], None]] = []
         """Called with the user and the last-seen time of a dropped client."""
         self.on_record: Callable[[int], None] | None = None
-        """In a cluster, gossips a user's activity instead of keeping it in `active_at`."""
+        """In a cluster, passes activity on to the user's leader."""
 
     def record(self, user_id: int) -> None:
         """Record activity by a user."""
-        if self.on_record is None:
-            self.active_at[user_id] = self._clock.now()
-        else:
+        self.active_at[user_id] = self._clock.now()
+        if self.on_record is not None:
             self.on_record(user_id)
         self.visitors.add(user_id)
 

@@ -114,7 +114,7 @@ class _Leader:
         runtime.settings.origin = config.http.public_url or agent.url
         if config.storage.counters is not None:
             share_counters(runtime, network.broker, self._metrics)
-        start_leader_presence(runtime, config.server.data)
+        start_leader_presence(runtime, config.server.data, agent.discovery)
         await self._rpc.open()
         start_voice_placement(config, runtime, agent.name)
         if agent.is_first:

@@ -24,10 +24,10 @@ from hearth.store.presence import PresenceStore
 SWEEP_INTERVAL_S = 15.0
 
 
-def start_leader_presence(runtime: Runtime, data: Path) -> None:
+def start_leader_presence(runtime: Runtime, data: Path, discovery: Discovery) -> None:
     """Connect a leader to its node's table. Call this before it acquires partitions."""
     directory = GossipDirectory(runtime, PresenceTable(PresenceStore(data)))
-    _start(runtime, data, directory, equip_leader(runtime, directory))
+    _start(runtime, data, discovery, directory, equip_leader(runtime, directory))
 
 
 def start_worker_presence(
@@ -37,7 +37,7 @@ def start_worker_presence(
     runtime, table = gateway.runtime, PresenceTable(PresenceStore(data))
     directory = GossipDirectory(runtime, table)
     runtime.tasks.start(run_relay(data, table, address, discovery), name="presence-relay")
-    _start(runtime, data, directory, equip_worker(gateway, directory))
+    _start(runtime, data, discovery, directory, equip_worker(gateway, directory))
 
 
 def equip_leader(runtime: Runtime, directory: GossipDirectory) -> Callable[[], None]:
@@ -55,7 +55,12 @@ def equip_worker(gateway: Gateway, directory: GossipDirectory) -> Callable[[], N
 
 
 def _start(
-    runtime: Runtime, data: Path, directory: GossipDirectory, sweep: Callable[[], None]
+    runtime: Runtime,
+    data: Path,
+    discovery: Discovery,
+    directory: GossipDirectory,
+    sweep: Callable[[], None],
 ) -> None:
+    directory.activity.holder_of = lambda partition: discovery.view.partitions.holders[partition]
     runtime.tasks.start(RelayClient(data, directory).run(), name="presence")
     runtime.tasks.start(run_periodically(SWEEP_INTERVAL_S, sweep), name="huge-guilds")

@@ -13,6 +13,7 @@ from hearth.actions.notifications.notifier import (
     Notifier,
 )
 from hearth.actions.notifications.push.outbox import MAX_REQUESTS_PER_SERVICE
+from hearth.actions.notifications.recipients import RecipientCache
 from hearth.actions.notifications.saved_messages import requeue_lost_reminders, send_due_reminders
 from hearth.core.notifications.models import PREFERENCES_SETTING_KIND
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
@@ -739,3 +740,15 @@ async def test_old_notifications_are_not_sent_after_a_long_stop(app: AppHarness,
     assert await phones.why(CAT) == ["never too_old", *old]
     await say(app, ANN, f"<@{BOB}>")
     assert await phones.new() == [(BOB, "ann: @bob")]
+
+
+async def test_activity_in_another_aggregate_counts(app: AppHarness) -> None:
+    params = {"user_id": BOB, "session_id": "s", "client": "web"}
+    await dispatch(app.leader, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut())
+    elsewhere, recipients = app.leader_of(CAT), RecipientCache(app.leader)
+    elsewhere.activity.record(BOB)
+    if app.cluster is not None:
+        elsewhere.presence.sweep()
+        await elsewhere.tasks.wait("activity")
+    await recipients.load([ANN, BOB])
+    assert (recipients.is_active(ANN), recipients.is_active(BOB)) == (False, True)

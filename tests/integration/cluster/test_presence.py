@@ -213,12 +213,27 @@ async def test_leaders_learn_of_activity_and_lost_clients(workers: GossipWorkers
     env.runtime.activity.hooks.append(lambda user_id, last_seen: lost.append(user_id))
     bob = await workers.connect(worker, BOB)
     assert presence.active_at(BOB) is None
-    for _ in range(3):
-        await env.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
-    assert (worker.runtime.presence.active_at(BOB), presence.origin.version) == (env.clock.now(), 1)
+    for _ in range(2):
+        await show(workers, bob, "online")
+        await pass_time(workers, 0)
+    other = workers.add().runtime.presence
+    await other.load_activity([ANN, BOB])
+    assert presence.active_at(BOB) == other.active_at(BOB) == env.clock.now()
+    assert worker.runtime.placement.requests == ["record_activity"]
     bob.cut()
     assert (presence.active_at(BOB), presence.remaining_grace_s(BOB)) == (None, 5)
     await pass_time(workers, 16)
     assert (lost, presence.sessions(BOB), presence.remaining_grace_s(BOB)) == ([BOB], [], 0)
     await pass_time(workers, 301)
     assert workers.shared.table.records(BOB) == []
+
+
+async def test_a_session_costs_two_changes_and_a_post_none(workers: GossipWorkers) -> None:
+    worker = workers.add()
+    for _ in range(3):
+        bob = await workers.connect(worker, BOB)
+        await workers.env.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
+        await show(workers, bob, "online")
+        bob.goodbye(1000)
+        await pass_time(workers, 61)
+    assert [*workers.shared.table.versions().values()] == [6]

@@ -25,10 +25,11 @@ class MemoryOrderedStore:
     def transaction(self, *, write: bool = False) -> nullcontext[None]:
         return nullcontext()
 
-    def put(self, key: bytes, value: bytes) -> None:
-        if key not in self.rows:
+    def put(self, key: bytes, value: bytes) -> bytes | None:
+        if (old := self.rows.get(key)) is None:
             insort(self._keys, key)
         self.rows[key] = value
+        return old
 
     def delete(self, key: bytes) -> None:
         if self.rows.pop(key, None) is not None:

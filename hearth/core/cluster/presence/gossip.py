@@ -5,6 +5,7 @@ Each responds with its own digest and what the node lacks, and gets what it lack
 Messages may be lost, repeated or reordered. An origin whose heartbeat stops is removed.
 """
 
+from bisect import bisect
 from collections.abc import Callable, Iterable, Sequence
 from math import inf
 from typing import Generic, TypeVar
@@ -12,7 +13,7 @@ from typing import Generic, TypeVar
 from msgspec import Struct
 
 from hearth.core.cluster.nodes import RandomSource
-from hearth.core.cluster.presence.records import OriginDelta, TableChanges
+from hearth.core.cluster.presence.records import OriginDelta, SlotUpdate, TableChanges
 from hearth.core.cluster.presence.table import PresenceTable
 
 Peer = TypeVar("Peer")
@@ -34,8 +35,11 @@ QUARANTINE_S = 600.0
 SOLITUDE_S = 5.0
 """A node that hears from nobody for this long after its start assumes that it is alone."""
 
-MAX_UPDATES = 500
+MAX_UPDATES = 1000
 """Maximum slots per message, which limits how long one blocks the event loop."""
+
+MAX_RECENT_UPDATES = 64
+"""How many of an origin's newest updates stay in memory, for passing them on cheaply."""
 
 VersionDigest = dict[int, tuple[int, int, int]]
 """Each origin's version, its heartbeat, and the age of that heartbeat in seconds.
@@ -56,6 +60,7 @@ class _OriginState(Struct, gc=False):
     version: int = 0
     heartbeat: int = 0
     heard_at: float = 0.0
+    recent: list[SlotUpdate] = []
 
 
 class PresenceGossip(Generic[Peer]):
@@ -158,7 +163,9 @@ class PresenceGossip(Generic[Peer]):
             return False
         changes = self._table.apply(fresh)
         for delta in fresh:
-            self._live[delta.origin].version = delta.updates[-1].version
+            state = self._live[delta.origin]
+            state.version = delta.updates[-1].version
+            state.recent = (state.recent + delta.updates)[-MAX_RECENT_UPDATES:]
         self._busy_rounds = BUSY_ROUNDS
         self._on_changes(changes)
         return True
@@ -173,7 +180,11 @@ class PresenceGossip(Generic[Peer]):
         deltas: list[OriginDelta] = []
         room = MAX_UPDATES
         for _, origin, known in lags:
-            deltas.append(self._table.delta(origin, known, room))
+            recent = self._live[origin].recent
+            if start := bisect(recent, known, key=lambda update: update.version):
+                deltas.append(OriginDelta(origin, known, recent[start : start + room]))
+            else:
+                deltas.append(self._table.delta(origin, known, room))
             room -= len(deltas[-1].updates)
             if not room:
                 break

@@ -1,6 +1,6 @@
-"""What processes gossip about users, and how the records of several processes combine."""
+"""What workers gossip about sessions, and how the records of several workers combine."""
 
-from collections.abc import Iterable
+from collections.abc import Collection
 
 import msgspec
 from msgspec import Struct
@@ -10,7 +10,7 @@ from hearth.core.users.presence import ClientPresence, PresencePut
 _ONLINE = PresencePut()
 
 
-class SessionRecord(Struct, frozen=True, gc=False, array_like=True, tag=0):
+class PresenceRecord(Struct, frozen=True, gc=False, array_like=True):
     """A gateway session, as one worker sees it."""
 
     session_id: str
@@ -22,6 +22,8 @@ class SessionRecord(Struct, frozen=True, gc=False, array_like=True, tag=0):
     bot: bool = False
     disconnected_ms: int = 0
     ended: bool = False
+    last_seen_ms: int = 0
+    """Set if the session ended because its client dropped without closing."""
 
     @property
     def presence(self) -> ClientPresence:
@@ -29,24 +31,8 @@ class SessionRecord(Struct, frozen=True, gc=False, array_like=True, tag=0):
         return ClientPresence(self.session_id, self.client, self.put or _ONLINE)
 
 
-class ActivityRecord(Struct, frozen=True, gc=False, array_like=True, tag=1):
-    """The user did something."""
-
-    at_ms: int
-
-
-class LostClientRecord(Struct, frozen=True, gc=False, array_like=True, tag=2):
-    """A client dropped without closing, which voids the user's earlier activity."""
-
-    at_ms: int
-    last_seen_ms: int
-
-
-PresenceRecord = SessionRecord | ActivityRecord | LostClientRecord
-
 encode_record = msgspec.msgpack.Encoder().encode
-_decoder: msgspec.msgpack.Decoder[PresenceRecord] = msgspec.msgpack.Decoder(PresenceRecord)
-decode_record = _decoder.decode
+decode_record = msgspec.msgpack.Decoder(PresenceRecord).decode
 
 
 class SlotUpdate(Struct, frozen=True, gc=False, array_like=True):
@@ -75,28 +61,16 @@ class TableChanges(Struct, array_like=True):
     """Those of `users` who now look different to others."""
     ended: list[tuple[int, str]] = []
     """The user and ID of each session that no process has anymore."""
-    lost: list[tuple[int, int]] = []
-    """The user of each dropped client, and when it was last seen in epoch milliseconds."""
+    lost: dict[int, int] = {}
+    """`PresenceRecord.last_seen_ms` of those whose client dropped, by user."""
 
     def __bool__(self) -> bool:
-        return bool(self.users or self.lost)
+        return bool(self.users)
 
 
-def live_sessions(records: Iterable[PresenceRecord]) -> list[SessionRecord]:
+def live_sessions(records: Collection[PresenceRecord]) -> list[PresenceRecord]:
     """Return a user's current sessions, in the same order on every node."""
-    sessions = [record for record in records if isinstance(record, SessionRecord)]
-    if len(sessions) > 1:
-        sessions.sort(key=lambda session: (session.session_id, session.claim))
-        sessions = {session.session_id: session for session in sessions}.values()
-    return [session for session in sessions if not session.ended]
-
-
-def last_active_ms(records: Iterable[PresenceRecord]) -> int:
-    """Return when a user last did something, or 0 if a client has dropped since."""
-    active_ms = lost_ms = 0
-    for record in records:
-        if isinstance(record, ActivityRecord):
-            active_ms = max(active_ms, record.at_ms)
-        elif isinstance(record, LostClientRecord):
-            lost_ms = max(lost_ms, record.at_ms)
-    return active_ms if active_ms > lost_ms else 0
+    if len(records) > 1:
+        ordered = sorted(records, key=lambda record: (record.session_id, record.claim))
+        records = {record.session_id: record for record in ordered}.values()
+    return [record for record in records if not record.ended]

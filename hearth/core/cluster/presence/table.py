@@ -1,15 +1,14 @@
 """A node's copy of all origins' slots, indexed by user and by version."""
 
 import struct
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
+from operator import attrgetter
 from typing import Protocol
 
 from hearth.core.cluster.presence.records import (
-    LostClientRecord,
     OriginDelta,
     PresenceRecord,
-    SessionRecord,
     SlotUpdate,
     TableChanges,
     decode_record,
@@ -23,7 +22,9 @@ _PREFIX = struct.Struct(">cQ")
 _USER_KEY = struct.Struct(">cQQI")
 """Index "u": user, origin and slot. The value is the record."""
 _SLOT_KEY = struct.Struct(">cQI")
-"""Index "s": origin and slot. The value is the slot's version."""
+"""Index "s": origin and slot. The value is a `_CONTENT`."""
+_CONTENT = struct.Struct(">QQ")
+"""A slot's version and user."""
 _VERSION_KEY = struct.Struct(">cQQ")
 """Index "v": origin and version. The value is a `_PLACE`."""
 _PLACE = struct.Struct(">IQ")
@@ -43,7 +44,9 @@ class OrderedStore(Protocol):
 
     def get(self, key: bytes) -> bytes | None: ...
 
-    def put(self, key: bytes, value: bytes) -> None: ...
+    def put(self, key: bytes, value: bytes) -> bytes | None:
+        """Store a value, and return the previous one."""
+        ...
 
     def delete(self, key: bytes) -> None: ...
 
@@ -62,7 +65,7 @@ class PresenceTable:
         """Return what all origins have published about a user."""
         return [decode_record(value) for _, value in self._store.scan(_PREFIX.pack(b"u", user_id))]
 
-    def sessions(self, user_ids: Iterable[int]) -> dict[int, list[SessionRecord]]:
+    def sessions(self, user_ids: Iterable[int]) -> dict[int, list[PresenceRecord]]:
         """Return the sessions of those users who have any."""
         with self._store.transaction():
             return {
@@ -102,79 +105,95 @@ class PresenceTable:
     def apply(self, deltas: Sequence[OriginDelta]) -> TableChanges:
         """Store nonempty deltas that continue from their origins' versions. Raises OSError."""
         with self._store.transaction(write=True):
-            edit = _Edit(self, self._store)
+            edit = _Edit(self._store)
             for delta in deltas:
                 for update in delta.updates:
                     edit.write_slot(delta.origin, update)
                 version = delta.updates[-1].version
                 self._store.put(_PREFIX.pack(b"o", delta.origin), version.to_bytes(8))
-            return edit.finish()
+            return edit.finish(self.count_people())
 
     def remove(self, origin: int) -> tuple[TableChanges, bool]:
         """Remove a page of an origin's slots, and return whether it was the last one too."""
         with self._store.transaction(write=True):
-            edit = _Edit(self, self._store)
+            edit = _Edit(self._store)
             rows = self._store.scan(_PREFIX.pack(b"s", origin), limit=PAGE_SIZE)
-            for key, _ in rows:
-                edit.clear_slot(origin, _SLOT_KEY.unpack(key)[2])
+            for key, content in rows:
+                edit.unlink(origin, _SLOT_KEY.unpack(key)[2], content)
                 self._store.delete(key)
             if is_done := len(rows) < PAGE_SIZE:
                 self._store.delete(_PREFIX.pack(b"o", origin))
             else:
                 self._store.put(_PREFIX.pack(b"o", origin), bytes(8))
-            return edit.finish(), is_done
+            return edit.finish(self.count_people()), is_done
 
 
 class _Edit:
-    """Changes slots within a transaction, and works out what that means for their users."""
+    """Changes slots within a transaction, and works out what that means for their users.
 
-    def __init__(self, table: PresenceTable, store: OrderedStore) -> None:
-        self._table, self._store = table, store
-        self._before: dict[int, list[SessionRecord]] = {}
-        self._changes = TableChanges()
+    Every node runs this for every change in the cluster, so it reads each user only once.
+    """
 
-    def clear_slot(self, origin: int, slot: int) -> None:
-        version = self._store.get(_SLOT_KEY.pack(b"s", origin, slot))
-        if version is None:
-            return
-        key = _PREFIX.pack(b"v", origin) + version
-        _, user_id = _PLACE.unpack(self._store.get(key) or b"")
-        self._store.delete(key)
-        if user_id:
-            self._remember(user_id)
-            self._store.delete(_USER_KEY.pack(b"u", user_id, origin, slot))
+    def __init__(self, store: OrderedStore) -> None:
+        self._store = store
+        self._before: dict[int, list[PresenceRecord]] = {}
+        self._records: dict[int, dict[bytes, PresenceRecord]] = {}
 
     def write_slot(self, origin: int, update: SlotUpdate) -> None:
         store, slot, user_id = self._store, update.slot, update.user_id
-        self.clear_slot(origin, slot)
-        store.put(_SLOT_KEY.pack(b"s", origin, slot), update.version.to_bytes(8))
+        content = _CONTENT.pack(update.version, user_id)
+        if old := store.put(_SLOT_KEY.pack(b"s", origin, slot), content):
+            self.unlink(origin, slot, old, user_id)
         store.put(_VERSION_KEY.pack(b"v", origin, update.version), _PLACE.pack(slot, user_id))
-        if update.record:
-            self._remember(user_id)
-            store.put(_USER_KEY.pack(b"u", user_id, origin, slot), update.record)
-            if isinstance(record := decode_record(update.record), LostClientRecord):
-                self._changes.lost.append((user_id, record.last_seen_ms))
+        if user_id:
+            key = _USER_KEY.pack(b"u", user_id, origin, slot)
+            self._records_of(user_id)[key] = decode_record(update.record)
+            store.put(key, update.record)
 
-    def _remember(self, user_id: int) -> None:
-        if user_id not in self._before:
-            self._before[user_id] = live_sessions(self._table.records(user_id))
+    def unlink(self, origin: int, slot: int, content: bytes, next_user_id: int = 0) -> None:
+        """Remove a slot's previous content from the other indexes."""
+        version, user_id = _CONTENT.unpack(content)
+        self._store.delete(_VERSION_KEY.pack(b"v", origin, version))
+        if user_id and user_id != next_user_id:
+            key = _USER_KEY.pack(b"u", user_id, origin, slot)
+            del self._records_of(user_id)[key]
+            self._store.delete(key)
 
-    def finish(self) -> TableChanges:
-        changes, people = self._changes, self._table.count_people()
+    def _records_of(self, user_id: int) -> dict[bytes, PresenceRecord]:
+        records = self._records.get(user_id)
+        if records is None:
+            rows = self._store.scan(_PREFIX.pack(b"u", user_id))
+            records = self._records[user_id] = {key: decode_record(raw) for key, raw in rows}
+            self._before[user_id] = live_sessions(records.values())
+        return records
+
+    def finish(self, people: int) -> TableChanges:
+        changes = TableChanges()
         for user_id, before in self._before.items():
-            after = live_sessions(self._table.records(user_id))
-            people += _is_person(after) - _is_person(before)
-            old = {session.session_id: session.presence for session in before}
-            new = {session.session_id: session.presence for session in after}
-            if old == new:
+            records = self._records[user_id].values()
+            after = live_sessions(records)
+            if before == after or [*map(_appearance, before)] == [*map(_appearance, after)]:
                 continue
             changes.users.append(user_id)
-            changes.ended += [(user_id, session_id) for session_id in old if session_id not in new]
-            if merge_presences(user_id, old.values()) != merge_presences(user_id, new.values()):
+            if not (before and after) and not (before or after)[0].bot:
+                people += 1 if after else -1
+            if _looks_different(before, after):
                 changes.visible.append(user_id)
+            for session_id in {*map(_session_id, before)}.difference(map(_session_id, after)):
+                changes.ended.append((user_id, session_id))
+                for record in records:
+                    if record.last_seen_ms and record.session_id == session_id:
+                        changes.lost[user_id] = record.last_seen_ms
         self._store.put(_PEOPLE_KEY, people.to_bytes(8))
         return changes
 
 
-def _is_person(sessions: Sequence[SessionRecord]) -> bool:
-    return bool(sessions) and not sessions[0].bot
+_session_id: Callable[[PresenceRecord], str] = attrgetter("session_id")
+_appearance = attrgetter("session_id", "client", "put")
+
+
+def _looks_different(before: list[PresenceRecord], after: list[PresenceRecord]) -> bool:
+    if not (before and after):  # A first login or last logout needs no merging.
+        return any(session.put is None or session.put.is_visible for session in before or after)
+    old, new = ([session.presence for session in sessions] for sessions in (before, after))
+    return merge_presences(0, old) != merge_presences(0, new)

@@ -1,7 +1,6 @@
 """Gossips a worker's sessions, and derives their presence events from the node's table."""
 
 import asyncio
-from collections import OrderedDict
 from collections.abc import Collection, Iterator
 from itertools import islice
 
@@ -12,13 +11,14 @@ from hearth.core.users.presence import Presence, PresencePut, SessionPresence, s
 from hearth.net.cluster.presence.contacts import ContactPresences
 from hearth.net.gateway import audience
 from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.protocol import HEARTBEAT_TIMEOUT_S
 from hearth.net.gateway.ready import PRESENCES
 from hearth.net.gateway.session import MAX_EVENTS, Session
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.runtime.rate_limits import count_call
 
-MAX_RECENT_CHANGES = 20_000
+MAX_RECENT_CHANGES = 50_000
 """How many users' last changes are remembered for sessions that arrive from other processes."""
 
 GOSSIP_LAG_S = 3.0
@@ -35,8 +35,10 @@ class GossipedSessions:
         self._gateway, self._hub, self._runtime = gateway, gateway.hub, gateway.runtime
         self._directory = directory
         self._contacts = ContactPresences(gateway.hub, directory)
-        self._changed_at = OrderedDict[int, float]()
-        """When users last changed visibly, in Unix time, oldest first."""
+        self._changed_at: dict[int, float] = {}
+        """When users last changed visibly, in Unix time."""
+        self._changed_earlier: dict[int, float] = {}
+        """The previous generation of `_changed_at`."""
         self._recorded_since = self._runtime.clock.wall()
         self._done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._done.set_result(None)
@@ -48,10 +50,14 @@ class GossipedSessions:
     # This worker's sessions
 
     def announce(self, session: Session, *, gone: bool = False) -> asyncio.Future[None]:
-        put = None if gone else session.presence
+        put, last_seen_ms = None if gone else session.presence, 0
+        if gone and session in self._hub.detached:  # It has not ended, but has lost its client.
+            silent_s = self._runtime.clock.now() - session.detached_at + HEARTBEAT_TIMEOUT_S
+            last_seen_ms = self._runtime.wall_ms() - int(silent_s * 1000)
         self._directory.report(
             SessionPresence(session.user_id, session.id, session.client, put),
             connected=session.id in self._gateway.by_session,
+            last_seen_ms=last_seen_ms,
         )
         self._contacts.follow(session.user_id)
         return self._done
@@ -60,10 +66,11 @@ class GossipedSessions:
         runtime, operation = self._runtime, OPERATIONS["update_presence"]
         if put.is_visible or not session.presence.is_visible:  # Hiding must always work.
             count_call(runtime, runtime.null_aggregate, operation.bucket, operation.rate, caller, 0)
-        session.presence = put
-        self.announce(session)
+        if put != session.presence:
+            session.presence = put
+            self.announce(session)
         if not put.afk:
-            self._directory.report_activity(session.user_id)
+            self._directory.activity.report(session.user_id)
 
     def release(self, session: Session) -> None:
         self._directory.release(session.user_id, session.id)
@@ -88,13 +95,11 @@ class GossipedSessions:
         self._contacts.refresh(None if changes is None else changes.visible)
         if changes is None:
             changes, self._recorded_since = TableChanges(users=[*by_user]), wall
-        for user_id in changes.visible:
-            self._changed_at[user_id] = wall
-            self._changed_at.move_to_end(user_id)
-        while len(self._changed_at) > MAX_RECENT_CHANGES:
-            _, forgotten_at = self._changed_at.popitem(last=False)
-            self._recorded_since = max(self._recorded_since, forgotten_at)
-        with_ended = {user_id for user_id, _ in changes.ended}
+        self._changed_at |= dict.fromkeys(changes.visible, wall)
+        if len(self._changed_at) > MAX_RECENT_CHANGES:
+            self._recorded_since = max([self._recorded_since, *self._changed_earlier.values()])
+            self._changed_earlier, self._changed_at = self._changed_at, {}
+        with_ended = dict(changes.ended)
         for user_id in by_user.keys() & changes.users:
             sessions = [*map(session_object, self._directory.sessions(user_id))]
             # A user's only session knows its own presence.
@@ -137,4 +142,5 @@ class GossipedSessions:
     def _may_have_changed(self, user_id: int, since_wall: float) -> bool:
         if since_wall < self._recorded_since:
             return True
-        return self._changed_at.get(user_id, 0.0) >= since_wall - GOSSIP_LAG_S
+        changed_at = self._changed_at.get(user_id) or self._changed_earlier.get(user_id, 0.0)
+        return changed_at >= since_wall - GOSSIP_LAG_S
