@@ -30,7 +30,7 @@ from hearth.util.clock import SystemClock
 from tests.support.harness import wait_until
 from tests.support.memory_log import LogData, PartitionedMemoryLog
 from tests.support.services import cassandra
-from tests.support.sizes import size
+from tests.support.sizes import SOAK, size
 
 pytestmark = pytest.mark.slow
 
@@ -353,6 +353,8 @@ async def test_a_cold_page_needs_at_most_four_queries(open_log: Open, shape: str
         assert log.session.queries.pop("read") <= 4
         await check(expected, **where)
         assert not log.session.queries
+    if SOAK:  # `reset_keyspace` can't scan this many tombstones.
+        cassandra.shared_connection().execute_ddl("TRUNCATE {}.messages")
 
 
 async def test_partitions_share_requests(open_log: Open) -> None:

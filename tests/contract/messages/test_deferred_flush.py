@@ -18,7 +18,7 @@ async def rig(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[
     monkeypatch.setattr(writer, "_LINGER_S", 3600)
     rig = Rig(tmp_path / "log")
     yield rig
-    await rig.finish()
+    await rig.log.close()
 
 
 async def patient(rig: Rig, id: int, value: object = b"old") -> asyncio.Future[Exception | None]:

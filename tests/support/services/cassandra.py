@@ -262,7 +262,7 @@ def reset_keyspace() -> str:
     async def empty(table: str) -> None:
         *first, last = columns = [name for _, name in sorted(keys[table].items())]
         groups: dict[tuple[object, ...], list[object]] = {}
-        # In Cassandra 5.0.5, DISTINCT can fail on deleted partitions.
+        # In Cassandra 5.0.5, DISTINCT fails on a live row inside a range tombstone.
         cql = f"SELECT {', '.join(columns)} FROM {{}}.{table}"
         for key in {*await shared.session.select(cql)}:
             groups.setdefault(key[:-1], []).append(key[-1])

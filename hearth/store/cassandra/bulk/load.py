@@ -192,7 +192,7 @@ class KeyspaceLoader:
         for table, key in _INDEX_TABLES.items():
             where = " AND ".join(f"{column} = ?" for column in key)
             delete = f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {where}"  # noqa: S608
-            # In Cassandra 5.0.5, DISTINCT can fail on deleted partitions.
+            # In Cassandra 5.0.5, DISTINCT fails on a live row inside a range tombstone.
             select = f"SELECT {', '.join(key)} FROM {{}}.{table}"  # noqa: S608
             for page in self.connection.pages(select):
                 write_each(self.connection, ([(delete, (timestamp, *row))] for row in {*page}))
