@@ -19,7 +19,7 @@ from msgspec import Struct
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
-from hearth.net.cluster.admin import LEADER_DISK_OPERATIONS
+from hearth.net.cluster.admin import COORDINATOR_DISK_OPERATIONS
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from tests.conformance.facts import response_errors
 from tests.support.cluster.nodes import Node, assignment
@@ -1256,6 +1256,26 @@ COMMANDS = {
 """Operations of the gateway with their opcodes."""
 
 INTERNAL = {
+    "apply_import_step",
+    "clear_leader_search",
+    "close_import_source",
+    "compact_leader",
+    "complete_push",
+    "create_author_link",
+    "fetch_member_ids",
+    "fetch_members",
+    "find_live_stages",
+    "list_loaded_guilds",
+    "list_role_member_ids",
+    "open_import_source",
+    "poll_member_lists",
+    "read_import_source",
+    "record_push",
+    "save_last_seen",
+    "summarize_missed",
+    "sync_copy",
+    "wake_email_queue",
+    "withdraw_author",
     "advance_event",
     "count_template_use",
     "archive_idle_threads",
@@ -1458,7 +1478,7 @@ async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) ->
             for key, item in body.items()
         }
         server = app.server
-        if isinstance(server, Node) and name in LEADER_DISK_OPERATIONS:
+        if isinstance(server, Node) and name in COORDINATOR_DISK_OPERATIONS:
             coordinator, _ = assignment(server)[0]
             with pytest.raises(AdminError, match=f"Run it on {coordinator}"):
                 server.admin_call(name, filled)
