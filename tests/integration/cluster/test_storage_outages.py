@@ -153,9 +153,11 @@ async def lose_cassandra(scene: Scene) -> None:
 
 async def lose_valkey(scene: Scene) -> None:
     async def is_refused(who: Client) -> None:
-        response = await scene.say(who)
+        response = await who.post(f"/channels/{channel['id']}/messages", {"content": "hello"})
         assert (response.status, "Retry-After" in response.headers) == (503, True)
 
+    # The first post can be stored although it is refused, so it stays out of the checked history.
+    channel = (await scene.people[0].post(f"/guilds/{scene.guild}/channels", {"name": "b"})).body
     scene.cables.refuse(shared_valkey().port)
     await scene.during_outage(is_refused)
     scene.cables.refuse(shared_valkey().port, False)
