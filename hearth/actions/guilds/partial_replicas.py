@@ -1,4 +1,4 @@
-"""What workers ask a huge guild's leader, because their replicas lack most members."""
+"""Operations for workers whose replicas of a huge guild lack most members."""
 
 from msgspec import Struct
 

@@ -45,7 +45,7 @@ class MemberRows(Struct, frozen=True, array_like=True):
 
 
 class CommitMembers(Struct, frozen=True, array_like=True):
-    """What a partial replica needs to apply a commit, as of the end of that commit."""
+    """The rows that a partial replica needs to apply a commit, as of the end of that commit."""
 
     summary: MemberSummary | None
     """None if the guild is no longer huge. `required` then has every member."""

@@ -1,1 +1,1 @@
-"""Who is online: in one leader's memory, or in the table that a cluster gossips."""
+"""Online users, in one leader's memory, or in the table that a cluster gossips."""

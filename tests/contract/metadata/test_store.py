@@ -512,6 +512,13 @@ async def test_logins_at_one_moment_each_get_their_own(
         assert await asyncio.gather(*tasks) == alone
 
 
+async def test_temporary_memberships_are_found_by_user(populated: SqlMetadataStore) -> None:
+    guest = replace(entities.bob, temporary=True, roles=())
+    await populated.commit([guest], [])
+    assert await populated.temporary_memberships([ANN, BOB]) == [guest]
+    assert await populated.temporary_memberships([ANN]) == []
+
+
 # Journal consumers
 
 

@@ -1,4 +1,4 @@
-"""What workers gossip about sessions, and how the records of several workers combine."""
+"""Gossiped session records, and the rule that combines those of several workers."""
 
 from collections.abc import Collection
 

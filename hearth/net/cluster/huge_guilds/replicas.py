@@ -30,7 +30,7 @@ RETRY_DELAY_S = 1.0
 
 
 class _Demand:
-    """Who is using one huge guild's replica, apart from its sessions."""
+    """The current uses of one huge guild's replica, apart from its sessions."""
 
     def __init__(self, batches: Batcher[int]) -> None:
         self.batches = batches

@@ -28,7 +28,7 @@ class ContactPresences:
     def __init__(self, hub: Hub, directory: GossipDirectory) -> None:
         self._hub, self._runtime, self._directory = hub, hub.runtime, directory
         self._shown: dict[int, dict[int, Presence | None]] = {}
-        """What each local user last saw of each contact."""
+        """The last presence sent to each local user, by contact."""
         self._viewers: dict[int, set[int]] = {}
         """The local users who see each contact. Suspended ones are missing."""
         self._stale: set[int] = set()
