@@ -299,6 +299,12 @@ class Subscriber:
                 each.restarts = each.position is not None
             self._mark_behind([*self._cursors])
 
+    async def _require_same_broker(self) -> None:
+        """Fail the round if the broker has restarted during it. The next round bridges that."""
+        [current], known = await self.broker.positions([BROADCAST]), self.position(BROADCAST)
+        if known is not None and known.generation != current.generation:
+            raise StorageUnavailableError("The broker has restarted.", "broker away", 0)
+
     async def _fill(self, topic: Topic, cursor: _Cursor, target: Position) -> None:
         """Read a topic's stream up to `target`. Pub/sub may deliver the same entries meanwhile."""
         if cursor.restarts:
@@ -311,6 +317,8 @@ class Subscriber:
                 return
             else:
                 entries = await self.broker.read(topic, after)
+                if entries is None and self.bridge_restart is not None:
+                    await self._require_same_broker()
             if self._cursors.get(topic) is not cursor:
                 return
             if not entries and cursor.position == after:
