@@ -28,7 +28,7 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         form.add_field("files[0]", b"heron", filename="bird.txt")
         assert (await guild_env.ann.call("POST", place, data=form)).status == 200
         serving = await coordinator(nodes)
-        channels = [(await guild_led_by(nodes, node, "ann"))[1] for node in nodes]
+        channels = [(await guild_led_by(nodes, node, guild_env.ann.name))[1] for node in nodes]
         sent: list[str] = []
 
         async def write() -> None:
