@@ -73,8 +73,6 @@ class FailoverGap(Struct, frozen=True):
 
     complete: bool
     """Whether the worker gets every commit of the current leader."""
-    is_new: bool = True
-    """Whether the leader has changed."""
     missed: Sequence[Commit] = ()
     """Message events that previous leaders stored but never sent."""
     unrecoverable: Collection[int] = ()
@@ -240,7 +238,7 @@ class LeaderClient:
             try:
                 async with asyncio.timeout(FAILOVER_TIMEOUT_S):
                     while not (self._connected.is_set() and self._synced.is_set()):
-                        await self._wait_for_leader()
+                        await self._connected.wait()
                         await self._synced.wait()
                 if self.has_fingerprints:
                     await self._connection.request(
@@ -393,7 +391,7 @@ class LeaderClient:
             while True:
                 if not self._connected.is_set():
                     async with asyncio.timeout(FAILOVER_TIMEOUT_S):
-                        await self._wait_for_leader()
+                        await self._connected.wait()
                 if has_slot := is_request and self._backlog.is_limited:
                     await self._backlog.acquire()
                     if not self._connected.is_set():
@@ -418,10 +416,6 @@ class LeaderClient:
         except RemoteError:
             raise ApiError(INTERNAL) from None
         raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})
-
-    async def _wait_for_leader(self) -> None:
-        """Wait for the next leader. Raises TimeoutError if none can be expected."""
-        await self._connected.wait()
 
     # Session transfers (see `session_transfer`)
 

@@ -93,15 +93,13 @@ class ReplicaSync:
             gap = await self._with_missed(gap, gap.rows, aggregates)
         if undecoded := {commit.aggregate_id for commit in gap.missed if commit.unknown_types}:
             gap = replace(gap, unrecoverable={*gap.unrecoverable, *undecoded})
-        if gap.is_new or not gap.complete:
-            self._users_stale = True
-            await reload_tokens(gateway)
+        self._users_stale = True
+        await reload_tokens(gateway)
         versions = await self._leader_versions(aggregates, gap)
         # No await follows, so all replicas switch to this leader atomically.
-        if gap.is_new:
-            self._reaper.start(aggregates, self._finished)
-            for aggregate in aggregates.values():
-                aggregate.version = UNCONFIRMED
+        self._reaper.start(aggregates, self._finished)
+        for aggregate in aggregates.values():
+            aggregate.version = UNCONFIRMED
         for aggregate_id, version in versions.items():
             self._keep_or_drop(aggregates[aggregate_id], version)
         for commit in gap.missed:

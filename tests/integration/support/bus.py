@@ -185,9 +185,19 @@ class ClusterLeader(_Process):
             host, loop = BrokerService(self.broker.inner), asyncio.get_running_loop()
             path = str(self.socket(self.id, remote_broker.SERVICE))
             self.stack.push_async_callback(host.close)
-            self.stack.callback((await loop.create_unix_server(host.accept, path)).close)
+            self.stack.push_async_callback(_close, await loop.create_unix_server(host.accept, path))
         await self.service.open()
+        self.stack.push_async_callback(_close, self.service._server)
         self.service.start_serving()
+
+
+async def _close(server: asyncio.Server) -> None:
+    """Close a server. asyncio leaks a connection that it has accepted in the same iteration."""
+    for listener in server.sockets:
+        asyncio.get_running_loop().remove_reader(listener)
+    for _ in range(3):
+        await asyncio.sleep(0)
+    server.close()
 
 
 class ClusterWorker(_Process):
