@@ -513,7 +513,7 @@ async def test_logins_at_one_moment_each_get_their_own(
 
 
 async def test_temporary_memberships_are_found_by_user(populated: SqlMetadataStore) -> None:
-    guest = replace(entities.bob, temporary=True, roles=())
+    guest = Member(guild_id=GUILD, user_id=BOB, joined_at_ms=1, temporary=True)
     await populated.commit([guest], [])
     assert await populated.temporary_memberships([ANN, BOB]) == [guest]
     assert await populated.temporary_memberships([ANN]) == []
