@@ -56,7 +56,7 @@ RETRY_DELAY_S = 0.25
 
 
 class Checkpoint(Struct, array_like=True):
-    """What a partition's next leader has to check."""
+    """The point from which a partition's next leader looks for unpublished changes."""
 
     row: int
     """The journal is published at least up to this row."""
