@@ -17,7 +17,7 @@ from hearth.runtime.load import LoadTracker
 from hearth.server.imports.reader_process import ReaderOptions, SubprocessSource, create_source
 from hearth.store.imports.archive import ImportArchive
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import Node, cluster, coordinator, leader_of, wait_balanced
+from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import fake_discord
 from tests.support.harness import POLL_INTERVAL_S, Server, wait_until
 from tests.support.samples.dce_export import GUILD_ID, write_export
@@ -58,7 +58,8 @@ def assert_whole(server: Server, import_id: str, messages: int) -> None:
     stats = server.admin_call("show_stats")
     assert stats["messages"] == run["done"]["messages"] == messages
     assert stats["totals"]["files"] == run["done"]["files"] > 0
-    is_lazy = isinstance(server, Node)  # A cluster indexes a guild at its first search.
+    # With Cassandra, a guild is indexed at its first search.
+    is_lazy = "HEARTH_STORAGE_MESSAGES" in server.env
     while not is_lazy and server.admin_call("show_stats")["search"]["documents"] < messages:
         time.sleep(POLL_INTERVAL_S)
     assert server.admin_call("check_storage")["faults"] == []
