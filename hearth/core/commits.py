@@ -12,7 +12,7 @@ from hearth.core.bots.commands.models import ApplicationCommand, CommandPermissi
 from hearth.core.bots.interactions.events import EphemeralCreate, EphemeralDelete, EphemeralUpdate
 from hearth.core.bots.interactions.models import EphemeralMessage, Interaction
 from hearth.core.bots.request_log import RequestLog
-from hearth.core.cluster.invalidations import StandingChange, TokenRotation
+from hearth.core.cluster.invalidations import RecipientChange, StandingChange, TokenRotation
 from hearth.core.community.models import (
     InviteTargets,
     JoinRequest,
@@ -73,6 +73,7 @@ from hearth.core.moderation.undo.models import (
     RetainedMessage,
 )
 from hearth.core.notifications.email.models import Digest, EmailAddress, KnownDevice, QueuedEmail
+from hearth.core.notifications.events import NotificationPreferencesUpdate
 from hearth.core.notifications.models import StoredDecisions
 from hearth.core.notifications.push.models import DeviceUse, StoredDevice
 from hearth.core.oauth.integrations import Integration
@@ -89,7 +90,7 @@ from hearth.core.threads.snapshots import (
 )
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
-from hearth.core.users.events import AuthSessionChange, FriendPresence
+from hearth.core.users.events import AuthSessionChange, FriendPresence, UserGuildSettingsUpdate
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.presence import Presence, intern_presence
 from hearth.core.users.relationships import Relationship, UserNote
@@ -117,6 +118,7 @@ Entity = (
     AggregateLoaded
     | StandingChange
     | TokenRotation
+    | RecipientChange
     | Guild
     | Channel
     | ThreadMember
@@ -288,10 +290,13 @@ class Commit(Struct, gc=False):
 
 _BROADCAST_TYPES = frozenset({Application, Relationship, StoredSettings, StandingChange})
 
+_RECIPIENT_EVENTS = frozenset({UserGuildSettingsUpdate, NotificationPreferencesUpdate})
+
 
 def broadcast_part(commit: Commit) -> Commit | None:
     """Return the cache invalidations that every other process of a cluster needs, if any."""
-    if commit.is_presence or not (commit.save or commit.delete):
+    recipients = {event.user_id for event in commit.events if type(event) in _RECIPIENT_EVENTS}
+    if commit.is_presence or not (commit.save or commit.delete or recipients):
         return None
     save = [
         entity
@@ -306,6 +311,7 @@ def broadcast_part(commit: Commit) -> Commit | None:
         for event in commit.events
         if type(event) is AuthSessionChange
     ]
+    save += map(RecipientChange, recipients)
     delete = [e for e in commit.delete if type(e) in _BROADCAST_TYPES or type(e) is Token]
     return Commit(0, 0, 0, save, delete) if save or delete else None
 

@@ -253,7 +253,7 @@ class NotificationFanout:
                 candidates = self._get_candidates(aggregate, post.channel_id, user_ids, now_ms)
                 # This message settles nothing for its author or the users it mentions.
                 undecided = user_ids & {post.author_id, *post.users}
-                others, candidates.user_ids = candidates.user_ids, undecided
+                others, candidates.user_ids = candidates.user_ids & user_ids, undecided
                 others |= self._recipients.keyword_users & user_ids
             else:
                 others = user_ids.copy()

@@ -38,6 +38,7 @@ from hearth.actions.notifications.summaries import (
     get_display_name,
     summarize_message,
 )
+from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.commits import Commit
 from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.ids import created_ms
@@ -650,6 +651,9 @@ class Notifier:
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
         """Update notification state after a commit."""
+        for entity in commit.save:
+            if type(entity) is RecipientChange and self.recipients.is_tracked(entity.user_id):
+                self._invalidate(entity.user_id)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 self.outbox.on_logout(entity.user_id)
@@ -657,8 +661,7 @@ class Notifier:
             if isinstance(event, MessageAck):
                 self._on_read(event.user, event.channel, event.message_id)
             elif type(event) in INVALIDATING_EVENTS:
-                self.recipients.invalidate(event.user_id)
-                self.fanout.invalidate(event.user_id)
+                self._invalidate(event.user_id)
             elif isinstance(event, (MessageReminderDue, ScheduledMessageRefused, EventReminder)):
                 notification = replace(event.notice, badge=self.grouper.badge_count(event.user))
                 job = PushJob(user_id=event.user, notification=notification)
@@ -672,6 +675,10 @@ class Notifier:
                 self._on_ringing_changed(event.call, frozenset(event.call.ringing))
             elif isinstance(event, CallDelete):
                 self._on_ringing_changed(event.call, frozenset())
+
+    def _invalidate(self, user_id: int) -> None:
+        self.recipients.invalidate(user_id)
+        self.fanout.invalidate(user_id)
 
     def _on_read(self, user_id: int, channel_id: int, message_id: int) -> None:
         """Dismiss a channel's notifications on all devices once it has been read."""

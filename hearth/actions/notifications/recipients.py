@@ -52,6 +52,10 @@ class RecipientCache:
         self._loaded_at: dict[int, float] = {}
         """When settings were loaded. Only in a cluster, where changes happen in other leaders."""
 
+    def is_tracked(self, user_id: int) -> bool:
+        """Return whether a user's settings are cached, or may be loading."""
+        return user_id in self._settings or bool(self._loading)
+
     def invalidate(self, user_id: int) -> None:
         """Drop a user's cached settings."""
         self._settings.pop(user_id, None)

@@ -14,6 +14,13 @@ class StandingChange(Struct, frozen=True, gc=False, array_like=True):
     """The account's state, or None if the email address changed."""
 
 
+@wire_name("RecipientChange")
+class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
+    """A user changed their notification settings, which their channels' leaders cache."""
+
+    user_id: int
+
+
 @wire_name("TokenRotation")
 class TokenRotation(Struct, frozen=True, gc=False, array_like=True):
     """A revoked token has a successor, so its sessions stay open.

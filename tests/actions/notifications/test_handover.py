@@ -77,6 +77,19 @@ async def test_the_badge_counts_the_channels_of_all_leaders(
     assert await badges() == [1]
 
 
+async def test_unmuting_reaches_the_leader_of_a_large_channel(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("hearth.actions.notifications.fanout.LARGE_AUDIENCE_SIZE", 1)
+    assert not app.leader.leads(CAT)
+    for muted in (True, False):
+        await app.call("update_notification_settings", CAT, {"muted": muted}, guild_id=str(GUILD))
+        app.leader.activity.active_at.clear()
+        await say(app, ANN, f"muted: {muted}")
+        await phones.new()
+    assert (CAT, "ann: muted: False") in await phones.new(61)
+
+
 async def test_a_digest_follows_its_user(app: AppHarness, post: DigestEnv) -> None:
     former = app.leader_of(CAT)
     await post.say(ANN, f"<@{CAT}>")
