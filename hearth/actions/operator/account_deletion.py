@@ -125,7 +125,11 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
         request = {"user_id": user.id, "keep_one": int(bool(get_operator_id(scope)))}
         await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, request)
     if body.purge:
-        await purge_users(runtime, [user.id])
+        try:
+            await purge_users(runtime, [user.id])
+        except BaseException:
+            runtime.operator.purge_interrupted.set()
+            raise
 
 
 @operation(name="erase_user", commits=True)
@@ -244,7 +248,7 @@ def _unless_gone() -> Generator[None]:
 
 
 async def finish_deletions(runtime: Runtime) -> None:
-    """Resume deletions and purges left unfinished by a crash, a restore or an earlier version."""
+    """Resume deletions and purges left unfinished by a failure, a restore or an old version."""
     metadata = runtime.metadata
     await _forget_users(runtime, await metadata.pending_deletions())
     states = await metadata.erasure_states()
