@@ -4,8 +4,9 @@ import asyncio
 import time
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Sequence
 from contextlib import suppress
+from itertools import groupby
 
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
 from hearth.core.messages.log import (
@@ -33,10 +34,34 @@ class LogData:
         self.channels = defaultdict[int, ChannelState](ChannelState)
         self.ids: dict[int, list[int]] = {}
         self.aggregate_ids: dict[int, int] = {}
-        self.authors = defaultdict[int, set[int]](set)
+        self.authored = defaultdict[tuple[int, bool], set[tuple[int, int]]](set)
+        """The messages that each user has written (False) or marked (True)."""
         self.nonces: dict[bytes, tuple[int, int]] = {}
         self.journals = defaultdict[int, list[JournalRow]](list)
         self.max_id = 0
+
+
+class MemoryLookup:
+    """`MessageLookup` for `LogData`. Like Cassandra's, it keeps the IDs of deleted messages."""
+
+    def __init__(self, data: LogData) -> None:
+        self._data = data
+
+    async def ids_by_user(
+        self, user_id: int, limit: int, *, marked: bool = False
+    ) -> AsyncIterator[tuple[int, list[int]]]:
+        places = sorted(self._data.authored[user_id, marked])
+        for start in range(0, len(places), limit):
+            for channel_id, group in groupby(places[start : start + limit], lambda key: key[0]):
+                yield channel_id, [id for _, id in group]
+
+    async def forget_author(self, user_id: int) -> None:
+        places = self._data.authored[user_id, False]
+        places -= {key for key in places if key[1] not in self._data.ids.get(key[0], ())}
+
+    async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        others = (stored for other, stored in self._data.ids.items() if other != channel_id)
+        return {id for stored in others for id in stored}.intersection(ids)
 
 
 class MemoryLog:
@@ -46,6 +71,7 @@ class MemoryLog:
     """
 
     is_partitioned = False
+    lookup: MemoryLookup | None = None
 
     def __init__(
         self, committed: CommitCallback | None = None, *, wall: Callable[[], float] = time.time
@@ -227,9 +253,6 @@ class MemoryLog:
     async def channels(self) -> list[int]:
         return sorted(filter(self._leads, self.data.ids))
 
-    async def channels_of_author(self, user_id: int) -> list[int]:
-        return sorted(self.data.authors[user_id])
-
     def count(self) -> int:
         return sum(len(ids) for channel, ids in self.data.ids.items() if self._leads(channel))
 
@@ -298,10 +321,10 @@ class MemoryLog:
             if not ids:
                 del data.ids[channel]
         elif entry.kind is EntryKind.MARK:
-            data.authors[entry.user_id].add(channel)
+            data.authored[entry.user_id, True].add((channel, id))
         if entry.value is not None:
             with suppress(CorruptRecordError):
-                data.authors[decode_record(entry.value).author_id].add(channel)
+                data.authored[decode_record(entry.value).author_id, False].add((channel, id))
         return None
 
 
@@ -322,6 +345,7 @@ class PartitionedMemoryLog(MemoryLog):
     ) -> None:
         super().__init__(wall=wall)
         self.data = data
+        self.lookup = MemoryLookup(data)
         self._partitions = set(partitions)
         self._aggregates: set[int] = set()
         self._loaded: set[tuple[int, int] | bytes | int] = set()

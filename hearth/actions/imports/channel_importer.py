@@ -164,9 +164,10 @@ class ChannelImporter:
         # Some tables and the search index key messages by ID alone.
         await runtime.load.yield_if_due()
         taken = await runtime.metadata.find_conflicting_message_ids(ids, channel_id)
-        if runtime.search.index is not None:
+        # With a partitioned log, the search index has only the guilds that someone searched.
+        if (index := runtime.log.lookup or runtime.search.index) is not None:
             await runtime.load.yield_if_due()
-            taken |= await runtime.search.index.ids_in_other_channels(ids, channel_id)
+            taken |= await index.ids_in_other_channels(ids, channel_id)
         skipped |= dict.fromkeys(taken, "message_id_taken")
         if self._newest is None:
             self._newest = await runtime.metadata.get_last_imported_id(channel_id)

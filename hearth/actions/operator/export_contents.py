@@ -14,8 +14,9 @@ from typing import Any
 import msgspec
 from msgspec import to_builtins
 
+from hearth.actions.messages.authored import iter_candidates
 from hearth.actions.messages.dms import render_dms
-from hearth.actions.messages.render import try_decode_message, try_fetch_message
+from hearth.actions.messages.render import decode_messages, try_fetch_message
 from hearth.actions.messages.scheduled import render_scheduled_message
 from hearth.actions.moderation.appeals import get_user_cases, my_appeal_object
 from hearth.actions.moderation.member_records import export_moderation_data
@@ -293,39 +294,31 @@ async def _write_images(runtime: Runtime, archive: ZipWriter, user_id: int) -> N
 async def _write_messages(
     runtime: Runtime, archive: ZipWriter, user: User
 ) -> dict[int, "array[int]"]:
-    """Write a user's messages by channel, oldest first.
+    """Write a user's messages, oldest first within each channel.
 
     Return the channels written to, each with the IDs of the messages that have attachments.
     """
     await archive.write(MESSAGES_FILE, b"")
     by_channel: dict[int, array[int]] = {}
-    for channel_id in await runtime.log.channels_of_author(user.id):
-        if await runtime.aggregate_id_of(
-            channel_id
-        ) is None or await runtime.metadata.is_channel_deleted(channel_id):
-            continue  # A deleted channel, whose messages are hidden or being erased.
-        after: int | None = 0
-        while after is not None:
-            page = await runtime.log.page(channel_id, PAGE_SIZE, after=after)
-            lines, with_files, after = await archive.run(
-                partial(_filter_own_messages, runtime, page, user)
-            )
-            if lines:
-                by_channel.setdefault(channel_id, array("Q")).extend(with_files)
-                await archive.write(MESSAGES_FILE, lines)
-    return by_channel
+    async for channel_id, page in iter_candidates(runtime.log, [user.id], PAGE_SIZE):
+        lines, with_files = await archive.run(partial(_filter_own_messages, runtime, page, user))
+        if lines and (channel_id in by_channel or not await _is_deleted(runtime, channel_id)):
+            by_channel.setdefault(channel_id, array("Q")).extend(with_files)
+            await archive.write(MESSAGES_FILE, lines)
+    return dict(sorted(by_channel.items()))
+
+
+async def _is_deleted(runtime: Runtime, channel_id: int) -> bool:
+    """Return whether a channel's messages are hidden or being erased."""
+    is_unknown = await runtime.aggregate_id_of(channel_id) is None
+    return is_unknown or await runtime.metadata.is_channel_deleted(channel_id)
 
 
 def _filter_own_messages(
     runtime: Runtime, page: Sequence[bytes], user: User
-) -> tuple[bytes, list[int], int | None]:
-    """Select a user's messages from a page.
-
-    Return their JSON lines, the IDs of those with attachments, and the cursor of the next page.
-    """
-    messages = [
-        message for message in map(try_decode_message, reversed(page)) if message is not None
-    ]
+) -> tuple[bytes, list[int]]:
+    """Return the JSON lines of a user's messages, and the IDs of those with attachments."""
+    messages = decode_messages(page)
     # An automod alert names the offender as its author, but belongs to the moderators.
     alert = MessageType.AUTO_MODERATION_ACTION
     authored = [
@@ -336,8 +329,7 @@ def _filter_own_messages(
         + b"\n"
         for m in authored
     ]
-    after = messages[-1].id if len(page) == PAGE_SIZE and messages else None
-    return b"".join(lines), [message.id for message in authored if message.attachments], after
+    return b"".join(lines), [message.id for message in authored if message.attachments]
 
 
 async def _write_attachments(

@@ -1,6 +1,6 @@
 """The message log's interface and entry types."""
 
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Sequence
 from enum import IntEnum
 from typing import Protocol, runtime_checkable
 
@@ -150,6 +150,27 @@ class LogHealth(Protocol):
         ...
 
 
+class MessageLookup(Protocol):
+    """Finds committed messages without knowing their channel, in any leader's partitions."""
+
+    def ids_by_user(
+        self, user_id: int, limit: int, *, marked: bool = False
+    ) -> AsyncIterator[tuple[int, list[int]]]:
+        """Yield the messages that a user wrote or `marked`, as a channel and up to `limit` IDs.
+
+        Each channel's IDs ascend. Some may have been deleted, reassigned or unmarked since.
+        """
+        ...
+
+    async def forget_author(self, user_id: int) -> None:
+        """Drop the IDs of a purged user's messages. Any that still exist can still be found."""
+        ...
+
+    async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        """Return the IDs that messages in other channels have."""
+        ...
+
+
 class MessageLog(Protocol):
     """The message log: records sorted by channel ID and message ID.
 
@@ -159,6 +180,11 @@ class MessageLog(Protocol):
 
     is_partitioned: bool
     """Whether each partition has its own journal. Otherwise, there is only journal 0."""
+
+    @property
+    def lookup(self) -> MessageLookup | None:
+        """The secondary indexes, which only a partitioned log has."""
+        ...
 
     def subscribe(self, committed: CommitCallback) -> None:
         """Call `committed` with the result of every batch from now on."""
@@ -334,10 +360,6 @@ class MessageLog(Protocol):
 
     async def channels(self) -> list[int]:
         """Return the IDs of the open journals' channels with committed records, ascending."""
-        ...
-
-    async def channels_of_author(self, user_id: int) -> list[int]:
-        """Return at least the channels with a user's messages or marks, ascending."""
         ...
 
     async def count_all(self) -> int:

@@ -3,20 +3,29 @@
 import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import suppress
 from itertools import groupby
 from typing import Any
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.messages.log import ADDITIONS, NONCE_TTL_MS, EntryKind, LogEntry
 from hearth.core.messages.log_rules import ChannelState, MessageState
-from hearth.core.messages.record import CorruptRecordError, add_checksum, decode_record
+from hearth.core.messages.record import add_checksum
 from hearth.store.cassandra.heads import Head, next_version
 from hearth.store.cassandra.id_index import IndexEdit, Run
+from hearth.store.cassandra.lookup import author_of
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.records import StoredMessage
 from hearth.store.cassandra.state import LogState
-from hearth.store.cassandra.tables import BUCKET_BITS, Mutation, Write, decode_ids, encode_value
+from hearth.store.cassandra.tables import (
+    BUCKET_BITS,
+    AuthorBucket,
+    Mutation,
+    Write,
+    author_bucket,
+    decode_ids,
+    encode_value,
+    slot_of,
+)
 from hearth.store.messages.tables import message_key
 
 _CHANNEL = "SELECT aggregate_id, WRITETIME(used) FROM {}.channels WHERE channel_id = ?"
@@ -35,7 +44,7 @@ class ChannelEdit:
         self._before: dict[int, StoredMessage] = {}
         self._after: dict[int, StoredMessage | None] = {}
         self._rewritten: set[int] = set()
-        self._authors: set[int] = set()
+        self._author_buckets: set[AuthorBucket] = set()
         self._nonces: dict[bytes, tuple[int, int]] = {}
         self._mutations: list[Mutation] = []
         self._only_adds = True
@@ -94,8 +103,6 @@ class ChannelEdit:
         self._after[id] = None
         if entry.value is not None:
             self._rewritten.add(id)
-            with suppress(CorruptRecordError):
-                self._authors.add(decode_record(entry.value).author_id)
         if kind in ADDITIONS:
             self.index.add(id)
             if entry.nonce:
@@ -103,7 +110,7 @@ class ChannelEdit:
         elif kind is EntryKind.DELETE:
             self.index.discard(id)
         elif kind is EntryKind.MARK:
-            self._authors.add(entry.user_id)
+            self._write_authored(entry.user_id, id, is_mark=True)
             self._write(Write.MARK, entry.at_ms, channel_id, id, entry.name, entry.user_id)
         elif kind is EntryKind.UNMARK:
             self._write(Write.DELETE_MARK, channel_id, id, entry.name, entry.user_id)
@@ -123,9 +130,9 @@ class ChannelEdit:
                 self._write(Write.DELETE_BLOCK, head.channel_id, start)
         for nonce, value in self._nonces.items():
             self._write(Write.NONCE, *value, nonce)
-        for user_id in self._authors:
-            if not self._state.cache.get(("author", head.channel_id, user_id)):
-                self._write(Write.AUTHOR, True, user_id, head.channel_id)
+        for bucket in self._author_buckets:
+            if not self._state.cache.get(("author", bucket)):
+                self._write(Write.AUTHOR, True, *bucket)
         if self._after:
             self._write_head()
         return self._mutations
@@ -146,8 +153,8 @@ class ChannelEdit:
                 state.records.damaged.discard((head.channel_id, id))
         for nonce, value in self._nonces.items():
             state.nonces.update(nonce, value)
-        for user_id in self._authors:
-            state.cache.put(("author", head.channel_id, user_id), True)
+        for bucket in self._author_buckets:
+            state.cache.put(("author", bucket), True)
 
     def _write_messages(self) -> None:
         channel_id = self._head.channel_id
@@ -163,12 +170,22 @@ class ChannelEdit:
                 record = message.record
                 value = add_checksum(message_key.pack(channel_id, id), record)
                 self._write(Write.RECORD, value, *key)
+                author_id = author_of(record)
+                if author_id is not None and author_id != author_of(before.record):
+                    self._write_authored(author_id, id, is_mark=False)
+                if before is _MISSING:
+                    self._write(Write.LOCATION, True, slot_of(id), channel_id, id)
             if tallies != before.tallies:
                 self._write(Write.TALLIES, encode_value(tallies) if tallies else b"", *key)
             self._after[id] = StoredMessage(record, tallies)
         for bucket, ids in groupby(sorted(deleted), lambda id: id >> BUCKET_BITS):
             for some in in_lists([*ids]):
                 self._write(Write.DELETE_MESSAGES, channel_id, bucket, some)
+
+    def _write_authored(self, user_id: int, id: int, *, is_mark: bool) -> None:
+        bucket = author_bucket(user_id, self._head.channel_id, id, is_mark=is_mark)
+        self._author_buckets.add(bucket)
+        self._write(Write.AUTHORED, True, *bucket, self._head.channel_id, id)
 
     def _write_head(self) -> None:
         head, pins = self._head, self._channel.pins

@@ -29,6 +29,7 @@ from hearth.core.messages.models import Message
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow, fence, read_partitions
 from hearth.store.cassandra.keyspace import explain_open_errors
+from hearth.store.cassandra.lookup import CassandraLookup
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.session import CassandraSession, unavailable_error
 from hearth.store.cassandra.state import LogState
@@ -56,6 +57,7 @@ class CassandraLog:
         self.location = wal.session.location
         self._wal = wal
         self._state = LogState(wal, cache_bytes)
+        self.lookup = CassandraLookup(self._state, self._load)
         self._heads = self._state.heads
         self._select = self._state.queries.select
         self._subscribers: list[CommitCallback] = []
@@ -342,10 +344,6 @@ class CassandraLog:
             rows = await self._select("SELECT channel_id FROM {}.heads WHERE part IN ?", some)
             found += [channel_id for (channel_id,) in rows]
         return sorted(found)
-
-    async def channels_of_author(self, user_id: int) -> list[int]:
-        rows = await self._select("SELECT channel_id FROM {}.authors WHERE user_id = ?", user_id)
-        return [channel_id for (channel_id,) in rows]
 
     def count(self) -> int:
         return sum(row.checkpoint.count for row in self._wal.partitions.values())

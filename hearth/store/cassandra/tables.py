@@ -5,7 +5,9 @@
     marks        (channel_id, id), name, user_id    reactions and votes
     heads        (part), aggregate_id, channel_id   the newest ID and the pins, unless it is empty
     channels     (channel_id)                       its aggregate, or null once it is empty
-    authors      (user_id), channel_id              where a user has ever posted or set a mark
+    authored     (author bucket), channel_id, id    messages that a user has ever written or marked
+    authors      (user_id, is_mark), shard, bucket  a user's partitions of `authored`
+    locations    (slot), id, channel_id             the channels that ever had a message ID
     nonces       (nonce)                            a recent message's ID
     journal      (part, segment), n                 the IDs that each batch changed
     partitions   (part)                             its writer, checkpoint and last batch
@@ -46,8 +48,12 @@ TABLES = {
     "heads": "(part int, aggregate_id bigint, channel_id bigint, last_id bigint, pins blob,"
     " PRIMARY KEY (part, aggregate_id, channel_id))",
     "channels": "(channel_id bigint PRIMARY KEY, aggregate_id bigint, used boolean)",
-    "authors": "(user_id bigint, channel_id bigint, used boolean,"
-    " PRIMARY KEY (user_id, channel_id))",
+    "authored": "(user_id bigint, is_mark boolean, shard int, bucket int, channel_id bigint,"
+    " id bigint, used boolean, PRIMARY KEY ((user_id, is_mark, shard, bucket), channel_id, id))",
+    "authors": "(user_id bigint, is_mark boolean, shard int, bucket int, used boolean,"
+    " PRIMARY KEY ((user_id, is_mark), shard, bucket))",
+    "locations": "(slot bigint, id bigint, channel_id bigint, used boolean,"
+    " PRIMARY KEY (slot, id, channel_id))",
     "nonces": "(nonce blob PRIMARY KEY, id bigint, expires_ms bigint)"
     " WITH gc_grace_seconds = 10800",
     "journal": "(part int, segment bigint, n bigint, changes blob,"
@@ -73,6 +79,22 @@ MAX_BLOCK_IDS = 64
 MAX_IN_VALUES = 100
 """Maximum values of an IN restriction, which is ScyllaDB's default limit."""
 
+AUTHOR_SHARDS = 251
+"""Splits a bucket of `authored` by channel, for bots that post everywhere."""
+
+AuthorBucket = tuple[int, bool, int, int]
+"""The partition key of `authored`, and the primary key of `authors`."""
+
+
+def author_bucket(user_id: int, channel_id: int, id: int, *, is_mark: bool) -> AuthorBucket:
+    """Return where `authored` lists a user's message, or one that they marked."""
+    return user_id, is_mark, channel_id % AUTHOR_SHARDS, id >> BUCKET_BITS
+
+
+def slot_of(id: int) -> int:
+    """Return a message's partition of `locations`: 4.4 minutes of one ID generator."""
+    return id >> 40 << 10 | id >> 12 & 0x3FF
+
 
 class Write(IntEnum):
     """The kinds of mutations. Batches store the numbers, so they never change."""
@@ -95,6 +117,8 @@ class Write(IntEnum):
     TRIM_JOURNAL = 15
     CHECKPOINT = 16
     LAST_BATCH = 17
+    AUTHORED = 18
+    LOCATION = 19
 
 
 class WriteStatement(Struct, frozen=True):
@@ -120,6 +144,7 @@ def _statement(table: str, columns: str, key: str, rest: str = "", ttl: str = ""
 
 _BUCKET, _MESSAGE = "channel_id bucket", "id = ? AND item = 0x"
 _HEAD, _MARK = "aggregate_id = ? AND channel_id = ?", "name = ? AND user_id = ?"
+_PLACE = "channel_id = ? AND id = ?"
 _NONCE_TTL = f" AND TTL {NONCE_TTL_MS // 1000}"
 
 WRITES = {
@@ -135,7 +160,9 @@ WRITES = {
     Write.PINS: _statement("heads", "pins", "part", _HEAD),
     Write.DELETE_HEAD: _statement("heads", "", "part", _HEAD),
     Write.CHANNEL: _statement("channels", "aggregate_id used", "channel_id"),
-    Write.AUTHOR: _statement("authors", "used", "user_id", "channel_id = ?"),
+    Write.AUTHOR: _statement("authors", "used", "user_id is_mark", "shard = ? AND bucket = ?"),
+    Write.AUTHORED: _statement("authored", "used", "user_id is_mark shard bucket", _PLACE),
+    Write.LOCATION: _statement("locations", "used", "slot", _PLACE),
     Write.NONCE: _statement("nonces", "id expires_ms", "nonce", ttl=_NONCE_TTL),
     Write.JOURNAL: _statement("journal", "changes", "part segment", "n = ?"),
     Write.TRIM_JOURNAL: _statement("journal", "", "part segment", "n < ?"),

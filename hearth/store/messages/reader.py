@@ -38,6 +38,7 @@ class LogReader:
     """The read methods of `MessageLog`, which documents them."""
 
     is_partitioned = False
+    lookup = None
 
     def __init__(self, tables: LogTables) -> None:
         self._loop = asyncio.get_running_loop()
@@ -207,9 +208,6 @@ class LogReader:
     async def channels(self) -> list[int]:
         tables = self._tables
         return [*await self._read(tables, True, tables.heads.all)]
-
-    async def channels_of_author(self, user_id: int) -> list[int]:
-        return await self.channels()
 
     async def count_all(self) -> int:
         return self.count()

@@ -2,13 +2,18 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import pytest
+from msgspec.structs import replace
 
 from hearth.actions.messages import scheduled
 from hearth.actions.messages.consumers import attachments, lazy_search, search, unread
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
+from hearth.actions.operator.account_deletion import UserDeleteForm, finish_deletions
+from hearth.actions.operator.export_contents import write_export
 from hearth.actions.operator.purge import purge_users
 from hearth.core.cluster.partitions import PartitionFilter, partition_of
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, SHUTTING_DOWN, ApiError
@@ -20,12 +25,14 @@ from hearth.runtime.cursors import lagging_cursors, save_cursors
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.server import scheduler
+from hearth.server.jobs import LOG_JOBS
 from hearth.server.scheduler import Job, JobScope, start_job
 from tests.actions.messages.files.test_attachments import uploaded_file
 from tests.actions.messages.test_search import say
 from tests.actions.notifications.test_delivery import dm
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.harness import wait_until
+from tests.support.memory_log import MemoryLog
 
 PARTITION = partition_of(GUILD)
 
@@ -135,19 +142,55 @@ async def test_files_are_kept_until_their_partition_has_counted_them(app: AppHar
     assert await app.leader.blobs.size(row.blob) == len(b"notes")
 
 
-async def test_a_purge_visits_only_the_channels_that_the_user_wrote_in(
+# Exports and purges
+
+
+async def test_exports_and_purges_read_only_the_users_records(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    ids = [await say(app, author, "hello") for author in (CAT, *[ANN] * 10, CAT)]
+    fetch, read = MemoryLog.fetch, list[int]()
+
+    async def counting_fetch(log: MemoryLog, places: list[tuple[int, int]]) -> list[bytes]:
+        read.extend(id for _, id in places)
+        return await fetch(log, places)
+
+    monkeypatch.setattr(MemoryLog, "fetch", counting_fetch)
+    monkeypatch.delattr(MemoryLog, "page")
+    await write_export(app.leader_of(CAT), CAT, tmp_path / "export.zip")
+    with ZipFile(tmp_path / "export.zip") as archive:
+        assert archive.read("messages.jsonl").count(b"hello") == len(read) == 2
+    await purge_users(app.coordinator, [CAT])
+    assert read == [ids[0], ids[-1]] * 3  # The channel's leader checks the authors again.
+    assert [id for id in ids if app.log.get(TEXT, id)] == ids[1:-1]
+
+
+async def test_a_purge_continues_after_an_outage(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("hearth.actions.operator.purge.PAGES_PER_CALL", 1)
-    monkeypatch.setattr("hearth.actions.operator.purge.PAGE_SIZE", 2)
-    await say(app, ANN, "elsewhere", HIDDEN)
-    await say(app, ANN, "private", await dm_at(app, app.leader))
-    ids = [await say(app, author, "hello") for author in (CAT, ANN, CAT)]
-    await purge_users(app.coordinator, [CAT])
-    assert [id for id in ids if app.log.get(TEXT, id)] == [ids[1]]
-    assert app.cluster is not None
-    calls = [name for name in app.cluster.peer_requests if name.endswith("messages_of")]
-    assert calls == ["delete_guild_messages_of"] * 3  # Two pages, and the empty one.
+    message_id, failures = await say(app, CAT, "hello"), [ApiError(SHUTTING_DOWN)] * 2
+    fetch, idle = app.leader.log.fetch, asyncio.Event()
+    (job,) = (job for job in LOG_JOBS if job.run is finish_deletions)
+
+    async def run(runtime: Runtime) -> None:
+        await finish_deletions(runtime)
+        idle.set()
+
+    async def failing_fetch(places: list[tuple[int, int]]) -> list[bytes]:
+        if failures:
+            raise failures.pop()
+        return await fetch(places)
+
+    monkeypatch.setattr(scheduler, "MIN_RETRY_DELAY_S", 0.0)
+    monkeypatch.setattr(app.leader.log, "fetch", failing_fetch)
+    start_job(app.coordinator, replace(job, run=run))
+    await idle.wait()
+    idle.clear()
+    form = UserDeleteForm(user=str(CAT), purge=True)
+    with pytest.raises(ApiError):
+        await dispatch(app.entry, OPERATIONS["delete_user"], Principal(kind="operator"), {}, form)
+    await wait_until(idle.is_set)
+    assert app.log.get(TEXT, message_id) is None
 
 
 # Search

@@ -322,13 +322,13 @@ async def test_a_stopped_export_leaves_no_partial_file(app: AppHarness, folder: 
         return []
 
     await app.call("create_message", BOB, {"content": "x"}, channel_id=TEXT)
-    page, log.page = log.page, held
+    page, fetch, log.page, log.fetch = log.page, log.fetch, held, held
     requested = await app.call("create_harvest", BOB)
     await reached.wait()
     assert files(folder) == [f"{requested['harvest_id']}.zip.new"]
     await app.leader.tasks.close()
     assert files(folder) == []
-    log.page = page
+    log.page, log.fetch = page, fetch
     received = await app.leader.metadata.harvest(BOB)
     assert received is not None
     assert received.status == QUEUED

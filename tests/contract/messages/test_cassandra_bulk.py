@@ -139,6 +139,15 @@ async def view(log: MessageLog) -> list[Any]:
     seen: list[Any] = [log.count()]
     for channel in AGGREGATES:
         page, marks = await log.page(channel, 100), await log.load_marks(channel, IDS, 1)
+        if log.lookup is not None:
+            ids = [decode_record(stored).id for stored in page]
+            assert await log.lookup.ids_in_other_channels(ids, 0) == {*ids}
+            own = [id for id, found in marks.items() if any(t.mine for t in found.tallies)]
+            for user_id, marked, expected in ((ANN, False, ids), (1, True, own)):
+                pages = log.lookup.ids_by_user(user_id, 100, marked=marked)
+                assert {*expected} <= {
+                    id async for at, some in pages if at == channel for id in some
+                }
         seen += page, marks, log.last_id(channel), await log.pins(channel)
         for id, found in sorted(marks.items()):
             seen += [await log.mark_users(channel, id, t.name, 0, 9) for t in found.tallies]
@@ -212,7 +221,6 @@ async def test_an_interrupted_load_follows_its_changing_source_and_comes_back(
     async with opened() as log:
         assert await view(log) == expected
         assert [await backlog(log, sql, name) for name in CONSUMERS] == unread
-        assert {10, 20, 30} <= {*await log.channels_of_author(ANN)}
         await log.preload_nonce(1, b"nonce")
         assert log.find_nonce(b"nonce", int(time.time() * 1000)) == 1
         # No single order of the rows suits both of these consumers.

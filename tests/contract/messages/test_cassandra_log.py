@@ -25,7 +25,7 @@ from hearth.store.cassandra import id_index, write_ahead, writer
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
-from hearth.store.cassandra.tables import BUCKET_BITS, TABLES
+from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
 from hearth.util.clock import SystemClock
 from tests.support.harness import wait_until
 from tests.support.memory_log import LogData, PartitionedMemoryLog
@@ -93,6 +93,12 @@ async def put_all(log: MessageLog, changes: Iterable[LogEntry]) -> None:
 
 async def texts(log: MessageLog | RemoteLog) -> list[str]:
     return [decode_record(record).content for record in reversed(await log.page(CHANNEL, 50))]
+
+
+async def indexed(log: MessageLog, user_id: int, *, marked: bool = False) -> list[tuple[int, int]]:
+    assert log.lookup is not None
+    pages = log.lookup.ids_by_user(user_id, 3, marked=marked)
+    return [(channel_id, id) async for channel_id, ids in pages for id in ids]
 
 
 def grants(*partitions: int) -> list[PartitionGrant]:
@@ -308,8 +314,34 @@ async def test_random_changes_and_handovers_match_the_memory_log(
         assert await read(log, *args) == await read(other, *args) == await read(model, *args), step
         assert log.count() == model.count()
     assert min(log.cache_bytes(), other.cache_bytes()) <= 3000
-    for user_id in (1, ANN, 99):
-        assert await other.channels_of_author(user_id) == await model.channels_of_author(user_id)
+    assert await indexed(other, 1, marked=True) == await indexed(model, 1, marked=True)
+    assert await other.fetch(await indexed(other, ANN)) == await model.fetch(
+        await indexed(model, ANN)
+    )
+
+
+async def test_messages_are_found_by_author_and_by_id(open_log: Open) -> None:
+    def by_bob(kind: EntryKind, channel: int, id: int) -> LogEntry:
+        message = Message(id=id, channel_id=channel, author_id=bob, type=0, content="")
+        return replace(entry(kind, id, "", channel), value=encode_record(message))
+
+    log, other = await open_log(GUILD), await open_log()
+    bob, neighbor, late = ANN + 1, CHANNEL + AUTHOR_SHARDS, 9 << BUCKET_BITS
+    await put_all(log, (entry(EntryKind.CREATE, id) for id in range(1, 300)))
+    claimed, *posted = places = [(CHANNEL, 5), *((neighbor, id) for id in (301, 302, 303, late))]
+    await put_all(log, [by_bob(EntryKind.UPDATE, *claimed)])
+    await put_all(log, (by_bob(EntryKind.IMPORT, *place) for place in posted))
+    other.session.queries.clear()
+    assert await indexed(other, bob) == places
+    assert other.session.queries["read"] == 4  # The list of buckets, and three pages.
+    assert await other.lookup.ids_in_other_channels([*range(302), late], CHANNEL) == {301, late}
+
+    await log.purge(neighbor)
+    assert not await other.lookup.ids_in_other_channels([301, late], CHANNEL)
+    await other.lookup.forget_author(bob)
+    assert await indexed(other, bob) == [claimed]
+    await put_all(log, [by_bob(EntryKind.RESTORE, neighbor, 302)])
+    assert await indexed(other, bob) == [claimed, (neighbor, 302)]
 
 
 async def test_a_slow_read_does_not_undo_a_deletion(open_log: Open) -> None:
@@ -364,19 +396,19 @@ async def test_partitions_share_requests(open_log: Open) -> None:
         log.session.queries.clear()
         await put_all(log, (entry(EntryKind.CREATE, id, "", n, aggregate_id=n) for n in range(100)))
     assert (log.session.queries["read"], log.session.queries["fence"]) == (0, 1)
-    assert log.session.queries["write"] <= 55
+    assert log.session.queries["write"] <= 66
     warnings = (cassandra.FOLDER / "node" / "system.log").read_text().splitlines()
     assert not [line for line in warnings if log.location.keyspace in line and "Batch" in line]
 
 
 async def test_canceled_reads_leave_the_session_usable(open_log: Open) -> None:
     log = await open_log(GUILD)
-    reads = [asyncio.create_task(log.channels_of_author(n)) for n in range(size(1_000, 20_000))]
+    reads = [asyncio.create_task(indexed(log, n)) for n in range(size(1_000, 20_000))]
     await reads[200]
     for read in reads:
         read.cancel()
     assert await post(log, 1) is None
-    assert await log.channels_of_author(ANN) == [CHANNEL]
+    assert await indexed(log, ANN) == [(CHANNEL, 1)]
 
 
 @pytest.mark.parametrize("how", ["edit", "delete", "same batch", "purge"])

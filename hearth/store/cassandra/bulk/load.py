@@ -38,11 +38,14 @@ from hearth.store.cassandra.tables import (
     MAX_BLOCK_IDS,
     NO_WRITER,
     SEGMENT_BITS,
+    AuthorBucket,
     Checkpoint,
     Mutation,
     Write,
+    author_bucket,
     encode_ids,
     encode_value,
+    slot_of,
 )
 from hearth.store.messages.tables import message_key
 from hearth.store.sql.database import SqlConnection
@@ -113,16 +116,19 @@ class KeyspaceLoader:
         """Write messages, read them back, and return their hashes."""
         self._write_ledger(dict.fromkeys(messages, _UNVERIFIED))
         stored = read_messages(self.connection, messages)
-        timestamp, authors = next(self.timestamps), set[tuple[int, int]]()
+        timestamp, authors = next(self.timestamps), set[AuthorBucket]()
         mutations: list[Mutation] = []
         for key, content in messages.items():
             old, message = stored.get(key), content.decode(key)
             # A flipped bit on this disk must not replace an intact record.
             if message is None and old is not None and (message := old.decode(key)):
                 messages[key] = replace(content, value=old.value)
+            buckets = {author_bucket(mark[1], *key, is_mark=True) for mark in content.marks}
             if message is not None:
-                authors.add((message.author_id, key[0]))
-            authors.update((user_id, key[0]) for _, user_id, _ in content.marks)
+                buckets.add(author_bucket(message.author_id, *key, is_mark=False))
+            authors |= buckets
+            mutations += [(Write.AUTHORED, timestamp, (True, *bucket, *key)) for bucket in buckets]
+            mutations.append((Write.LOCATION, timestamp, (True, slot_of(key[1]), *key)))
             mutations += _diff(key, old, messages[key], timestamp)
         mutations += [(Write.AUTHOR, timestamp, (True, *author)) for author in authors]
         write_all(self.connection, mutations)

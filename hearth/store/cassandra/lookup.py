@@ -1,0 +1,82 @@
+"""The secondary indexes, which find messages by user or by ID alone.
+
+Deleting a message leaves its index rows, because a scan fails after 100,000 tombstones. A row is
+therefore only a hint, and readers check the record.
+"""
+
+import asyncio
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from itertools import groupby
+from operator import itemgetter
+
+from hearth.core.messages.record import CorruptRecordError, decode_record
+from hearth.store.cassandra.mutations import in_lists
+from hearth.store.cassandra.state import LogState
+from hearth.store.cassandra.tables import AuthorBucket, slot_of
+
+_BUCKET = "user_id = ? AND is_mark = ? AND shard = ? AND bucket = ?"
+_BUCKETS = "SELECT shard, bucket FROM {}.authors WHERE user_id = ? AND is_mark = ?"
+_AUTHORED = (
+    f"SELECT channel_id, id, WRITETIME(used) FROM {{}}.authored WHERE {_BUCKET}"  # noqa: S608
+    " AND (channel_id, id) > (?, ?) LIMIT ?"
+)
+_FORGET = (
+    f"DELETE FROM {{}}.authored USING TIMESTAMP ? WHERE {_BUCKET}"  # noqa: S608
+    " AND channel_id = ? AND id >= ? AND id <= ?"
+)
+_LOCATIONS = "SELECT channel_id, id FROM {}.locations WHERE slot IN ? AND id IN ?"
+
+FORGET_BATCH_SIZE = 1_000
+"""Rows that share one range tombstone."""
+
+_Load = Callable[[Sequence[tuple[int, int]]], Awaitable[dict[tuple[int, int], bytes | None]]]
+
+
+def author_of(record: bytes | None) -> int | None:
+    """Return a record's author, or None if it is missing or corrupt."""
+    try:
+        return None if record is None else decode_record(record).author_id
+    except CorruptRecordError:
+        return None
+
+
+class CassandraLookup:
+    """A `MessageLookup`, which documents the methods. `load` returns the records that exist."""
+
+    def __init__(self, state: LogState, load: _Load) -> None:
+        self._session = state.wal.session
+        self._select = state.queries.select
+        self._load = load
+
+    async def ids_by_user(
+        self, user_id: int, limit: int, *, marked: bool = False
+    ) -> AsyncIterator[tuple[int, list[int]]]:
+        async for _, channel_id, timestamps in self._scan(user_id, limit, marked=marked):
+            yield channel_id, [*timestamps]
+
+    async def forget_author(self, user_id: int) -> None:
+        async for bucket, channel_id, timestamps in self._scan(user_id, FORGET_BATCH_SIZE):
+            ids = [*timestamps]
+            records = await self._load([(channel_id, id) for id in ids])
+            if user_id not in map(author_of, records.values()):
+                # A channel's timestamps only grow, so this hides none of its later writes.
+                values = max(timestamps.values()), *bucket, channel_id, ids[0], ids[-1]
+                await self._session.write((_FORGET, values))
+
+    async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
+        reads = (self._select(_LOCATIONS, [*{*map(slot_of, some)}], some) for some in in_lists(ids))
+        rows = [row for found in await asyncio.gather(*reads) for row in found]
+        places = [(other_id, id) for other_id, id in rows if other_id != channel_id]
+        return {id for _, id in await self._load(places)}
+
+    async def _scan(
+        self, user_id: int, limit: int, *, marked: bool = False
+    ) -> AsyncIterator[tuple[AuthorBucket, int, dict[int, int]]]:
+        """Yield a bucket, a channel, and up to `limit` message IDs with their write timestamps."""
+        for shard, number in await self._select(_BUCKETS, user_id, marked):
+            bucket, after = (user_id, marked, shard, number), (-1, -1)
+            while after:
+                rows = await self._select(_AUTHORED, *bucket, *after, limit)
+                for channel_id, group in groupby(rows, itemgetter(0)):
+                    yield bucket, channel_id, {id: timestamp for _, id, timestamp in group}
+                after = rows[-1][:2] if len(rows) == limit else None
