@@ -316,7 +316,8 @@ class StorageConfig(Struct, frozen=True, kw_only=True):
 
     counters: ValkeyUrl | None = None
     """The servers of Valkey or Redis (version 7 or later) that keep failed logins, upload quotas
-    and similar counters. Without them, a restart or a failover resets these counters. See
+    and similar counters. Without them, a restart or a failover resets these counters. A cluster
+    also needs them to spread writes over its nodes, and to keep sessions after a crash. See
     [Valkey](../scale/valkey.md).
     """
 

@@ -307,3 +307,29 @@ async def test_resharding_loses_nothing(shards: list[Valkey]) -> None:
         await user.say(ONE, b"after")
         await wait_until(lambda: user.entries[-1][2] == b"after")
         assert await user.broker.read(ONE, start) == [b"before", b"during", b"after"]
+
+
+@pytest.mark.slow
+async def test_a_failed_shard_costs_only_its_own_streams(tmp_path: Path) -> None:
+    bus_port, topics = reserve_port(), [Topic("test", number) for number in range(30)]
+    spare = Valkey(tmp_path, "--cluster-enabled", "yes", "--cluster-port", bus_port)
+    with three_shards(tmp_path) as shards, spare:
+        for shard in shards:
+            shard.ask("CLUSTER", "MEET", "127.0.0.1", spare.port, bus_port)
+        await wait_until(lambda: len(spare.ask("CLUSTER", "SLOTS")) == 3)
+        spare.ask("CLUSTER", "REPLICATE", shards[0].ask("CLUSTER", "MYID"))
+        async with aclosing(ValkeyUser(shards[0])) as user:
+            before = await user.subscription.subscribe(topics)
+            await wait_until(lambda: spare.ask("DBSIZE") == shards[0].ask("DBSIZE"))
+            shards[0].kill()
+            spare.ask("CLUSTER", "FAILOVER", "TAKEOVER")
+            after: list[Position] = []
+
+            async def subscribed() -> bool:
+                with suppress(StorageUnavailableError):
+                    after.extend(await user.subscription.subscribe(topics))
+                return bool(after)
+
+            await poll_until(subscribed)
+            lost = {t for t, old, new in zip(topics, before, after, strict=True) if old != new}
+            assert set() < lost == {*user.resets} < {*topics}
