@@ -10,7 +10,7 @@ import logging
 from collections.abc import Callable
 from contextlib import suppress
 from itertools import islice
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import Any, Protocol, TypeVar, cast
 
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
 from hearth.core.ports.cache import CacheEntry, SharedCache
@@ -18,9 +18,6 @@ from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.rate_limits import Quota
 from hearth.core.users.auth.throttle import LoginThrottle
-
-if TYPE_CHECKING:
-    from hearth.runtime.shared_counters import AtomicCounters, RequestTotals
 
 T = TypeVar("T")
 
@@ -36,6 +33,26 @@ FINAL_SAVE_TIMEOUT_S = 1.0
 
 BATCH_SIZE = 100
 """How many counters are saved per event loop iteration."""
+
+
+class SharedCounts(Protocol):
+    """The counts that all leaders of a cluster change."""
+
+    async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
+        """Implement `PersistentCounters.update`."""
+        ...
+
+
+class SharedRequestRates(Protocol):
+    """Users' request rates, summed over the leaders of a cluster."""
+
+    def retry_after(self, key: int, now: float) -> float:
+        """Return the seconds that a user has to wait, or 0."""
+        ...
+
+    def record(self, key: int, used: int, limit: int, began: float) -> None:
+        """Count a request, which is number `used` in a window of this leader."""
+        ...
 
 
 class PersistentCounters:
@@ -58,8 +75,8 @@ class PersistentCounters:
         """Messages by channel and author."""
         self.calls = Quota()
         """Calls under rate limits with long windows."""
-        self.shared: AtomicCounters | None = None
-        self.request_totals: RequestTotals | None = None
+        self.shared: SharedCounts | None = None
+        self.request_totals: SharedRequestRates | None = None
 
     async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
         """Run `change` atomically across all leaders. It may touch only `key`, and may be rerun."""

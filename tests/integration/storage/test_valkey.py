@@ -13,7 +13,8 @@ from tests.integration.conftest import GuildEnv
 from tests.integration.storage.test_s3 import send
 from tests.integration.workers.test_workers import connections
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import cluster, leader_of, wait_balanced
+from tests.support.cluster.outages import kill
 from tests.support.harness import Client, Gateway, Server, wait_until
 from tests.support.services.s3 import S3Server
 from tests.support.services.valkey import Valkey, address
@@ -72,28 +73,25 @@ async def test_counters_survive_a_crash(
 
 @pytest.mark.slow
 async def test_counters_survive_a_takeover(tmp_path: Path, s3: S3Server, valkey: Valkey) -> None:
-    nodes = (await cluster(tmp_path, s3))[:3]
+    nodes = await cluster(tmp_path, s3, count=2, counters=address(valkey.port))
     try:
         for node in nodes:
-            node.env["HEARTH_STORAGE_COUNTERS"] = address(valkey.port)
             node.env |= {"HEARTH_MEDIA_USER_BYTES_PER_HOUR": "1000", "HEARTH_LIMITS_SCALE": "1"}
             await asyncio.to_thread(node.start)
-        await wait_connected(nodes)
-        first = await wait_for_leader(nodes)
-        ann = first.create_user("ann")
-        _, channel = first.guild("Den", "ann")
+        await wait_balanced(nodes)
+        ann = nodes[0].create_user("ann")
+        _, channel = nodes[0].guild("Den", "ann")
+        first = await leader_of(nodes, ann.id)
+        [ann.server] = others = [node for node in nodes if node is not first]
         assert (await send(ann, channel, bytes(600))).status == 200
         await wait_until(lambda: valkey.keys("counters"))
-        first.kill()
-        await ann.close()
-        ann.server = second = await wait_for_leader([node for node in nodes if node is not first])
-        await wait_until(lambda: "counters loaded" in second.log.read_text())
+        kill(first)
+        await wait_balanced(others)
         assert (await send(ann, channel, bytes(600))).status == 429
         await ann.close()
     finally:
         for node in nodes:
-            if node.process is not None:
-                node.kill()
+            kill(node)
 
 
 @pytest.mark.parametrize("server", ["2"], indirect=True)
