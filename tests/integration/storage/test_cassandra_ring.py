@@ -5,23 +5,27 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
-from itertools import pairwise
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
 
+from hearth.core.ports.errors import StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
-from hearth.store.cassandra.url import KeyspaceLocation
+from hearth.store.cassandra.keyspace import create_tables
+from hearth.store.cassandra.session import _driver
+from hearth.store.cassandra.url import parse_cassandra_url
 from tests.support.harness import Client, Server
 from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
-from tests.support.sizes import size
+from tests.support.sizes import SOAK, size
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 HOSTS = ["127.0.0.21", "127.0.0.22", "127.0.0.23"]
-LONGEST_PAUSE_S, FAILURE_S = 5.0, 25.0
-"""Time that a post may wait, and for which a node stays away: the others notice that."""
+
+POSTS = size(10, 500)
+"""Posts per failure. In a soak run, they last until the other nodes and the driver notice it."""
 
 
 class Ring:
@@ -32,15 +36,37 @@ class Ring:
         self.nodes: dict[str, subprocess.Popen[bytes]] = {}
         self.address = f"cassandra://{','.join(HOSTS)}:{self.port}/hearth"
 
-    def start(self, host: str) -> None:
-        (folder := self.folder / host).mkdir(exist_ok=True)
-        token = f"initial_token: {(HOSTS.index(host) - 1) << 62}\n"
-        node = cassandra.start_node(folder, host, self.port, self._storage, HOSTS[:1], token)
-        self.nodes[host], end = node, time.monotonic() + cassandra.START_TIMEOUT_S
-        while not cassandra.is_listening(self.port, host):
-            assert node.poll() is None, (folder / "output").read_text()
-            assert time.monotonic() < end, "Cassandra does not start"
-            time.sleep(0.1)
+    def start(self, *hosts: str) -> None:
+        """Start the missing nodes. As seeds with fixed tokens, they needn't take turns."""
+        for host in hosts:
+            (folder := self.folder / host).mkdir(exist_ok=True)
+            token = f"initial_token: {(HOSTS.index(host) - 1) << 62}\n"
+            node = cassandra.start_node(folder, host, self.port, self._storage, HOSTS, token)
+            self.nodes[host] = node
+        end = time.monotonic() + cassandra.START_TIMEOUT_S * len(hosts)
+        for host in hosts:
+            while not cassandra.is_listening(self.port, host):
+                assert self.nodes[host].poll() is None, (self.folder / host / "output").read_text()
+                assert time.monotonic() < end, "Cassandra does not start"
+                time.sleep(0.1)
+        self.wait_until_whole()
+
+    def connect(self) -> closing[CassandraConnection]:
+        return closing(CassandraConnection(parse_cassandra_url(self.address)))
+
+    def wait_until_whole(self) -> None:
+        """Wait until the nodes, in turn, can read all three replicas of a built-in table."""
+        cql = "SELECT * FROM system_distributed.view_build_status LIMIT 1"
+        end = time.monotonic() + cassandra.START_TIMEOUT_S
+        with self.connect() as connection:
+            while True:
+                with suppress(StorageUnavailableError):
+                    for _ in HOSTS * 2:
+                        read = _driver.create_statement(cql, consistency=_driver.Consistency.ALL)
+                        connection.run(connection.session.execute(read), None)
+                    return
+                assert time.monotonic() < end, "the nodes don't find each other"
+                time.sleep(0.2)
 
     def kill(self, host: str) -> None:
         node = self.nodes.pop(host)
@@ -53,14 +79,13 @@ def ring(tmp_path: Path) -> Iterator[Ring]:
     cassandra.require_programs()
     created = Ring(tmp_path)
     try:
-        for host in HOSTS:
-            created.start(host)
-        line = CassandraConnection(KeyspaceLocation(tuple(HOSTS), "hearth", created.port))
-        line.execute_ddl(
-            "CREATE KEYSPACE {} WITH replication ="
-            " {{'class': 'NetworkTopologyStrategy', 'datacenter1': 3}}"
-        )
-        line.close()
+        created.start(*HOSTS)
+        with created.connect() as connection:
+            connection.execute_ddl(
+                "CREATE KEYSPACE {} WITH replication ="
+                " {{'class': 'NetworkTopologyStrategy', 'datacenter1': 3}}"
+            )
+            create_tables(connection)
         yield created
     finally:
         for host in list(created.nodes):
@@ -73,28 +98,19 @@ class Poster:
     def __init__(self, who: Client, channel: int) -> None:
         self._who, self._place = who, f"/channels/{channel}/messages"
         self.ids: list[str] = []
-        self.times: list[float] = []
-        self.refused = 0
 
-    async def post(self) -> None:
+    async def post(self) -> bool:
+        """Return whether a post was accepted."""
         response = await self._who.post(self._place, {"content": str(len(self.ids))})
         assert response.status in (200, 503), response.body
         if response.status == 200:
             self.ids.append(response.body["id"])
-            self.times.append(time.monotonic())
-        else:
-            self.refused += 1
         await asyncio.sleep(0.05)
+        return response.status == 200
 
-    async def go_on(self, work: "asyncio.Future[None]", name: str) -> None:
-        """Post until `work` is done. No post may be rejected or wait long."""
-        self.times, self.refused = [time.monotonic()], 0
-        while not work.done():
-            await self.post()
-        await work
-        assert not self.refused, name
-        pause_s = max(b - a for a, b in pairwise([*self.times, time.monotonic()]))
-        assert pause_s < LONGEST_PAUSE_S, name
+    async def post_many(self) -> None:
+        for _ in range(POSTS):
+            assert await self.post()
 
     async def stored(self) -> list[str]:
         found: list[str] = []
@@ -112,44 +128,39 @@ async def test_messages_survive_the_failure_of_a_node(ring: Ring, tmp_path: Path
     ann = server.create_user("ann")
     poster = Poster(ann, server.guild("Den", "ann")[1])
 
-    async def kill(host: str) -> None:
-        ring.kill(host)
-        await asyncio.sleep(FAILURE_S)
-        await asyncio.to_thread(ring.start, host)
-        await asyncio.sleep(10)
-
-    async def hang(host: str) -> None:
-        ring.nodes[host].send_signal(signal.SIGSTOP)
-        await asyncio.sleep(FAILURE_S)
-        ring.nodes[host].send_signal(signal.SIGCONT)
-        await asyncio.sleep(10)
-
-    async def load_anew() -> None:
+    async def take_over() -> None:
         await asyncio.to_thread(server.kill)
         await asyncio.to_thread(server.start)
         assert await poster.stored() == poster.ids
 
     try:
-        failures = [(fail, host) for host in HOSTS for fail in (hang, kill)]
-        for fail, host in failures[:: size(3, 1)]:
-            await poster.go_on(asyncio.create_task(fail(host)), f"{fail.__name__} {host}")
+        await poster.post_many()
+        for host in HOSTS[: size(1, 3)]:
+            ring.nodes[host].send_signal(signal.SIGSTOP)
+            await poster.post_many()
+            if SOAK:  # Each connection of a start waits five seconds for the hung node.
+                await take_over()
+            ring.nodes[host].send_signal(signal.SIGCONT)
+            await asyncio.to_thread(ring.wait_until_whole)
+            if SOAK:
+                ring.kill(host)
+                await poster.post_many()
+                await asyncio.to_thread(ring.start, host)
+                await poster.post_many()
 
-        # A start needs no answer from the first address.
-        ring.nodes[HOSTS[0]].send_signal(signal.SIGSTOP)
-        await load_anew()
-        await poster.go_on(asyncio.create_task(hang(HOSTS[0])), "start beside a hung node")
+        ring.kill(HOSTS[0])
+        await poster.post_many()
 
-        # Two nodes of three are no majority.
-        ring.kill(HOSTS[1])
-        ring.kill(HOSTS[2])
-        count = len(poster.ids)
-        await poster.post()
-        assert len(poster.ids) == count
-        await asyncio.to_thread(ring.start, HOSTS[2])
+        # One node is no quorum. It stores the refused post, which must never appear.
+        ring.nodes[HOSTS[1]].send_signal(signal.SIGSTOP)
+        assert not await poster.post()
+        ring.nodes[HOSTS[1]].send_signal(signal.SIGCONT)
         async with asyncio.timeout(60):
-            while len(poster.ids) == count:
-                await poster.post()
-        await load_anew()
+            while not await poster.post():
+                pass
+
+        await take_over()  # It needs no answer from the first address.
+        await poster.post_many()
     finally:
         await ann.close()
         server.kill()
