@@ -4,7 +4,7 @@ import asyncio
 import secrets
 import time
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Container, Iterable, Mapping
 from functools import partial
 from itertools import count
 
@@ -101,10 +101,10 @@ class Heads:
             found = await asyncio.gather(*(self._read(*item) for item in by_aggregate.items()))
             self._replace_copies(some, [head for heads in found for head in heads])
 
-    def expire(self) -> None:
-        """Close the aggregates that nobody holds. Call it only between batches."""
+    def expire(self, in_use: Container[int]) -> None:
+        """Close the aggregates that nobody holds, except for those that are being written."""
         now = time.monotonic()
-        self._close([id for id, expires_at in self._expires_at.items() if expires_at < now])
+        self._close([id for id, at in self._expires_at.items() if at < now and id not in in_use])
 
     def drop_foreign(self) -> None:
         """Close the aggregates of released partitions."""

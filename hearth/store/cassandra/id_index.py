@@ -12,7 +12,7 @@ from hearth.store.cassandra.queries import Queries
 from hearth.store.cassandra.tables import MAX_BLOCK_IDS, decode_ids, encode_ids
 
 TAIL_BLOCKS = 4
-"""Blocks in a first read. They cover a page, unless most of their messages were deleted."""
+"""Blocks that a commit caches. They cover a page, unless most of their messages were deleted."""
 
 MAX_READ_BLOCKS = 128
 
@@ -45,14 +45,13 @@ class IdIndex:
     async def below(self, head: Head, top: int, limit: int) -> list[int]:
         """Return the `limit` greatest IDs up to `top`, descending."""
         found: list[int] = []
-        top, blocks = min(top, _ceiling(head)), TAIL_BLOCKS
+        top = min(top, _ceiling(head))
         while top >= 0 and len(found) < limit:
-            run = await self._run(head, top, blocks)
+            run = await self._run(head, top, limit - len(found))
             for _, ids in run.blocks:
                 if len(found) < limit:
                     found += [id for id in reversed(decode_ids(ids)) if id <= top]
-            # No block is empty, so a second read always completes a page.
-            top, blocks = run.floor - 1, min(limit - len(found), MAX_READ_BLOCKS)
+            top = run.floor - 1
         return found[:limit]
 
     async def above(self, head: Head, after: int, limit: int) -> list[int]:
@@ -62,7 +61,7 @@ class IdIndex:
             return []
         found: list[int] = []
         start = max(after, 0)
-        blocks, has_more = (await self._run(head, start, 1)).blocks[::-1], True
+        blocks, has_more = (await self._run(head, start)).blocks[::-1], True
         while True:
             for start, ids in blocks:  # noqa: B007 - the next read continues there
                 if len(found) < limit:
@@ -70,16 +69,14 @@ class IdIndex:
             after = found[-1] if found else after
             if len(found) >= limit or after == top or not has_more:
                 return found[:limit]
-            count = min(limit - len(found), MAX_READ_BLOCKS)
-            blocks = await self._read(head, _UP, start, top, count)
-            has_more = len(blocks) == count
+            blocks, has_more = await self._read(head, _UP, (start, top), limit - len(found))
 
     async def edit(self, head: Head, added: Set[int], deleted: Set[int]) -> "IndexEdit":
         """Load the blocks that these changes touch, and the newest ID that survives them."""
         blocks: dict[int, bytes] = {}
         floor = _ceiling(head) + 1
         while floor:
-            run = await self._run(head, floor - 1, TAIL_BLOCKS)
+            run = await self._run(head, floor - 1)
             blocks.update(run.blocks)
             floor = run.floor
             if not deleted or any(not deleted >= {*decode_ids(ids)} for _, ids in run.blocks):
@@ -87,7 +84,7 @@ class IdIndex:
         tail_floor = floor
         for id in sorted(added | deleted, reverse=True):
             if id < floor:
-                run = await self._run(head, id, TAIL_BLOCKS)
+                run = await self._run(head, id)
                 blocks.update(run.blocks)
                 floor = run.floor
         return IndexEdit(blocks, tail_floor)
@@ -96,27 +93,39 @@ class IdIndex:
         """Cache a channel's newest blocks."""
         self._cache.put(("tail", head.cache_id), tail, _size_bytes(tail.blocks))
 
-    async def _run(self, head: Head, top: int, count: int) -> Run:
+    async def _run(self, head: Head, top: int, wanted: int = 0) -> Run:
         """Return blocks that include the one for the ID `top`."""
         tail: Run | None = self._cache.get(("tail", head.cache_id))
         if tail is not None and top >= tail.floor:
             return tail
         version = head.version
-        blocks = await self._read(head, _DOWN, top, count)
-        run = Run(blocks, blocks[-1][0] if len(blocks) == count else 0)
+        blocks, has_more = await self._read(head, _DOWN, (top,), wanted)
+        run = Run(blocks, blocks[-1][0] if has_more else 0)
         if version and version == head.version and top == head.last_id:
             self.set_tail(head, run)
         return run
 
-    async def _read(self, head: Head, cql: str, *values: int) -> list[Block]:
+    async def _read(
+        self, head: Head, cql: str, bounds: tuple[int, ...], wanted: int
+    ) -> tuple[list[Block], bool]:
+        """Return the blocks for `wanted` IDs past the first block, and whether more may follow."""
         version = head.version
-        blocks: list[Block] | None = self._cache.get((cql, version, values))
-        if blocks is None:
-            rows = await self._queries.select(cql, head.channel_id, *values, version=version)
-            blocks = [(row[0], row[1]) for row in rows]
-            if version:
-                self._cache.put((cql, version, values), blocks, _size_bytes(blocks))
-        return blocks
+        key = cql, version, bounds, wanted
+        if (cached := self._cache.get(key)) is not None:
+            return cached
+        # Deletions can leave a single ID in each block. Spare rows cost less than a second query.
+        count = min(max(wanted + 1, TAIL_BLOCKS), MAX_READ_BLOCKS)
+        rows = await self._queries.select(cql, head.channel_id, *bounds, count, version=version)
+        blocks: list[Block] = []
+        for start, ids in rows:
+            if wanted <= 0 and len(blocks) >= TAIL_BLOCKS:
+                break
+            wanted -= len(decode_ids(ids)) if blocks else 0
+            blocks.append((start, ids))
+        result = blocks, len(blocks) < len(rows) or len(rows) == count
+        if version:
+            self._cache.put(key, result, _size_bytes(blocks))
+        return result
 
 
 class IndexEdit:

@@ -35,7 +35,7 @@ from hearth.store.cassandra.session import CassandraSession, unavailable_error
 from hearth.store.cassandra.state import LogState
 from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.store.cassandra.write_ahead import WriteAheadLog
-from hearth.store.cassandra.writer import CassandraWriter
+from hearth.store.cassandra.writer import PURGE_BATCH_SIZE, CassandraWriter
 
 CACHE_BYTES = 32 << 20
 
@@ -119,7 +119,7 @@ class CassandraLog:
             self._state.drop_foreign()
             return 0
 
-        await self._writer.run(release)
+        await self._writer.run(release, lambda id, _: partition_of(id) in partitions)
 
     # Writes
 
@@ -155,10 +155,16 @@ class CassandraLog:
         return await self._writer.run(partial(self._writer.trim, partition, before))
 
     async def purge(self, channel_id: int) -> int:
-        total = 0
-        while deleted := await self._writer.run(partial(self._writer.purge_some, channel_id)):
+        total, purge_some = 0, partial(self._writer.purge_some, channel_id)
+        while True:
+            # Fill the cache first, because all writes wait while the writer reads.
+            await self._heads.load([channel_id])
+            if (last_id := self.last_id(channel_id)) is not None:
+                await self.page(channel_id, PURGE_BATCH_SIZE, before=last_id + 1)
+            deleted = await self._writer.run(purge_some, lambda _, id: id == channel_id)
+            if not deleted:
+                return total
             total += deleted
-        return total
 
     # Heads
 

@@ -21,6 +21,9 @@ logger = logging.getLogger(__name__)
 
 _TALLY_BYTES = 250
 
+_ABSENT = object()
+"""Cached for an ID without a message, because replies keep referring to deleted ones."""
+
 _MESSAGES = (
     "SELECT id, value, tallies FROM {}.messages"
     " WHERE channel_id = ? AND bucket IN ? AND id IN ? AND item = 0x"
@@ -49,7 +52,8 @@ class Records:
 
     def cached(self, head: Head, id: int) -> StoredMessage | None:
         """Return a message if it is in the cache."""
-        return self._cache.get((head.cache_id, id))
+        message = self._cache.get((head.cache_id, id))
+        return None if message is _ABSENT else message
 
     def remember(self, head: Head, id: int, message: StoredMessage | None) -> None:
         """Cache a message, or drop a deleted one."""
@@ -67,7 +71,7 @@ class Records:
         for id in ids:
             if (message := self.cached(head, id)) is not None:
                 found[id] = message
-            elif 0 <= id <= top:
+            elif 0 <= id <= top and self._cache.get((head.cache_id, id)) is not _ABSENT:
                 missing.add(id)
         if missing and head.channel_id <= MAX_ID:
             reads = (self._read(head, some) for some in in_lists(sorted(missing)))
@@ -109,11 +113,9 @@ class Records:
         return [(row[0], row[1], row[2]) for rows in await asyncio.gather(*reads) for row in rows]
 
     async def _read(self, head: Head, ids: list[int]) -> dict[int, StoredMessage]:
-        edit_version = head.edit_version
+        version, edit_version = head.version, head.edit_version
         buckets = sorted({id >> BUCKET_BITS for id in ids})
-        rows = await self._queries.select(
-            _MESSAGES, head.channel_id, buckets, ids, version=head.version
-        )
+        rows = await self._queries.select(_MESSAGES, head.channel_id, buckets, ids, version=version)
         found: dict[int, StoredMessage] = {}
         for id, value, tallies in rows:
             if (cached := self.cached(head, id)) is not None:
@@ -123,6 +125,9 @@ class Records:
                 found[id] = StoredMessage(record, decode_tallies(tallies) if tallies else ())
                 if edit_version and edit_version == head.edit_version:
                     self.remember(head, id, found[id])
+        if version and version == head.version:
+            for id in ids - found.keys():
+                self._cache.put((head.cache_id, id), _ABSENT)
         return found
 
     def _verify(self, channel_id: int, id: int, stored: bytes) -> bytes | None:

@@ -1,5 +1,7 @@
 """The in-memory state that a Cassandra log's reads fill and its commits update."""
 
+from collections.abc import Container
+
 from hearth.store.cassandra.cache import ByteCache, Preloads
 from hearth.store.cassandra.heads import Heads
 from hearth.store.cassandra.id_index import IdIndex
@@ -24,9 +26,9 @@ class LogState:
         self.nonces = Preloads[bytes, tuple[int, int]]()
         """The message ID of each nonce, and when it expires."""
 
-    def expire(self) -> None:
-        """Free what nobody needs anymore. Call it only between batches."""
-        self.heads.expire()
+    def expire(self, in_use: Container[int]) -> None:
+        """Free what nobody needs anymore. `in_use` are the aggregates that are being written."""
+        self.heads.expire(in_use)
         self.preloaded.expire()
         self.nonces.expire()
 

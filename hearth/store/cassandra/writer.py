@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 from collections import defaultdict, deque
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -38,12 +38,28 @@ PROBE_INTERVAL_S = 1.0
 
 CHECKPOINT_INTERVAL_S = 5.0
 
+MAX_LOAD_WAIT_S = 0.3
+"""How long a batch waits for a channel's reads before it goes on without that channel."""
+
+_Channel = tuple[int, int]
+"""An aggregate ID and a channel ID."""
+
 
 class _Job(Struct):
     """Work between two batches."""
 
     run: Callable[[], Awaitable[int]]
     future: asyncio.Future[int]
+    depends_on: Callable[[int, int], bool]
+
+
+class _Load(Struct):
+    """A channel's entries in a batch, and the reads that they need."""
+
+    entries: list[LogEntry]
+    task: asyncio.Task[ChannelEdit | Exception]
+    blocked: list[LogEntry | _Job] = []
+    """What must not overtake these entries while they are deferred."""
 
 
 class CassandraWriter:
@@ -52,11 +68,14 @@ class CassandraWriter:
     def __init__(
         self, state: LogState, on_commit: CommitCallback, wall: Callable[[], float]
     ) -> None:
+        self.max_load_wait_s = MAX_LOAD_WAIT_S
         self._state = state
         self._wal = state.wal
         self._on_commit = on_commit
         self._wall = wall
-        self._queue = deque[LogEntry | _Job]()
+        self._queue = deque[LogEntry | _Job | _Load]()
+        self._deferred: dict[_Channel, _Load] = {}
+        """Loads that missed their batch. Each joins the queue once it is done."""
         self._wake = asyncio.Event()
         self._is_stopping = self._is_probe_due = False
         self._loop = asyncio.get_running_loop()
@@ -64,16 +83,23 @@ class CassandraWriter:
         self._next_checkpoint = time.monotonic() + CHECKPOINT_INTERVAL_S
         self.task = asyncio.create_task(self._write_loop(), name="log-writer")
 
-    def put(self, item: LogEntry | _Job) -> None:
+    def put(self, item: LogEntry | _Job | _Load) -> None:
         """Queue an entry."""
         self._queue.append(item)
         self._wake.set()
 
-    async def run(self, work: Callable[[], Awaitable[int]]) -> int:
-        """Run `work` after everything that is queued now, even if the caller is canceled."""
+    async def run(
+        self,
+        work: Callable[[], Awaitable[int]],
+        depends_on: Callable[[int, int], bool] = lambda aggregate_id, channel_id: False,
+    ) -> int:
+        """Run `work` between two batches, even if the caller is canceled.
+
+        It comes after all queued entries of the channels that it `depends_on`.
+        """
         if self._is_stopping or self.task.done():
             raise unavailable_error("The connection is closed.")
-        job = _Job(work, self._loop.create_future())
+        job = _Job(work, self._loop.create_future(), depends_on)
         self.put(job)
         return await job.future
 
@@ -89,7 +115,7 @@ class CassandraWriter:
 
     async def _write_loop(self) -> None:
         try:
-            while self._queue or not self._is_stopping:
+            while self._queue or self._deferred or not self._is_stopping:
                 if self._is_probe_due and not self._is_stopping:
                     await self._probe()
                 elif not self._queue:
@@ -99,13 +125,13 @@ class CassandraWriter:
                     self._queue.popleft()
                     await self._run_job(job)
                 else:
-                    await self._run_batch(self._take_batch())
+                    await self._run_batch(*self._take_batch())
             await self._wal.recover(checkpoint=True)
         finally:
             self._timer.cancel()
 
     async def _probe(self) -> None:
-        self._state.expire()
+        self._state.expire({aggregate_id for aggregate_id, _ in self._deferred})
         now = time.monotonic()
         if checkpoint := now >= self._next_checkpoint:
             self._next_checkpoint = now + CHECKPOINT_INTERVAL_S
@@ -113,18 +139,33 @@ class CassandraWriter:
         self._is_probe_due = False
         self._timer = self._loop.call_later(PROBE_INTERVAL_S, self._request_probe)
 
-    def _take_batch(self) -> list[LogEntry]:
+    def _take_batch(self) -> tuple[list[LogEntry], dict[_Channel, _Load]]:
+        """Return the next entries, and the finished loads of those that were deferred."""
         queue, size = self._queue, 0
         batch: list[LogEntry] = []
+        resumed: dict[_Channel, _Load] = {}
         while queue and len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
-            if isinstance(entry := queue[0], _Job):
+            if isinstance(item := queue[0], _Job):
                 break
             queue.popleft()
-            batch.append(entry)
-            size += len(entry.value or b"")
-        return batch
+            if isinstance(item, _Load):
+                resumed[_channel_of(item.entries[0])] = item
+                batch += item.entries
+                size += sum(len(entry.value or b"") for entry in item.entries)
+            elif (load := self._deferred.get(_channel_of(item))) is not None:
+                load.blocked.append(item)
+            else:
+                batch.append(item)
+                size += len(item.value or b"")
+        for channel in resumed:
+            queue.extendleft(reversed(self._deferred.pop(channel).blocked))
+        return batch, resumed
 
     async def _run_job(self, job: _Job) -> None:
+        for channel, load in self._deferred.items():
+            if job.depends_on(*channel):
+                load.blocked.append(job)
+                return
         try:
             self._wal.require_writable()
             result = await job.run()
@@ -135,28 +176,34 @@ class CassandraWriter:
             if not job.future.done():
                 job.future.set_result(result)
 
-    async def _run_batch(self, entries: list[LogEntry]) -> None:
+    async def _run_batch(self, entries: list[LogEntry], resumed: dict[_Channel, _Load]) -> None:
         outcome: BatchOutcome
         try:
             self._wal.require_writable()
-            outcome = await self._commit(entries)
+            edits = await self._load_batch(entries, resumed)
+            entries = [entry for entry in entries if _channel_of(entry) in edits]
+            outcome = await self._commit(entries, edits)
         except Exception as error:  # noqa: BLE001 - the subscribers get it
             outcome = [(entry, error) for entry in entries]
         try:
-            self._on_commit(outcome)
+            if outcome:
+                self._on_commit(outcome)
         except Exception:
             logger.exception("log subscriber failed")
 
-    async def _commit(self, entries: Sequence[LogEntry], *, journal: bool = True) -> BatchOutcome:
+    async def _commit(
+        self,
+        entries: Sequence[LogEntry],
+        edits: Mapping[_Channel, ChannelEdit | Exception],
+        *,
+        journal: bool = True,
+    ) -> BatchOutcome:
         """Commit entries, and update the caches without yielding afterward."""
-        errors = [self._validate(entry) for entry in entries]
-        valid = [entry for entry, error in zip(entries, errors, strict=True) if error is None]
-        edits = await self._load(valid)
         wall_ms = int(self._wall() * 1000)
         outcome: BatchOutcome = []
         applied = defaultdict[int, list[LogEntry]](list)
-        for entry, invalid in zip(entries, errors, strict=True):
-            edit = invalid or edits[entry.aggregate_id, entry.channel_id]
+        for entry in entries:
+            edit = _validate(entry) or edits[_channel_of(entry)]
             error = edit if isinstance(edit, Exception) else edit.apply(entry, wall_ms)
             outcome.append((entry, error))
             if error is None:
@@ -180,34 +227,40 @@ class CassandraWriter:
             applied[partition][-1].row = row.n
         return outcome
 
-    def _validate(self, entry: LogEntry) -> Exception | None:
-        """Reject what Cassandra would, because a committed batch must be applied."""
-        if partition_of(entry.aggregate_id) not in self._wal.partitions:
-            return unavailable_error("Another node has taken over the channel.")
-        numbers = entry.aggregate_id, entry.channel_id, entry.id, entry.user_id, abs(entry.at_ms)
-        if min(numbers) < 0 or max(numbers) > MAX_ID:
-            return EntryNotFoundError()
-        if len(entry.value or b"") > MAX_RECORD_BYTES:
-            return ValueError("the record is too large for Cassandra")
-        return None
-
-    async def _load(
-        self, entries: Sequence[LogEntry]
-    ) -> dict[tuple[int, int], ChannelEdit | Exception]:
-        """Return an edit by aggregate and channel. An unreadable channel fails alone."""
-        groups = defaultdict[tuple[int, int], list[LogEntry]](list)
+    async def _load_batch(
+        self, entries: Sequence[LogEntry], resumed: dict[_Channel, _Load]
+    ) -> dict[_Channel, ChannelEdit | Exception]:
+        """Return an edit for each channel that loads in time, and defer the others."""
+        groups = defaultdict[_Channel, list[LogEntry]](list)
         for entry in entries:
-            groups[entry.aggregate_id, entry.channel_id].append(entry)
+            groups[_channel_of(entry)].append(entry)
+        loads = {
+            channel: resumed.get(channel) or _Load(group, asyncio.create_task(self._load(group)))
+            for channel, group in groups.items()
+        }
+        await asyncio.sleep(0)  # That suffices for cached channels.
+        if running := [load.task for load in loads.values() if not load.task.done()]:
+            await asyncio.wait(running, timeout=self.max_load_wait_s)
+        edits: dict[_Channel, ChannelEdit | Exception] = {}
+        for channel, load in loads.items():
+            if load.task.done():
+                edits[channel] = load.task.result()
+            else:
+                self._deferred[channel] = load
+                load.task.add_done_callback(lambda _, load=load: self.put(load))
+        return edits
 
-        async def load(group: list[LogEntry]) -> ChannelEdit | Exception:
-            try:
-                return await self._wal.retry(lambda: ChannelEdit.load(self._state, group))
-            except Exception as error:  # noqa: BLE001 - the subscribers get it
-                return error
-
-        if len(groups) == 1:
-            return {key: await load(group) for key, group in groups.items()}
-        return dict(zip(groups, await asyncio.gather(*map(load, groups.values())), strict=True))
+    async def _load(self, entries: Sequence[LogEntry]) -> ChannelEdit | Exception:
+        """Return the edit for one channel's entries, or why they fail."""
+        if partition_of(entries[0].aggregate_id) not in self._wal.partitions:
+            return unavailable_error("Another node has taken over the channel.")
+        valid = [entry for entry in entries if _validate(entry) is None]
+        if not valid:
+            return EntryNotFoundError()
+        try:
+            return await self._wal.retry(lambda: ChannelEdit.load(self._state, valid))
+        except Exception as error:  # noqa: BLE001 - the subscribers get it
+            return error
 
     def _next_row(self, partition: int, entries: Sequence[LogEntry]) -> JournalRow:
         changes = tuple((int(entry.kind), entry.channel_id, entry.id) for entry in entries)
@@ -243,7 +296,8 @@ class CassandraWriter:
             LogEntry(EntryKind.DELETE, channel_id, id, aggregate_id=aggregate_id)
             for id in await self._state.index.below(head, MAX_ID, PURGE_BATCH_SIZE)
         ]
-        for _, error in await self._commit(entries, journal=False):
+        edits = {(aggregate_id, channel_id): await self._load(entries)} if entries else {}
+        for _, error in await self._commit(entries, edits, journal=False):
             if error is not None:
                 raise error
         return len(entries)
@@ -263,3 +317,17 @@ class CassandraWriter:
         ]
         await self._wal.commit({partition: StoredBatch(new, mutations)})
         return new.trimmed - old.trimmed
+
+
+def _channel_of(entry: LogEntry) -> _Channel:
+    return entry.aggregate_id, entry.channel_id
+
+
+def _validate(entry: LogEntry) -> Exception | None:
+    """Reject what Cassandra would, because a committed batch must be applied."""
+    numbers = entry.aggregate_id, entry.channel_id, entry.id, entry.user_id, abs(entry.at_ms)
+    if min(numbers) < 0 or max(numbers) > MAX_ID:
+        return EntryNotFoundError()
+    if len(entry.value or b"") > MAX_RECORD_BYTES:
+        return ValueError("the record is too large for Cassandra")
+    return None

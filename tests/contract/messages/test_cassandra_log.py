@@ -248,6 +248,28 @@ async def test_a_committed_batch_is_acknowledged_and_completed_later(open_log: O
     assert await texts(log) == await texts(await open_log()) == ["half applied"]
 
 
+@pytest.mark.parametrize("then", ["release", "purge", "close"])
+async def test_a_slow_channel_delays_only_itself(open_log: Open, then: str) -> None:
+    log = await open_log(GUILD, OTHER_GUILD)
+    log._writer.max_load_wait_s = 0
+    freeze, created = Freeze(log, "WRITETIME(used)"), post(log, 1)
+    await freeze.reached.wait()
+    edits = [put(log, entry(EntryKind.UPDATE, 1, text)) for text in ("second", "third")]
+    log.close_aggregate(GUILD)
+    log._writer._request_probe()
+    await log.close_partitions([OTHER_GUILD])
+    neighbor = post(log, 2, channel=11)
+    work = {"release": lambda: log.close_partitions([GUILD]), "purge": lambda: log.purge(CHANNEL)}
+    job = asyncio.create_task(work.get(then, log.close)())
+    assert await neighbor is None
+    assert not any(future.done() for future in (created, *edits, job))
+    assert log.channel_version(CHANNEL)
+    freeze.thaw.set()
+    assert await asyncio.gather(created, *edits) == [None] * 3
+    await job
+    assert await texts(await open_log(GUILD)) == ([] if then == "purge" else ["third"])
+
+
 def test_a_write_needs_a_quorum() -> None:
     """The driver has separate defaults for batches."""
     location = replace(cassandra.shared_connection().location, keyspace=f"t{secrets.token_hex(6)}")
@@ -278,6 +300,7 @@ async def test_random_changes_and_handovers_match_the_memory_log(
     model.subscribe(resolve)
     await model.open_aggregate(GUILD)
     log, other = await open_log(GUILD), await open_log(cache_bytes=3000)
+    other._writer.max_load_wait_s = 0
     ids = [n << (BUCKET_BITS - 2) for n in range(1, 60)]
 
     async def read(source: MessageLog, id: int, limit: int) -> list[object]:
@@ -359,6 +382,19 @@ async def test_a_slow_read_does_not_undo_a_deletion(open_log: Open) -> None:
     assert log.get(CHANNEL, 2) is not None
 
 
+async def test_a_slow_read_does_not_hide_a_restored_message(open_log: Open) -> None:
+    log = await open_log(GUILD)
+    await post(log, 3)
+    assert await log.fetch([(CHANNEL, 1)]) == []
+    freeze = Freeze(log, "FROM {}.messages")
+    loading = asyncio.create_task(log.fetch([(CHANNEL, 2)]))
+    await freeze.reached.wait()
+    await put_all(log, (entry(EntryKind.RESTORE, id) for id in (1, 2)))
+    freeze.thaw.set()
+    await loading
+    assert len(await texts(log)) == 3
+
+
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("shape", ["votes", "sparse", "deleted", "thinned"])
 async def test_a_cold_page_needs_at_most_four_queries(open_log: Open, shape: str) -> None:
@@ -374,7 +410,10 @@ async def test_a_cold_page_needs_at_most_four_queries(open_log: Open, shape: str
 
     async def check(expected: list[int], **where: int) -> None:
         found = [decode_record(record).id for record in await log.page(CHANNEL, 50, **where)]
-        [tally] = (await log.load_marks(CHANNEL, found, ANN))[ids[30]].tallies
+        # Replies refer to an older and a deleted message. With `after`, they take a fifth query.
+        referenced = [] if "after" in where else [ids[0], ids[-1] - 1]
+        [tally] = (await log.load_marks(CHANNEL, found + referenced, ANN))[ids[30]].tallies
+        assert len(await log.fetch([(CHANNEL, id) for id in referenced])) == len(referenced[:1])
         assert (found, tally.count, tally.mine) == (expected[::-1], votes, True)
 
     pages = ({}, ids[10:]), ({"before": ids[-1]}, ids[9:-1]), ({"after": ids[9]}, ids[10:])

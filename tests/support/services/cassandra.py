@@ -291,7 +291,9 @@ async def open_log(*partitions: int, **options: Any) -> "CassandraLog":
     from hearth.store.cassandra.log import CassandraLog
 
     location = shared_connection().location
-    return await CassandraLog.open(location, secrets.randbits(62), partitions, **options)
+    log = await CassandraLog.open(location, secrets.randbits(62), partitions, **options)
+    log._writer.max_load_wait_s = 3600  # A busy machine must not split batches.
+    return log
 
 
 if __name__ == "__main__":
