@@ -287,14 +287,12 @@ async def find_activity(scope: SystemUserScope, body: ActivityBatch) -> dict[int
 @operation(name="is_connected")
 async def is_connected(scope: SystemUserScope) -> bool:
     """Return whether a user may have a session, with or without a connection."""
-    presence = scope.runtime.presence
-    return not presence.is_complete or bool(presence.sessions(int(scope.params["user_id"])))
+    return scope.runtime.presence.may_be_connected(int(scope.params["user_id"]))
 
 
-def on_session_ended(runtime: Runtime, user_id: int, session_id: str) -> None:
+def on_user_gone(runtime: Runtime, user_id: int) -> None:
     """In a cluster, let a user's leader end their temporary memberships with the last session."""
-    if runtime.leads(user_id) and not runtime.presence.sessions(user_id):
-        runtime.presence_fanout.departures.add(user_id, partial(_end_temporary_stays, runtime))
+    runtime.presence_fanout.departures.add(user_id, partial(_end_temporary_stays, runtime))
 
 
 async def _end_temporary_stays(runtime: Runtime, user_ids: list[int]) -> None:

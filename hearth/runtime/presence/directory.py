@@ -43,6 +43,10 @@ class PresenceDirectory:
         """Return whether a session exists in any process."""
         return any(session.session_id == session_id for session in self.sessions(user_id))
 
+    def may_be_connected(self, user_id: int) -> bool:
+        """Return False only if a user certainly has no session. Ask the user's leader."""
+        return not self.is_complete or bool(self.sessions(user_id))
+
     def was_just_here(self, user_id: int) -> bool:
         """Return whether a user has a session or, in a cluster, had one within the last minutes."""
         return bool(self.sessions(user_id))

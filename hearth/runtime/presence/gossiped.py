@@ -2,6 +2,7 @@
 
 import secrets
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import takewhile
 
 from hearth.core.cluster.presence.origin import Origin
 from hearth.core.cluster.presence.records import (
@@ -29,6 +30,9 @@ HANDOVER_S = 15.0
 ENDED_TTL_S = 60.0
 """How long a session's end is published. That outlasts the records of its earlier workers."""
 
+UNREACHABLE_S = 300.0
+"""How long a session that vanished without ending may come back, as after a network split."""
+
 
 class GossipDirectory(PresenceDirectory):
     """Replaces the directory of `runtime`, and keeps its hooks."""
@@ -45,6 +49,10 @@ class GossipDirectory(PresenceDirectory):
         """Called when `origin` has changes for the table."""
         self.listeners: list[Callable[[TableChanges | None], None]] = []
         """Called after the table has changed, with None if the changes are unknown."""
+        self.on_user_gone: Callable[[int], None] = lambda user_id: None
+        """Called in a user's leader once no session is left, and none is expected back."""
+        self._unreachable: dict[int, float] = {}
+        """Led users with a vanished session, in the order of their deadlines."""
         self.guilds = GuildPresences(runtime, self.get_many)
         runtime.presence = self
         self.activity = ActivityExchange(runtime, table)
@@ -61,6 +69,9 @@ class GossipDirectory(PresenceDirectory):
             for user_id, sessions in self._table.sessions(user_ids).items()
             if (presence := merge_presences(user_id, [session.presence for session in sessions]))
         }
+
+    def may_be_connected(self, user_id: int) -> bool:
+        return user_id in self._unreachable or super().may_be_connected(user_id)
 
     def was_just_here(self, user_id: int) -> bool:
         return bool(self._table.records(user_id))
@@ -137,7 +148,11 @@ class GossipDirectory(PresenceDirectory):
 
     def sweep(self) -> None:
         """Drop expired records and evicted guilds, and report activity. Call this every second."""
-        self.origin.expire(self._runtime.clock.now())
+        now, unreachable = self._runtime.clock.now(), self._unreachable
+        self.origin.expire(now)
+        for user_id in [*takewhile(lambda i: unreachable[i] <= now, unreachable)]:
+            del unreachable[user_id]
+            self._report_if_gone(user_id)
         self.guilds.sweep()
         self.activity.flush()
         self.on_published()
@@ -156,6 +171,20 @@ class GossipDirectory(PresenceDirectory):
             self._activity.visitors.update(filter(self._runtime.leads, changes.users))
             for user_id, last_seen_ms in changes.lost.items():
                 self._activity.on_client_lost(user_id, self._to_monotonic(last_seen_ms))
+            for user_id, session_id in changes.ended:
+                if self._runtime.leads(user_id):
+                    self._on_session_gone(user_id, session_id)
         for hook in self.session_ended:
             for user_id, session_id in changes.ended:
                 hook(user_id, session_id)
+
+    def _on_session_gone(self, user_id: int, session_id: str) -> None:
+        # A session that has really ended leaves a record that says so.
+        if all(record.session_id != session_id for record in self._table.records(user_id)):
+            self._unreachable.pop(user_id, None)
+            self._unreachable[user_id] = self._runtime.clock.now() + UNREACHABLE_S
+        self._report_if_gone(user_id)
+
+    def _report_if_gone(self, user_id: int) -> None:
+        if user_id not in self._unreachable and not self.sessions(user_id):
+            self.on_user_gone(user_id)

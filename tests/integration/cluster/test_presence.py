@@ -195,7 +195,10 @@ async def test_a_resumed_session_gets_what_changed_meanwhile(
     assert received_statuses(resumed, CAT) == ["dnd"]
 
 
-async def test_a_dead_workers_users_go_offline_and_guests_leave(workers: GossipWorkers) -> None:
+@pytest.mark.parametrize("returns", [False, True])
+async def test_a_silent_workers_users_go_offline_and_guests_get_time(
+    workers: GossipWorkers, returns: bool
+) -> None:
     env, dead = workers.env, workers.add()
     await env.runtime.save([Member(guild_id=GUILD_ID, user_id=CAT, joined_at_ms=1, temporary=True)])
     await workers.connect(dead, CAT)
@@ -203,8 +206,17 @@ async def test_a_dead_workers_users_go_offline_and_guests_leave(workers: GossipW
     ann.take()
     workers.shared.expire(dead.runtime)
     await env.settle()
-    assert ann.names() == ["PRESENCE_UPDATE", "GUILD_MEMBER_REMOVE"]
+    assert ann.names() == ["PRESENCE_UPDATE"]
     assert (env.runtime.activity.visitors, env.runtime.presence.count_people()) == ({ANN, CAT}, 1)
+    cat = await workers.connect(workers.add(), CAT) if returns else None
+    env.clock.seconds += 300
+    workers.shared.sweep()
+    await env.settle()
+    if cat is not None:
+        assert "GUILD_MEMBER_REMOVE" not in ann.names()
+        cat.goodbye(1000)
+        await env.settle()
+    assert "GUILD_MEMBER_REMOVE" in ann.names()
 
 
 async def test_leaders_learn_of_activity_and_lost_clients(workers: GossipWorkers) -> None:
