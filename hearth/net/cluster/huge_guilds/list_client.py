@@ -6,7 +6,7 @@ Polling needs no state that survives a failure: after any error, the subscriptio
 import asyncio
 import logging
 import secrets
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 
 from hearth.core.cluster.presence.records import TableChanges
@@ -32,6 +32,9 @@ BUSY_POLLS = 8
 
 IDLE_INTERVAL_S = 5.0
 
+MAX_EAGER_GUILDS = 50
+"""Up to this many guilds are polled after any user's change. More guilds share that rate."""
+
 
 class MemberListClient:
     """Runs a poller for each partial replica that has subscribers."""
@@ -52,7 +55,7 @@ class MemberListClient:
 
     async def _run(self, guild_id: int) -> None:
         try:
-            await self._pollers[guild_id].run()
+            await self._pollers[guild_id].run(self._idle_interval_s)
         finally:
             del self._pollers[guild_id]
 
@@ -71,8 +74,15 @@ class MemberListClient:
             self._wake_all()  # Only the leaders know whether these users are members.
 
     def _wake_all(self) -> None:
-        for poller in self._pollers.values():
-            poller.wake()
+        if len(self._pollers) <= MAX_EAGER_GUILDS:
+            for poller in self._pollers.values():
+                poller.wake()
+
+    def _idle_interval_s(self) -> float:
+        excess = len(self._pollers) / MAX_EAGER_GUILDS - 1
+        if excess <= 0:
+            return IDLE_INTERVAL_S
+        return min(IDLE_INTERVAL_S, excess * subscriptions.FLUSH_INTERVAL_S)
 
 
 class _GuildPoller:
@@ -91,7 +101,7 @@ class _GuildPoller:
         self._out_of_step: set[Session] = set()
         """Sessions that were denied an update, so later ones would not fit their rows."""
 
-    async def run(self) -> None:
+    async def run(self, idle_interval_s: Callable[[], float]) -> None:
         """Poll until the last subscription ends, or the replica is no longer partial."""
         busy_polls = 0
         while wanted := self._wanted():
@@ -106,7 +116,7 @@ class _GuildPoller:
             await asyncio.sleep(subscriptions.FLUSH_INTERVAL_S)
             if busy_polls <= 0:
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(IDLE_INTERVAL_S):
+                    async with asyncio.timeout(idle_interval_s()):
                         await self._woken.wait()
 
     def _wanted(self) -> dict[Session, RemoteSubscription]:
