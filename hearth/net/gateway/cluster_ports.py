@@ -45,3 +45,7 @@ class MemberSource(Protocol):
     async def send_chunks(self, session: Session, request: MemberRequestResult) -> None:
         """Answer opcode 8 for a huge guild."""
         ...
+
+    def owes_chunks(self, session: Session) -> bool:
+        """Return whether a long response to opcode 8 is not completely queued yet."""
+        ...

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 
-from hearth.actions.users.presence import on_session_ended
+from hearth.actions.users.presence import on_user_gone
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.presence.table import PresenceTable
 from hearth.net.cluster.huge_guilds.commits import CommitAnnotator
@@ -42,7 +42,7 @@ def start_worker_presence(
 
 def equip_leader(runtime: Runtime, directory: GossipDirectory) -> Callable[[], None]:
     """Create a leader's services, and return their periodic sweep."""
-    directory.session_ended.append(partial(on_session_ended, runtime))
+    directory.on_user_gone = partial(on_user_gone, runtime)
     CommitAnnotator(runtime)
     return MemberListServer(runtime, directory).sweep
 
@@ -51,7 +51,7 @@ def equip_worker(gateway: Gateway, directory: GossipDirectory) -> Callable[[], N
     """Create a worker's services, and return their periodic sweep."""
     GossipedSessions(gateway, directory)
     MemberListClient(gateway.hub, directory)
-    return PartialReplicas(gateway.hub, directory).sweep
+    return PartialReplicas(gateway, directory).sweep
 
 
 def _start(

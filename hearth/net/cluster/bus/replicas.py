@@ -57,6 +57,7 @@ class Replica:
         "aggregate",
         "complete_from",
         "epoch",
+        "first_epoch",
         "held",
         "id",
         "is_comparing",
@@ -83,6 +84,8 @@ class Replica:
         self.version = self.row = self.newest_message_id = 0
         self.epoch = 0
         """The epoch of the last leader whose state matched this one."""
+        self.first_epoch = 0
+        """The epoch of the snapshot. This replica has verified every takeover since."""
         self.min_epoch = 0
         """The replica is unconfirmed until it has matched a leader of this epoch."""
         self.held: list[tuple[Position, Entry]] | None = []
@@ -151,6 +154,7 @@ class ReplicaFeed:
         replica.sequence, replica.row = seed.sequence, seed.row
         replica.complete_from = min(replica.joins.values(), default=seed.sequence)
         replica.epoch, replica.joins = epoch_of(seed.sequence), {}
+        replica.first_epoch = replica.epoch
         self._update_heads(replica, seed.heads)
         for record in early:
             is_due = replica.complete_from <= record.sequence < seed.sequence

@@ -1,6 +1,7 @@
 """In a worker: fetches the members that partial replicas need, and evicts the others."""
 
 import asyncio
+from collections import Counter
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager
 from functools import partial
@@ -15,8 +16,8 @@ from hearth.core.guilds.partial import MemberRows, keep_rows, member_rows, requi
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway import ready
-from hearth.net.gateway.hub import Hub
-from hearth.net.gateway.session import Session
+from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.session import LazyPayload, Session
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.presence.gossiped import GossipDirectory
@@ -44,14 +45,16 @@ class _Demand:
 
 
 class PartialReplicas:
-    """Implements `MemberSource` for `hub`.
+    """Implements `MemberSource` for `gateway`.
 
     A replica applies every commit, so a member that it holds is always current.
     """
 
-    def __init__(self, hub: Hub, presence: GossipDirectory) -> None:
+    def __init__(self, gateway: Gateway, presence: GossipDirectory) -> None:
+        self._gateway, hub = gateway, gateway.hub
         self._hub, self._runtime, self._presence = hub, hub.runtime, presence
         self._demands: dict[Aggregate, _Demand] = {}
+        self._long_responses = Counter[Session]()
         hub.members = self
         hub.runtime.huge_guilds.load_member = self.load_member
         hub.runtime.receivers.append(self._on_commit)
@@ -185,7 +188,18 @@ class PartialReplicas:
         if ready.chunk_count(request) == 1:
             await self._send_chunks(session, request)
         else:
-            self._runtime.tasks.start(self._send_chunks(session, request), name="member-chunks")
+            self._long_responses[session] += 1
+            self._runtime.tasks.start(self._send_long(session, request), name="member-chunks")
+
+    def owes_chunks(self, session: Session) -> bool:
+        return session in self._long_responses
+
+    async def _send_long(self, session: Session, request: MemberRequestResult) -> None:
+        try:
+            await self._send_chunks(session, request)
+        finally:
+            self._long_responses -= Counter([session])
+        self._gateway.on_session_changed(session)
 
     async def _send_chunks(self, session: Session, request: MemberRequestResult) -> None:
         """Fetch each chunk once the previous one is written, so a slow client costs no memory."""
@@ -208,7 +222,9 @@ class PartialReplicas:
         users = {user.id: user for user in rows.users}
         members = {m.user_id: member_object(m, users[m.user_id]) for m in rows.members}
         presences = self._presence.get_many(members if request.presences else ())
-        self._hub.send(session, ready.build_chunk(session, request, index, members, presences))
+        # A lazy event stays out of the session journal, which a million members would flood.
+        build = partial(ready.build_chunk, session, request, index, members, presences)
+        self._hub.send(session, build() if ready.chunk_count(request) == 1 else LazyPayload(build))
 
 
 def _is_partial(replica: Aggregate) -> bool:

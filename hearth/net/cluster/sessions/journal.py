@@ -184,8 +184,8 @@ class SessionJournal:
             self._due.set()
         elif begins_cycle:
             self._starts.append(Position(position.generation, position.offset - 1))
-            start = msgspec.msgpack.encode(self._starts[0])
-            value = CacheEntry(b"%d" % self._worker, start, RETENTION_S + CYCLE_S)
+            starts = msgspec.msgpack.encode([*self._starts])
+            value = CacheEntry(b"%d" % self._worker, starts, RETENTION_S + CYCLE_S)
             await broker.put(JOURNAL, [value])
 
     def _start_over(self) -> None:
@@ -245,12 +245,10 @@ class JournalReader:
         return self._sessions
 
     async def _read_to_end(self) -> None:
-        if self._position is None:
-            [start] = await self._broker.get(JOURNAL, [b"%d" % self._worker])
-            if start is None:
-                return
-            self._position = msgspec.msgpack.decode(start, type=Position)
         topic = Topic(JOURNAL, self._worker)
+        self._position = self._position or await self._find_start(topic)
+        if self._position is None:
+            return
         [end] = await self._broker.positions([topic])
         while (at := self._position).generation != end.generation or at.offset < end.offset:
             records = await self._broker.read(topic, at)
@@ -260,3 +258,11 @@ class JournalReader:
             for data in records:
                 self._sessions.apply(data)
             self._position = Position(at.generation, at.offset + len(records))
+
+    async def _find_start(self, topic: Topic) -> Position | None:
+        """Return the older of the last two cycles, unless the stream had no room for both."""
+        [starts] = await self._broker.get(JOURNAL, [b"%d" % self._worker])
+        for start in msgspec.msgpack.decode(starts, type=list[Position]) if starts else ():
+            if await self._broker.read(topic, start, 1):
+                return start
+        return None

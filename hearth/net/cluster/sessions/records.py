@@ -5,6 +5,8 @@ positions. A journal is a series of records, and a reply or a parked batch is a 
 """
 
 from collections.abc import Callable, Iterable, Mapping
+from itertools import accumulate
+from operator import sub
 from typing import NamedTuple
 
 import msgspec
@@ -53,7 +55,7 @@ class SessionRecord(Struct, array_like=True):
     payloads: list[tuple[str, bytes] | None] = []
     """Events as name and JSON. None stands for one that is too large to record."""
     deliveries: list[tuple[list[int], list[int]]] = []
-    """Indexes of payloads, and the slots that got them."""
+    """Indexes of payloads, and the slots that got them, delta-encoded to compress well."""
     positions: dict[int, Position | None] = {}
     """By the ID of the guild, DM or user."""
     voice: list[bytes] = []
@@ -105,6 +107,9 @@ class RecordBuilder:
     def add_state(self, session: Session, slot: int, claim: bytes | None, base: int) -> None:
         """Describe a session, and the aggregates that it follows."""
         gateway, record = self._gateway, self._record
+        if gateway.hub.members is not None and gateway.hub.members.owes_chunks(session):
+            record.ended.append(slot)  # Elsewhere, its client would wait for them forever.
+            return
         dm_ids = followed_dms(gateway, self._position_of, session.user_id)
         state = SessionState(claim, dump_session(gateway, session, []), dm_ids)
         state.saved.base = base
@@ -131,7 +136,8 @@ class RecordBuilder:
             indexes.append(self._indexes.setdefault(event, len(payloads)))
             if indexes[-1] == len(payloads):
                 payloads.append((event.t, event.d) if isinstance(event, Payload) else None)
-        self._record.deliveries.append((indexes, slots))
+        slots = sorted(slots)
+        self._record.deliveries.append((indexes, [*map(sub, slots, [0, *slots])]))
 
     def encode(self) -> bytes:
         """Return the compressed record."""
@@ -183,9 +189,9 @@ class RecordedSessions:
             else:
                 by_slot[slot] = _RecordedSession(state, state.saved.base, [])
         payloads = [None if row is None else Payload.from_json(*row) for row in record.payloads]
-        for indexes, slots in record.deliveries:
+        for indexes, deltas in record.deliveries:
             events = [payloads[index] for index in indexes]
-            for session in filter(None, map(by_slot.get, slots)):
+            for session in filter(None, map(by_slot.get, accumulate(deltas))):
                 session.events += events
         for commit in map(decode_commit, record.voice):
             rows = self._voice.setdefault(commit.aggregate_id, {})

@@ -5,6 +5,7 @@ commits, so every event is routed by the permissions of its time.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from math import inf
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -12,12 +13,19 @@ from msgspec.structs import replace
 from hearth.core.commits import Commit, Entity, apply_commit, decode_commit
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.guilds.partial import keep_rows
+from hearth.core.guilds.partial import borrow_members, keep_rows
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.users.models import User
 from hearth.core.voice.events import CallDelete, VoiceStateUpdate
-from hearth.net.cluster.bus.records import Committed, Interrupted, Joined, Replayed, decode_entry
+from hearth.net.cluster.bus.records import (
+    Committed,
+    Interrupted,
+    Joined,
+    Replayed,
+    decode_entry,
+    epoch_of,
+)
 from hearth.net.gateway import ready
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.hub import Hub
@@ -42,8 +50,13 @@ class Change(NamedTuple):
     undo: Commit | None
 
 
-async def read_changes(broker: Broker, topic: Topic, after: Position, to: Position) -> list[Change]:
-    """Return the changes between two positions. Raises `GapError`."""
+async def read_changes(
+    broker: Broker, topic: Topic, after: Position, to: Position, first_epoch: float
+) -> list[Change]:
+    """Return the changes between two positions. Raises `GapError`.
+
+    The local replica has matched the leaders after `first_epoch`, so their takeovers lost nothing.
+    """
     if after.generation != to.generation or not 0 <= to.offset - after.offset <= MAX_GAP_ENTRIES:
         raise GapError("the stream was lost, or has moved on too far")
     changes: list[Change] = []
@@ -51,7 +64,7 @@ async def read_changes(broker: Broker, topic: Topic, after: Position, to: Positi
         page = await broker.read(topic, after, min(_PAGE_SIZE, to.offset - after.offset))
         if not page:
             raise GapError("the stream was trimmed")
-        changes += (change for data in page for change in _decode_changes(data))
+        changes += (change for data in page for change in _decode_changes(data, first_epoch))
         after = Position(after.generation, after.offset + len(page))
     return changes
 
@@ -66,19 +79,20 @@ async def find_join(broker: Broker, topic: Topic, last: Position, user_id: int) 
             size //= 2
             continue
         for offset, data in reversed([*enumerate(page, start)]):
-            created = (row for _, undo in _decode_changes(data) if undo for row in undo.delete)
+            changes = _decode_changes(data, -inf)  # `read_changes` judges the takeovers.
+            created = (row for _, undo in changes if undo for row in undo.delete)
             if any(isinstance(r, Member | Recipient) and r.user_id == user_id for r in created):
                 return Position(last.generation, offset)
         end, size = start, min(2 * size, _PAGE_SIZE)
     return None
 
 
-def _decode_changes(data: bytes) -> Iterator[Change]:
+def _decode_changes(data: bytes, first_epoch: float) -> Iterator[Change]:
     entry = decode_entry(data)
     if entry is None:
         raise GapError("an entry is from a newer version")
     for record in entry.records:
-        if isinstance(record, Interrupted):
+        if isinstance(record, Interrupted) and epoch_of(record.sequence) <= first_epoch:
             raise GapError("a leader failed during a commit")
         if isinstance(record, Committed | Joined | Replayed):
             if record.commit is None or (commit := decode_commit(record.commit)).unknown_types:
@@ -90,8 +104,10 @@ def _decode_changes(data: bytes) -> Iterator[Change]:
 def users_shown(changes: Iterable[Change]) -> Iterator[int]:
     """Yield the users that some changes may show, and that the current replica may lack."""
     for commit, _ in changes:
-        mentioned = commit.members.mentioned.users if commit.members else ()
-        for row in (*commit.save, *commit.delete, *mentioned):
+        # Unless they are loaded first, a commit's outdated rows would enter the user cache.
+        rows = commit.members
+        carried = (*rows.mentioned.users, *rows.required.users) if rows else ()
+        for row in (*commit.save, *commit.delete, *carried):
             if isinstance(row, User):
                 yield row.id
             elif isinstance(row, Member | Recipient):
@@ -122,8 +138,10 @@ class ReplayHub(Hub):
     def replay_user(self, changes: Iterable[Change]) -> None:
         """Replay a user's topic."""
         for commit, _ in changes:
-            for event in commit.events:
-                self._route(event, self.runtime.aggregates.get(commit.aggregate_id), None)
+            aggregate = self.runtime.aggregates.get(commit.aggregate_id)
+            with borrow_members(aggregate.snapshot if aggregate else None, commit.members):
+                for event in commit.events:
+                    self._route(event, aggregate, None)
 
     def rewind(
         self, aggregate_id: int, now: Snapshot, changes: Sequence[Change], voice: Sequence[Entity]

@@ -8,6 +8,7 @@ so each event is decoded and encoded only once.
 import asyncio
 import logging
 from collections.abc import Sequence
+from math import inf
 
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.guilds.models import Snapshot
@@ -64,6 +65,7 @@ class _Cut:
     def __init__(self) -> None:
         self.positions: dict[Topic, Position] = {}
         self.snapshots: dict[Topic, Snapshot] = {}
+        self.first_epochs: dict[Topic, int] = {}
 
 
 class SessionRestorer:
@@ -163,6 +165,7 @@ class SessionRestorer:
             is_behind = checkpoint.positions.get(topic) != position or topic.id in checkpoint.voice
             if is_behind and topic not in cut.snapshots:
                 cut.snapshots[topic] = copy_snapshot(snapshot)
+                cut.first_epochs[topic] = self._client.replicas.followed[topic.id].first_epoch
             has_access = snapshot.can_access(session.user_id)
             if topic not in current and (
                 has_access or any(g.id == topic.id for g in arrival.guilds)
@@ -185,7 +188,8 @@ class SessionRestorer:
     async def _replay(
         self, topic: Topic, start: Position, cut: _Cut, group: Sequence[Arrival]
     ) -> None:
-        changes = await read_changes(self._client.broker, topic, start, cut.positions[topic])
+        end, first_epoch = cut.positions[topic], cut.first_epochs.get(topic, inf)
+        changes = await read_changes(self._client.broker, topic, start, end, first_epoch)
         await self._runtime.load_users({*users_shown(changes)})
         hub = ReplayHub(self._runtime, [arrival.stand_in for arrival in group])
         if topic.kind == USER:

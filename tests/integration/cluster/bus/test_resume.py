@@ -8,8 +8,10 @@ import pytest
 from hearth.core.guilds import partial
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
+from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.sessions import journal, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
+from hearth.net.gateway import ready
 from tests.integration.cluster.bus.conftest import with_and_without_valkey
 from tests.integration.support.bus import ClusterWorker, InProcessCluster
 from tests.integration.support.followers import id_of, next_event
@@ -225,6 +227,50 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
     await new.say("secret")
     assert await bob.resume(new) == (4004 if loss == "token" else 9)
     assert (bob.texts(), new.gateway.sessions) == (["before"], {})
+
+
+async def test_a_replica_that_outlived_an_interrupted_commit_vouches_for_the_stream(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob, _ = await User.at(old), await User.at(new, ANN)
+    await old.leave()
+    async with cluster.leader.runtime.commit_guard(GUILD_ID):
+        await cluster.fail_over()
+    await new.say("after")
+    assert (await bob.resume(new), bob.texts()) == ("RESUMED", ["after"])
+
+
+@pytest.mark.parametrize(("how", "is_done"), [("drain", False), ("crash", False), ("crash", True)])
+async def test_a_session_never_moves_without_its_remaining_member_chunks(
+    old: Worker, new: Worker, how: str, is_done: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 1)
+    monkeypatch.setattr(ready, "MEMBERS_PER_CHUNK", 1)
+    monkeypatch.setattr(replicas, "CHUNK_POLL_S", 0 if is_done else 3600)
+    bot = await User.at(old, BOT)
+    bot.client.say((8, {"guild_id": str(GUILD_ID), "query": "", "limit": 0}))
+    await next_event(bot.client, "GUILD_MEMBERS_CHUNK")
+    if is_done:
+        await old.runtime.tasks.wait("member-chunks")
+        await old.catch_up()
+    await old.leave(how)
+    assert await bot.resume(new) == ("RESUMED" if is_done else 9)
+
+
+async def test_the_last_cycle_of_a_trimmed_journal_is_enough(
+    cluster: InProcessCluster, old: Worker, new: Worker
+) -> None:
+    bob = await User.at(old)
+    await pass_time(cluster, journal.CYCLE_S)
+    await new.say("hello")
+    await old.catch_up()
+    await old.leave()
+
+    async def read(topic: Any, after: Any, *limit: int) -> list[bytes] | None:
+        return await cluster.broker.read(topic, after, *limit) if after.offset else None
+
+    new.broker.read = read
+    assert await bob.resume(new) == "RESUMED"
 
 
 async def test_nothing_is_sent_before_it_is_in_the_journal(old: Worker, new: Worker) -> None:
