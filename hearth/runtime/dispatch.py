@@ -214,13 +214,12 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
         async with state.lock:
             call.runtime.require_led(aggregate)
             version = aggregate.version
-            # A handover waits for the holder, or the next leader would grant the same lock.
-            writes, partition = call.runtime.partitions.writes, partition_of(aggregate.id)
-            writes[partition] += 1
             try:
-                return await _run(call, aggregate, scope)
+                if not call.runtime.has_peers:
+                    return await _run(call, aggregate, scope)
+                async with call.runtime.partitions.holding_lock(aggregate.id):
+                    return await _run(call, aggregate, scope)
             finally:
-                writes[partition] -= 1
                 # Any commit can cost a member the permission to stay in a voice channel.
                 if aggregate.version != version and call.runtime.leads(aggregate.id):
                     reconcile_voice_states(call.runtime, aggregate)

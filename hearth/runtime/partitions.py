@@ -1,7 +1,8 @@
 """Tracks the partitions that this process leads, and tells features when they change."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Sequence, Set
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence, Set
+from contextlib import asynccontextmanager
 
 from hearth.core.cluster.partitions import (
     COORDINATOR_PARTITION,
@@ -13,7 +14,7 @@ from hearth.core.errors import SHUTTING_DOWN, ApiError
 
 
 class NotLeaderError(ApiError):
-    """This process tried to change an aggregate that it does not lead. Nothing was written.
+    """This process tried to change an aggregate that it does not lead.
 
     Work that outlasts a handover ends this way. At any other time it is a bug.
     """
@@ -40,7 +41,9 @@ class LedPartitions:
         self.calls = [0] * PARTITIONS
         """How many calls are running, by partition."""
         self.writes = [0] * PARTITIONS
-        """How many commits, log entries and lock holders are unfinished, by partition."""
+        """How many commits and log entries are unfinished, by partition."""
+        self.lock_holders: dict[asyncio.Timeout, int] = {}
+        """The partition of each call that holds an aggregate's lock, by the call's deadline."""
         self.rejected_writes = 0
         """How often `NotLeaderError` was raised."""
         self.acquiring: list[Callable[[Sequence[PartitionGrant]], Awaitable[None]]] = []
@@ -69,6 +72,24 @@ class LedPartitions:
         """Count a change that this process may not make, and return its error."""
         self.rejected_writes += 1
         return NotLeaderError(aggregate_id)
+
+    @asynccontextmanager
+    async def holding_lock(self, aggregate_id: int) -> AsyncGenerator[None]:
+        """Make a handover wait for the block, or interrupt it with `NotLeaderError`.
+
+        Otherwise the next leader would grant the same lock.
+        """
+        deadline = asyncio.timeout(None)
+        self.lock_holders[deadline] = partition_of(aggregate_id)
+        try:
+            async with deadline:
+                yield
+        except TimeoutError:
+            if deadline.expired():
+                raise self.reject(aggregate_id) from None
+            raise
+        finally:
+            del self.lock_holders[deadline]
 
     async def acquire(self, grants: Sequence[PartitionGrant]) -> None:
         """Start leading partitions whose journals are open."""

@@ -73,7 +73,8 @@ async def predict_losses(
 ) -> list[ImportLoss]:
     """Predict the losses from importing a guild's structure, without storing or downloading."""
     losses = LossTracker()
-    snapshot = (await runtime.load_aggregate(foreign.id)).snapshot if valid_id(foreign.id) else None
+    guild_id = foreign.id if valid_id(foreign.id) else 0
+    snapshot = (await runtime.load_aggregate(guild_id, members=())).snapshot
     if snapshot is None or snapshot.guild is None:
         guild, everyone = convert_guild(foreign, 0, losses)
         snapshot = Snapshot(

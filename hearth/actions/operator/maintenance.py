@@ -1,5 +1,6 @@
 """Server status, statistics and background maintenance tasks for the console."""
 
+import asyncio
 import logging
 from collections import Counter
 from collections.abc import Awaitable
@@ -84,6 +85,8 @@ MAX_FINDINGS = 100
 MAX_ROOMS = 100
 """Maximum voice channels that are listed."""
 
+ROOMS_TIMEOUT_S = 2.0
+
 
 class TaskForm(Struct):
     """The task to start. `address` gets the test email."""
@@ -163,7 +166,7 @@ async def show_server(scope: OperatorScope) -> ServerOverview:
         machine=machine,
         alerts=[alert_object(alert) for alert in runtime.alerts.active()],
         tasks=runtime.operator.tasks,
-        rooms=_list_rooms(runtime),
+        rooms=await _list_rooms(runtime),
         search_ready=runtime.search.ready,
     )
 
@@ -331,10 +334,21 @@ async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
     ]
 
 
-def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
+async def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
     """Return the fullest voice channels."""
+    try:
+        async with asyncio.timeout(ROOMS_TIMEOUT_S):
+            parts = await dispatch_to_all(runtime, OPERATIONS["list_leader_rooms"], SYSTEM, {})
+    except (ApiError, TimeoutError):  # Operators need the rest of the page most during a failure.
+        return []
+    return _fullest([room for part in parts for room in part])
+
+
+@operation(name="list_leader_rooms", any_leader=True)
+async def list_leader_rooms(scope: SystemScope) -> list[RoomSummary]:
+    """Return the fullest voice channels of this leader's guilds and DMs."""
     rooms: list[RoomSummary] = []
-    for aggregate in runtime.aggregates.values():
+    for aggregate in scope.runtime.aggregates.values():
         if (snapshot := aggregate.snapshot) is None or not snapshot.voice_states:
             continue
         counts = Counter(state.channel_id for state in snapshot.voice_states.values())
@@ -342,6 +356,10 @@ def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
             guild, channel = snapshot.guild, snapshot.channel(channel_id or 0)
             names = (guild.name, channel.name) if guild and channel else (None, None)
             rooms.append(RoomSummary(*names, participants))
+    return _fullest(rooms)
+
+
+def _fullest(rooms: list[RoomSummary]) -> list[RoomSummary]:
     return sorted(rooms, key=lambda room: -room.people)[:MAX_ROOMS]
 
 

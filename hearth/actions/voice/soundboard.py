@@ -137,12 +137,8 @@ async def send_soundboard_sound(scope: ChannelScope, body: SoundSend) -> None:
 
 async def _get_external_sound(scope: ChannelScope, body: SoundSend) -> Sound:
     """Return a sound from another guild that the caller belongs to."""
-    # This may be a replica, which is fine because it is only read.
-    other = (
-        (await scope.runtime.load_aggregate(body.source_guild_id)).snapshot
-        if body.source_guild_id
-        else None
-    )
+    source_id, members = body.source_guild_id or 0, [scope.caller.user_id]
+    other = (await scope.runtime.load_aggregate(source_id, members=members)).snapshot
     if (
         other is None
         or not other.can_access(scope.caller.user_id)

@@ -62,6 +62,7 @@ async def test_a_handover_finishes_writes_and_rejects_calls_that_outlast_it(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(handover, "DRAIN_TIMEOUT_S", 0.0)
+    monkeypatch.setattr(handover, "LOCK_TIMEOUT_S", 60.0)
     old = app.leader
     reached, proceed = stall_writes(app, monkeypatch)
     writing, queued = (
@@ -84,6 +85,29 @@ async def test_a_handover_finishes_writes_and_rejects_calls_that_outlast_it(
     assert [s.last_message_id for s in (await old.metadata.user_state(BOB)).read_states] == [7]
     await app.call("create_message", BOB, {"content": "hi"}, channel_id=TEXT)
     assert [commit.epoch for commit in app.commits if commit.aggregate_id == GUILD] == [0, 1]
+
+
+async def test_a_stuck_lock_holder_cannot_block_a_handover(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    old, reached = app.leader_of(ANN), asyncio.Event()
+
+    async def stuck(*_: object) -> None:
+        reached.set()
+        await asyncio.Event().wait()
+
+    monkeypatch.setattr(old.users, "refresh", stuck)
+    for name in ("DRAIN_TIMEOUT_S", "LOCK_TIMEOUT_S"):
+        monkeypatch.setattr(handover, name, 0.0)
+    renaming = asyncio.create_task(app.call("update_my_user", ANN, {"global_name": "Anne"}))
+    await reached.wait()
+    await app.move(ANN, app.coordinator)
+    with pytest.raises(ApiError, match="503"):
+        await renaming
+    old.partitions.rejected_writes = 0
+    assert (await app.call("update_my_user", ANN, {"global_name": "Annie"}))[
+        "global_name"
+    ] == "Annie"
 
 
 async def test_a_load_that_outlasts_a_handover_is_not_kept(

@@ -1265,6 +1265,7 @@ INTERNAL = {
     "fetch_member_ids",
     "fetch_members",
     "find_live_stages",
+    "list_leader_rooms",
     "list_loaded_guilds",
     "list_role_member_ids",
     "open_import_source",
