@@ -238,8 +238,10 @@ class CassandraLog:
         return found[0] if wall_ms < found[1] else None
 
     async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
-        found = {place: self._pending[place].value for place in places if place in self._pending}
-        found |= await self._load([place for place in places if place not in found])
+        if any(place in self._pending for place in places):
+            # A queued change can still fail. A consumer that trusted it would delete files in use.
+            await self._writer.run(lambda: asyncio.sleep(0, 0))
+        found = await self._load(places)
         return [record for place in places if (record := found.get(place)) is not None]
 
     async def _load(self, places: Sequence[tuple[int, int]]) -> dict[tuple[int, int], bytes | None]:

@@ -367,6 +367,23 @@ async def test_messages_are_found_by_author_and_by_id(open_log: Open) -> None:
     assert await indexed(other, bob) == [claimed, (neighbor, 302)]
 
 
+async def test_a_fetch_does_not_see_a_deletion_that_then_fails(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    log = await open_log(GUILD)
+    await post(log, 1)
+    with monkeypatch.context() as patch:
+        time_out(patch, log, BATCH)
+        deletion = put(log, entry(EntryKind.DELETE, 1))
+        with pytest.raises(StorageUnavailableError):
+            await log.fetch([(CHANNEL, 1)])
+        assert await deletion is not None
+    await recover(log)
+    assert await log.fetch([(CHANNEL, 1)])
+    put(log, entry(EntryKind.DELETE, 1))
+    assert not await log.fetch([(CHANNEL, 1)])
+
+
 async def test_a_slow_read_does_not_undo_a_deletion(open_log: Open) -> None:
     await put_all(await open_log(GUILD), [entry(EntryKind.CREATE, id) for id in (1, 2, 3)])
     log = await open_log(GUILD)
