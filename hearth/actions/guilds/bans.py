@@ -1,7 +1,5 @@
 """Bans (Discord reference, "Guild resource")."""
 
-from contextlib import suppress
-
 from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.messages.bulk_delete import channels_active_since, sweep_channel
 from hearth.actions.messages.undo import new_moderator_action
@@ -250,9 +248,11 @@ def _start_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
 async def resume_ban_sweeps(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Continue sweeps that a restart or a handover has interrupted."""
     for guild_id in {sweep.guild_id for sweep in await runtime.metadata.ban_sweeps(partitions)}:
-        # If the guild is gone or the disk is full, the next start tries again.
-        with suppress(ApiError):
+        try:
             await dispatch(runtime, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
+        except ApiError as exc:
+            if exc.error.status >= 500:  # The job retries. Otherwise, the guild is gone.
+                raise
 
 
 @operation(name="sweep_banned")

@@ -2,6 +2,7 @@
 
 import asyncio
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -10,6 +11,7 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
     NOBODY_BANNED,
+    SHUTTING_DOWN,
     UNKNOWN_BAN,
     UNKNOWN_USER,
     ApiError,
@@ -218,6 +220,10 @@ async def test_deleting_messages_of_banned_users_continues_after_a_crash(app: Ap
     await app.call("unban_user_from_guild", ANN, guild_id=GUILD, user_id=BOB)
     await app.leader.save([Member(guild_id=GUILD, user_id=BOB, joined_at_ms=1)], aggregate_id=GUILD)
     new = await say(app, BOB)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(log, "page", AsyncMock(side_effect=ApiError(SHUTTING_DOWN)))
+        with pytest.raises(ApiError):  # The job must learn of an outage, so that it retries.
+            await resume_ban_sweeps(app.leader)
     await resume_ban_sweeps(app.leader)
     assert await left(app) == [kept, new]
     assert await app.leader.metadata.ban_sweeps() == []
