@@ -264,7 +264,7 @@ async def _send_for_user(runtime: Runtime, user_id: int) -> None:
     claimed = await dispatch(runtime, OPERATIONS["claim_scheduled"], SYSTEM, params)
     for message in claimed.value:
         outcome = await _try_send(runtime, message)
-        outcome.is_in_doubt |= runtime.has_peers and message.tried_at_ms is not None
+        outcome.is_in_doubt |= runtime.log.is_partitioned and message.tried_at_ms is not None
         await dispatch(runtime, OPERATIONS["settle_scheduled"], SYSTEM, params, outcome)
 
 
@@ -283,13 +283,13 @@ async def _try_send(runtime: Runtime, message: ScheduledMessage) -> SendOutcome:
         wait_ms = int(1000 * float(exc.extra.get("retry_after", 0))) or RETRY_DELAY_MS
         if error is not SLOWMODE:
             logger.warning("scheduled message delayed reason=%s", error.text)
-        is_in_doubt = runtime.has_peers and error.status >= 500
+        is_in_doubt = runtime.log.is_partitioned and error.status >= 500
         return SendOutcome(message.id, runtime.wall_ms() + wait_ms, is_in_doubt=is_in_doubt)
     except Exception:
         # One failure must not block other users' messages.
         logger.exception("scheduled message failed id=%d", message.id)
         again_at_ms = runtime.wall_ms() + 120 * RETRY_DELAY_MS
-        return SendOutcome(message.id, again_at_ms, is_in_doubt=runtime.has_peers)
+        return SendOutcome(message.id, again_at_ms, is_in_doubt=runtime.log.is_partitioned)
     return SendOutcome(message.id)
 
 
@@ -349,20 +349,19 @@ def _without_silent_prefix(content: str) -> str:
 
 
 async def _is_sent(scope: MessageScope, scheduled: ScheduledMessage, after: int) -> bool:
-    """Return whether one of the next messages after an ID is the scheduled one."""
-    files = {item.id for item in scheduled.files}
-    for item in decode_messages(
-        await scope.runtime.log.page(scope.channel.id, BATCH_SIZE, after=after)
-    ):
-        if files:  # No two messages share a file.
-            if files <= {file.id for file in item.attachments}:
+    """Return whether any message after an ID is the scheduled one."""
+    log, files = scope.runtime.log, {item.id for item in scheduled.files}
+    expected = scheduled.user_id, _without_silent_prefix(scheduled.content), scheduled.stickers
+    while page := decode_messages(await log.page(scope.channel.id, BATCH_SIZE, after=after)):
+        for item in page:
+            if files:  # No two messages share a file.
+                if files <= {file.id for file in item.attachments}:
+                    return True
+            elif (item.author_id, item.content, item.stickers) == expected:
                 return True
-        elif (item.author_id, item.content, item.stickers) == (
-            scheduled.user_id,
-            _without_silent_prefix(scheduled.content),
-            scheduled.stickers,
-        ):
-            return True
+        if len(page) < BATCH_SIZE:
+            break
+        after = page[0].id
     return False
 
 
