@@ -18,6 +18,7 @@ from hearth.actions.operator.purge import purge_users
 from hearth.core.cluster.partitions import PartitionFilter, partition_of
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, SHUTTING_DOWN, ApiError
 from hearth.core.ids import MAX_ID
+from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.serialization import timestamp
 from hearth.runtime import jobs, maintenance
@@ -140,6 +141,28 @@ async def test_files_are_kept_until_their_partition_has_counted_them(app: AppHar
     await app.run_job(attachments.step)
     assert await app.run_job(collect_blobs) == 0
     assert await app.leader.blobs.size(row.blob) == len(b"notes")
+
+
+async def test_a_file_that_is_attached_during_a_collection_survives(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    upload = await uploaded_file(app, data=b"notes")
+    leader, steps = app.leader, list[asyncio.Task[int]]()
+    unclaimed_files = leader.metadata.unclaimed_files
+
+    async def post_and_list(*_: Any) -> list[StoredFile]:
+        monkeypatch.undo()
+        await app.call("create_message", ANN, {}, uploads=[upload], channel_id=TEXT)
+        rows = await unclaimed_files(MAX_ID, 10)  # A scheduled message's files are old already.
+        steps.append(asyncio.create_task(attachments.step(leader)))
+        if not leader.messages.consumer_locks[attachments.NAME].locked():
+            await steps[0]
+        return rows
+
+    monkeypatch.setattr(leader.metadata, "unclaimed_files", post_and_list)
+    await collect_files(leader)
+    await steps[0]
+    assert await leader.metadata.user_file_bytes(ANN) == len(b"notes")
 
 
 # Exports and purges
@@ -282,6 +305,8 @@ async def test_a_scheduled_message_is_sent_once_if_its_confirmation_is_lost(
 
     async def write_and_fail(*arguments: Any, **options: Any) -> None:
         monkeypatch.undo()
+        monkeypatch.setattr(scheduled, "BATCH_SIZE", 1)
+        await say(app, CAT, "a whole page in between")
         await write(*arguments, **options)
         raise ApiError(SHUTTING_DOWN)
 
@@ -290,7 +315,7 @@ async def test_a_scheduled_message_is_sent_once_if_its_confirmation_is_lost(
     await app.move(ANN, app.coordinator)
     app.clock.seconds += 3600  # Its nonce has expired.
     await asyncio.gather(*map(scheduled.send_due_messages, app.leaders))
-    assert len(await app.log.page(TEXT, 10)) == 1
+    assert len(await app.log.page(TEXT, 10)) == 2
     assert await app.leader.metadata.scheduled_messages(ANN) == []
 
 

@@ -35,15 +35,22 @@ async def collect_files(runtime: Runtime) -> int:
     while expired := await runtime.metadata.expired_uploads(before_ms, _BATCH_SIZE):
         await runtime.write([], expired)
         deleted += len(expired)
-    caught_up = {*led_journals(runtime)} - (await lagging_cursors(runtime, attachments.NAME)).keys()
-    if not caught_up:
-        return deleted
-    partitions = caught_up if runtime.log.is_partitioned else None
-    before = first_id(before_ms)
-    while unclaimed := await runtime.metadata.unclaimed_files(before, _BATCH_SIZE, partitions):
-        await runtime.write([], unclaimed)
-        deleted += len(unclaimed)
+    while count := await _delete_unattached(runtime, first_id(before_ms)):
+        deleted += count
     return deleted
+
+
+async def _delete_unattached(runtime: Runtime, before: int) -> int:
+    """Delete a batch of files. The consumer waits, so that it attaches none of them meanwhile."""
+    async with runtime.messages.consumer_locks[attachments.NAME], runtime.jobs.step():
+        caught_up = {*led_journals(runtime)}
+        caught_up.difference_update(await lagging_cursors(runtime, attachments.NAME))
+        if not caught_up:
+            return 0
+        partitions = caught_up if runtime.log.is_partitioned else None
+        if unclaimed := await runtime.metadata.unclaimed_files(before, _BATCH_SIZE, partitions):
+            await runtime.write([], unclaimed)
+    return len(unclaimed)
 
 
 async def collect_blobs(runtime: Runtime) -> int:
