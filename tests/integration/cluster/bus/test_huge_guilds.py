@@ -3,6 +3,8 @@
 import pytest
 
 from hearth.core.guilds import partial
+from hearth.net.cluster.huge_guilds import list_client
+from hearth.net.gateway.member_lists import subscriptions
 from tests.integration.cluster.bus.conftest import with_and_without_valkey
 from tests.integration.support.bus import ClusterWorker, InProcessCluster
 from tests.integration.support.followers import INVALID_SESSION, next_event
@@ -43,3 +45,15 @@ async def test_a_lost_change_to_a_member_who_is_not_held_is_noticed(
     await cluster.fail_over()
     await worker.verify()
     assert INVALID_SESSION in bob.ops()
+
+
+async def test_presences_reach_the_lists_of_a_worker_with_too_many_guilds_to_wake(
+    worker: ClusterWorker, bob: MemoryClient, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in ("MAX_EAGER_GUILDS", 0.5), ("BUSY_POLLS", 0), ("IDLE_INTERVAL_S", 3600):
+        monkeypatch.setattr(list_client, name, value)
+    monkeypatch.setattr(subscriptions, "FLUSH_INTERVAL_S", 0.01)
+    bob.say((14, {"guild_id": str(GUILD_ID), "channels": {str(TEXT): [[0, 9]]}}))
+    await next_event(bob, "GUILD_MEMBER_LIST_UPDATE")
+    await worker.log_in(ANN)
+    assert (await next_event(bob, "GUILD_MEMBER_LIST_UPDATE"))["online_count"] == 2

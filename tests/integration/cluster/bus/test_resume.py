@@ -217,6 +217,7 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
         cluster.broker.clear()
         await pass_time(cluster, mailbox.HEARTBEAT_TTL_S)
     elif loss == "unpublished kick":
+        await User.at(new, ANN)  # Her replica must not vouch for this takeover.
         cluster.leader.broker.blocks_publishing = True
         await cluster.leader.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
         await cluster.fail_over()
