@@ -86,7 +86,7 @@ class _JobLoop:
     async def _recover(self) -> None:
         job = self._job
         while job.recover is not None and self._unrecovered:
-            acquired, self._unrecovered = self._unrecovered, set()
+            acquired, self._unrecovered = self._unrecovered, set[int]()
             try:
                 await asyncio.sleep(job.delay_s)
                 if led := acquired & self._runtime.partitions.epochs.keys():

@@ -107,7 +107,7 @@ def worker_broker(config: Config, discovery: Discovery, key: bytes) -> Broker:
 @asynccontextmanager
 async def hold_broker(broker: Broker) -> AsyncGenerator[None]:
     """Keep the coordinator's broker open during the block, in case all nodes stop at once."""
-    subscription = broker.subscription(lambda *entry: None, lambda topics: None)
+    subscription = broker.subscription(lambda topic, position, data: None, lambda topics: None)
     if isinstance(broker, RemoteBroker):
         with suppress(StorageFullError):
             await subscription.subscribe([DRAINING])
@@ -127,7 +127,9 @@ async def watch_lineage(discovery: Discovery, on_lineage: Callable[[bytes], None
         if coordinator is None or coordinator == asked:
             await changed.wait()
             continue
-        connection = RpcConnection(lambda *frame: None, lambda connection: None)
+        connection = RpcConnection(
+            lambda connection, kind, number, data: None, lambda connection: None
+        )
         try:
             async with asyncio.timeout(LINEAGE_TIMEOUT_S):
                 await discovery.connect(coordinator.address, LINEAGE_SERVICE, lambda: connection)  # noqa: B023

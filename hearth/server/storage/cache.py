@@ -83,9 +83,9 @@ async def probe_broker(address: str) -> None:
     """Try the commands that a cluster needs. Raises like `probe_cache`."""
     broker, topic = _create_broker(address, secrets.token_bytes(32)), Topic("test", 0)
     try:
-        [start] = await broker.subscription(lambda *entry: None, lambda topics: None).subscribe(
-            [topic]
-        )
+        [start] = await broker.subscription(
+            lambda topic, position, data: None, lambda topics: None
+        ).subscribe([topic])
         await broker.publish(1, 1, [Publication(topic, 1, b"entry")])
         await broker.read(topic, start)
         await broker.compare_and_set("test", None, CacheEntry(b"name"))

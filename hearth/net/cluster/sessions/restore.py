@@ -111,6 +111,7 @@ class SessionRestorer:
     async def _load(self, arrival: Arrival) -> None:
         """Follow the session's old and current topics, at least as far as its checkpoint."""
         runtime, session, state = self._runtime, arrival.session, arrival.checkpoint.state
+        assert self._hub.follow_user is not None
         await self._hub.follow_user(session.user_id)
         current = await runtime.metadata.ready_data(session.user_id, bot=True)
         guild_ids = {*state.saved.guilds}
