@@ -37,6 +37,8 @@ class PostgresSnapshot:
 
     def begin(self) -> None:
         self._raw.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
+        # The snapshot is idle while a backup copies messages or waits for a failover.
+        self._raw.execute("SET LOCAL idle_in_transaction_session_timeout = '6h'")
         # PostgreSQL takes its snapshot on the first read.
         self._raw.execute("SELECT 1 FROM users LIMIT 1")
 

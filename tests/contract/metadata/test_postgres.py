@@ -16,6 +16,7 @@ from hearth.core.users.models import User
 from hearth.store.sql import postgres_connection
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import number_placeholders
+from hearth.store.sql.postgres_copy import PostgresSnapshot
 from tests.support.cluster.standbys import RESUME_TIMEOUT_S
 from tests.support.harness import wait_until
 from tests.support.services.postgres import PostgresServer, open_store, server
@@ -98,6 +99,16 @@ async def test_a_lost_commit_is_settled(relay: Relay, cut: str) -> None:
     assert await store.users([1]) == ([ANN] if cut == "after" else [])
     await store.commit([ANN], [])
     assert await store.users([1]) == [ANN]
+    await store.close()
+
+
+async def test_a_snapshot_outlasts_the_idle_timeout() -> None:
+    store = await open_store(server().create())
+    with closing(await store.open_snapshot()) as snapshot:
+        assert isinstance(snapshot, PostgresSnapshot)
+        snapshot.begin()
+        limit = "current_setting('idle_in_transaction_session_timeout')::interval"
+        assert snapshot._raw.execute(f"SELECT {limit} > '1h'").fetchone() == (True,)
     await store.close()
 
 
