@@ -113,7 +113,7 @@ class IdIndex:
         key = cql, version, bounds, wanted
         if (cached := self._cache.get(key)) is not None:
             return cached
-        # Deletions can leave a single ID in each block. Spare rows cost less than a second query.
+        # One query must fill a page even if deletions have left a single ID in each block.
         count = min(max(wanted + 1, TAIL_BLOCKS), MAX_READ_BLOCKS)
         rows = await self._queries.select(cql, head.channel_id, *bounds, count, version=version)
         blocks: list[Block] = []
