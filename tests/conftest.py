@@ -78,6 +78,8 @@ LONGEST = (
     "tests/integration/storage/test_cassandra.py",
     "tests/contract/metadata/test_integrity_check.py",
     "tests/integration/cluster/test_standbys.py",
+    "tests/integration/cluster/test_step_down.py",
+    "tests/integration/cluster/test_fences.py",
     "tests/e2e/users/test_preferences.py",
     "tests/unit/tooling/test_web_client.py",
     "tests/e2e/client/test_full_scenario.py",

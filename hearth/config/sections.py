@@ -746,9 +746,9 @@ class UpdatesConfig(Struct, frozen=True, kw_only=True):
 class ClusterConfig(Struct, frozen=True, kw_only=True):
     """[Several machines](../scale/cluster.md) that serve one Hearth.
 
-    If `address` is set, this machine is a node of a cluster. All nodes serve users, and one of
-    them, the leader, makes all changes. If it fails, another one takes over within seconds. All
-    nodes need the same `metadata`, `messages` and `files` in `[storage]`.
+    If `address` is set, this machine is a node of a cluster. All nodes serve users and share the
+    writes. If one fails, the others take over within seconds. All nodes need the same `metadata`,
+    `messages`, `counters` and `files` in `[storage]`.
     """
 
     address: NodeAddress | None = None
@@ -770,7 +770,7 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     roles: NodeRoles = ("gateway", "rest", "voice", "jobs")
     """The [tasks](../scale/cluster.md#roles) of this node: `gateway` keeps the connections of
     clients, `rest` takes requests and files, and `voice` carries calls. Nodes with `jobs` share
-    searches, link previews and notifications, and one of them is the leader.
+    the writes, searches, link previews and notifications.
     """
 
     region: Region | None = None

@@ -125,7 +125,7 @@ class _Leader:
         agent.health.find_engine_fault = self._find_engine_fault
         runtime.partitions.acquired.append(self._on_acquired)
         self._rpc.start_serving()
-        runtime.tasks.start(agent.lead(RuntimeHost(runtime, self._log, network.flush)), name="lead")
+        runtime.tasks.start(self._lead(), name="lead")
         logger.info("ready listeners=0 pid=%d", os.getpid())
 
     async def shut_down(self) -> None:
@@ -140,6 +140,11 @@ class _Leader:
         await self._services.stop_writing()
         await self._network.flush()
         await self._rpc.close()
+
+    async def _lead(self) -> None:
+        # The broker connects lazily. A node that stepped down over it would look healthy at first.
+        await retry_during_outage(lambda: self._network.host.broker.get("counters", [b"probe"]))
+        await self._agent.lead(RuntimeHost(self._runtime, self._log, self._network.flush))
 
     def _find_engine_fault(self) -> Fault | None:
         if self._log.is_upstream_unavailable():

@@ -68,5 +68,5 @@ async def retry_during_outage(step: Callable[[], Awaitable[T]]) -> T:
         except (StorageFullError, ApiError) as error:
             if (reason := failure_reason(error)) != logged:
                 logged = reason
-                logger.warning("handover is waiting reason=%s", reason)
+                logger.warning("leader is waiting for storage reason=%s", reason)
         await asyncio.sleep(RETRY_DELAY_S)

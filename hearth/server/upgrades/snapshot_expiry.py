@@ -13,7 +13,7 @@ DAY_S = 86_400.0
 
 
 async def run_snapshot_expiry(config: Config) -> None:
-    """Expire the snapshot on a standby node, until canceled."""
+    """Expire the snapshot on a node other than the coordinator, until canceled."""
     while True:
         work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
         try:

@@ -11,7 +11,7 @@ import pytest
 from playwright.async_api import Browser
 
 from tests.e2e.voice.test_voice import Speaker
-from tests.support.cluster.nodes import Node, guild_led_by, wait_connected, wait_for_leader
+from tests.support.cluster.nodes import Node, coordinator, guild_led_by, wait_connected
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.cluster.voice_traffic import run_call, wait_for_audio
 from tests.support.harness import PASSWORD, poll_until
@@ -73,7 +73,7 @@ async def in_call(
     With `with_room`, that node carries the call, and two bots talk. Otherwise the call is silent.
     """
     await wait_connected(nodes)
-    owning = await wait_for_leader(nodes)
+    owning = await coordinator(nodes)
     own, other = (node for node in nodes if node is not owning)
     ann, bob, _ = (other.create_user(name, PASSWORD) for name in ("ann", "bob", "cat"))
     guild, _ = await guild_led_by(nodes, owning, "ann")

@@ -23,7 +23,7 @@ from hearth.commands.doctor.backups import check_backups
 from hearth.config.load import load
 from tests.integration.backups.test_backup import history, open_to_others, send
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import cluster, wait_for_leader
+from tests.support.cluster.nodes import cluster, coordinator
 from tests.support.harness import Client, Server, is_running, wait_until
 from tests.support.paths import ROOT
 from tests.support.requirements import missing, probe
@@ -359,11 +359,11 @@ async def test_only_the_owner_of_a_cluster_makes_backups(
     for node in nodes:
         node.env |= backup_env.env | {"HEARTH_BACKUPS_AT": hours_ago()}
     await asyncio.gather(*(asyncio.to_thread(node.start) for node in nodes))
-    first = await wait_for_leader(nodes)
+    first = await coordinator(nodes)
     await first.shows("hearth_backups_kept", 1)
     first.kill()
     nodes.remove(first)
-    second = await wait_for_leader(nodes)
+    second = await coordinator(nodes)
     await second.shows("hearth_backups_kept", 1)
     assert len(done("list", "--place", backup_env.place)["backups"]) == 1
     nodes.remove(second)

@@ -21,7 +21,7 @@ from hearth.commands.doctor.services import check_mail
 from hearth.config import Config
 from hearth.config.sections import EmailConfig
 from tests.support.cli import hearth
-from tests.support.cluster.nodes import wait_for_leader
+from tests.support.cluster.nodes import coordinator
 from tests.support.cluster.outages import kill, three_nodes
 from tests.support.harness import PASSWORD, Server, poll_until, reserve_port, wait_until
 from tests.support.services.s3 import S3Server
@@ -220,7 +220,7 @@ def test_each_node_of_a_cluster_is_examined_and_shows_alerts(tmp_path: Path, s3:
             assert states(found, "server", "operators", "ports") == ["ok"] * 3
         with psycopg.connect(nodes[0].env["HEARTH_STORAGE_METADATA"]) as database:
             database.execute("INSERT INTO alerts VALUES ('oven', 'It is cold.', 'Light it.', 1, 0)")
-        first = asyncio.run(wait_for_leader(nodes))
+        first = asyncio.run(coordinator(nodes))
         (successor,) = (node for node in nodes[:2] if node is not first)
         kill(first)  # The next owner reads the alert.
         assert "It is cold." in examine(first)[1]["alerts"][0]["text"]

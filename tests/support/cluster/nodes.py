@@ -204,9 +204,6 @@ async def coordinator(nodes: Sequence[Node]) -> Node:
         await asyncio.sleep(POLL_INTERVAL_S)
 
 
-wait_for_leader = coordinator
-
-
 async def wait_connected(nodes: Sequence[Node]) -> None:
     """Wait until all these nodes serve, and agree on the coordinator."""
     while True:
