@@ -48,8 +48,9 @@ async def store(address: str) -> AsyncIterator[PostgresClusterStore]:
 
 async def register(store: PostgresClusterStore) -> int:
     """Return the ID of a new, ready leader."""
-    lease = await store.leases.register("node", ONE, GENERATION)
-    assert lease is not None
+    # The server releases a closed connection's lock a moment later.
+    while (lease := await store.leases.register("node", ONE, GENERATION)) is None:  # noqa: ASYNC110
+        await asyncio.sleep(0.01)
     await store.leases.renew(lease.holder.id, LeaseState.READY)
     return lease.holder.id
 
