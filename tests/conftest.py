@@ -76,6 +76,7 @@ LONGEST = (
     "tests/integration/cluster/test_acme.py",
     "tests/e2e/messages/test_s3_presigned.py",
     "tests/integration/storage/test_cassandra.py",
+    "tests/contract/messages/test_cassandra_bulk.py",
     "tests/contract/metadata/test_integrity_check.py",
     "tests/integration/cluster/test_standbys.py",
     "tests/integration/cluster/test_step_down.py",

@@ -1,12 +1,16 @@
 """Restores a cluster backup by following `docs/scale/cluster-operations.md`."""
 
 import asyncio
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import aiohttp
 import pytest
+from psycopg.errors import LockNotAvailable
 
+from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.store.sql.postgres import PostgresEngine
+from hearth.store.sql.postgres_leases import create_lease_tables
 from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, guild_led_by, retry_at_leader
@@ -82,3 +86,21 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         assert restored == {id: b"%d" % n for n, id in enumerate(sent[: len(restored)])}
         assert first.admin_call("check_storage")["faults"] == []
         await guild_env.ann.close()
+
+
+@pytest.mark.slow
+def test_a_backup_pauses_all_leaders_and_gives_way_to_a_frozen_one() -> None:
+    address, write = postgres.server().create(), "UPDATE hearth_writers SET n = n + 1"
+    engine = PostgresEngine(address, "", new=False, readonly=True)
+    with (
+        closing(engine.connect(write=False)) as leader,
+        closing(engine.open_snapshot()) as snapshot,
+    ):
+        create_lease_tables(leader)
+        leader.execute("SET lock_timeout = 1")
+        with snapshot.pause_leaders(), pytest.raises(LockNotAvailable):
+            leader.execute(write)
+        leader.begin(write=True)
+        leader.execute(write)
+        with pytest.raises(DatabaseUnavailableError), snapshot.pause_leaders():
+            pytest.fail("a leader is still writing")

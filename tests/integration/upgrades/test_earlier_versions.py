@@ -65,6 +65,7 @@ async def test_a_cluster_upgrades_node_by_node(
         expected = [*TEXTS, *FILES]
         for node in sorted(nodes, key=lambda item: item is first, reverse=order == "leader first"):
             assert await asyncio.to_thread(node.stop) == 0
+            node.log.unlink()  # The earlier version can log a traceback as it stops.
             node.install(ROOT)
             await asyncio.to_thread(node.start)
             message = {"content": node.host, "nonce": node.host, "enforce_nonce": True}

@@ -29,6 +29,7 @@ from tests.integration.upgrades.test_rollback import (
     upgrade,
 )
 from tests.support import crash_injection, earlier_versions, fork_server
+from tests.support.cli import hearth
 from tests.support.cluster.nodes import (
     Node,
     cluster,
@@ -253,7 +254,13 @@ async def test_the_next_version_leaves_a_running_server_alone_and_can_be_rolled_
     await bot.post(f"/channels/{lived['channel']}/messages", {"content": "later"})
     await bot.close()
     other.kill()
-    assert kill_everywhere(other.data, other.prefix, env) > 2
+    before_upgrade = log_hash(other.data / "upgrades/snapshot")
+    if size(0, 1):
+        assert kill_everywhere(other.data, other.prefix, env) > 2
+    else:
+        good(run(other.data, other.prefix, env))
+    good(hearth("admin", "--data", other.data, "backup", tmp_path / "offline", **env))
+    assert log_hash(tmp_path / "offline") == before_upgrade
     other.prefix = ()
     assert await history(other.start(), lived) == [*TEXTS, *FILES]
     assert other.admin_call("check_storage")["faults"] == []
