@@ -1,7 +1,7 @@
 """Sets up a cluster leader's broker, bus, router and RPC service."""
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Sequence
+from collections.abc import AsyncGenerator, Callable, Sequence, Set
 from contextlib import asynccontextmanager
 from functools import partial
 
@@ -10,6 +10,7 @@ from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PartitionGrant
 from hearth.net.cluster.leader_network import LeaderNetwork
 from hearth.net.cluster.leader_service import LeaderService
 from hearth.net.cluster.protocol import SERVICE, ProcessIdentity
+from hearth.net.workers.connection import FrameKind
 from hearth.runtime.partitions import LedPartitions
 from hearth.server.cluster.broker import BrokerHost
 from hearth.server.cluster.bus_metrics import register_bus_metrics
@@ -19,6 +20,7 @@ from hearth.server.leader_services import LeaderServices
 from hearth.server.operator.stored_settings import get_live_settings
 from hearth.server.run import LEADER_SOCKET
 from hearth.store.data_directory import require_intact
+from hearth.store.files.s3 import S3BlobStore
 from hearth.store.secret_key import load_secret_key
 from hearth.store.sql.migrate import load_migrations
 from hearth.util.metrics import Metrics
@@ -53,6 +55,8 @@ class NodeNetwork(LeaderNetwork):
         runtime = services.gateway.runtime
         self.attach(runtime)
         runtime.partitions.acquiring.insert(0, self._start_host)
+        if isinstance(runtime.blobs, S3BlobStore):
+            self._share_bucket(runtime.blobs, runtime.partitions)
         self.broadcast.reload_hooks.append(get_live_settings(runtime).catch_up)
         service = LeaderService(
             self,
@@ -71,6 +75,20 @@ class NodeNetwork(LeaderNetwork):
         metrics.register("hearth_bus_buffered_bytes", "gauge", "Bytes that wait for the broker.",
                      lambda: publisher.buffered_bytes)  # fmt: skip
         return service
+
+    def _share_bucket(self, blobs: S3BlobStore, partitions: LedPartitions) -> None:
+        """Only the coordinator deletes files, so it must know which ones this leader reuses."""
+
+        def on_acquired(acquired: Set[int]) -> None:
+            if COORDINATOR_PARTITION in acquired:
+                blobs.take_over_holds()
+            elif not partitions.coordinating.is_set():
+                blobs.delegate_holds(self._retain_blob)
+
+        partitions.acquired.insert(0, on_acquired)
+
+    async def _retain_blob(self, hash: bytes) -> None:
+        await self.placement.request(COORDINATOR_PARTITION, FrameKind.KEEP, hash)
 
     async def _start_host(self, grants: Sequence[PartitionGrant]) -> None:
         for grant in grants:

@@ -107,7 +107,9 @@ class S3BlobStore:
         hash = blob.hash
         known = hash in self._sizes
         try:
-            await self._hold(hash)
+            # Most files are new, and then the process that deletes need not hear of them.
+            if self._hold == self.hold or await self._may_exist(hash):
+                await self._hold(hash)
             # Upload even if it exists: that repairs corruption and refreshes the mtime.
             await self._upload(blob)
         except BaseException:
@@ -138,6 +140,9 @@ class S3BlobStore:
 
     async def touch(self, hash: bytes) -> bool:
         await self._hold(hash)
+        return await self._may_exist(hash)
+
+    async def _may_exist(self, hash: bytes) -> bool:
         try:
             return await self.size(hash) is not None
         except StorageUnavailableError:
@@ -148,6 +153,14 @@ class S3BlobStore:
         self._touched[hash] = self._wall()
         if (deletion := self._deleting.get(hash)) is not None:
             await asyncio.wait([deletion])
+
+    def delegate_holds(self, hold: Callable[[bytes], Awaitable[None]]) -> None:
+        """Tell another process, which does the deleting, which files to keep."""
+        self._hold = hold
+
+    def take_over_holds(self) -> None:
+        """Become the process that deletes. Its predecessor may have just held any file."""
+        self._hold, self._opened_at = self.hold, self._wall()
 
     async def size(self, hash: bytes) -> int | None:
         size = self._sizes.get(hash)

@@ -6,6 +6,7 @@ import re
 import socket
 import subprocess
 import sys
+import time
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -57,6 +58,24 @@ async def test_files_are_read_without_local_copies(
     assert await read(other, hash, len(data)) == b""
     assert Path(await other.local_path(hash)).read_bytes() == data  # noqa: ASYNC240
     await other.close()
+
+
+async def test_the_deleting_process_hears_only_of_reused_files(
+    place: BucketLocation, tmp_path: Path
+) -> None:
+    now, held = time.time(), list[bytes]()
+    blobs = in_bucket(S3Bucket(place), tmp_path, lambda: now)
+    blobs.delegate_holds(lambda hash: asyncio.sleep(0, held.append(hash)))
+    hash = await put(blobs, b"hello")
+    assert held == []
+    await put(blobs, b"hello")
+    await blobs.touch(hash)
+    assert held == [hash, hash]
+    now += 7200
+    blobs.take_over_holds()
+    assert not await blobs.delete(hash, now - 1)
+    assert await blobs.delete(hash, now + 1)
+    await blobs.close()
 
 
 async def test_damage_is_found_and_repaired(
