@@ -179,6 +179,7 @@ async def end_dm_call(runtime: Runtime, user_id: int, blocked_id: int) -> None:
 @operation(name="end_call", commits=True)
 async def end_call(scope: SystemAggregateScope) -> None:
     """Disconnect everyone from the call of a DM, which also stops its ringing."""
+    scope.runtime.voice.end_unadopted(scope.aggregate.id, lambda state: True)
     if states := scope.snapshot.voice_states:
         apply_voice_changes(
             scope.runtime, scope.aggregate, [(state, None) for state in states.values()]

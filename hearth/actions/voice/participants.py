@@ -1,6 +1,7 @@
 """Voice state changes that the server makes on connect, disconnect and restart."""
 
 import hmac
+from collections.abc import Iterable
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -86,11 +87,22 @@ async def leave_voice(scope: SystemAggregateScope) -> None:
 
     `session` is a gateway session, `session_id` a voice connection.
     """
-    state = _current_state(scope)
-    if state is not None and (
-        state.session == scope.params.get("session")
-        or state.session_id == scope.params.get("session_id")
-    ):
+    params, user_id = scope.params, int(scope.params["user_id"])
+
+    def matches(state: VoiceState) -> bool:
+        return (
+            state.user_id == user_id
+            and state.node == params.get("node", state.node)
+            and (
+                state.session == params.get("session")
+                or state.session_id == params.get("session_id")
+            )
+        )
+
+    state = scope.snapshot.voice_states.get(user_id)
+    if state is None:
+        scope.runtime.voice.end_unadopted(scope.aggregate.id, matches)
+    elif matches(state):
         apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)])
 
 
@@ -196,8 +208,11 @@ async def restore_voice(scope: SystemAggregateScope, body: RestoreVoiceRequest) 
     )
 
 
-def collect_voice_states(runtime: Runtime) -> list[SavedVoiceStates]:
-    """Return the voice states to save before a restart."""
+def collect_voice_states(
+    runtime: Runtime, aggregate_ids: Iterable[int] | None = None
+) -> list[SavedVoiceStates]:
+    """Return the voice states of some aggregates, or of all, for their next leader."""
+    ids = runtime.aggregates if aggregate_ids is None else aggregate_ids
     return [
         SavedVoiceStates(
             home_id=aggregate.id,
@@ -206,6 +221,6 @@ def collect_voice_states(runtime: Runtime) -> list[SavedVoiceStates]:
             stages=list(aggregate.snapshot.stages.values()),
             calls=list(aggregate.snapshot.calls.values()),
         )
-        for aggregate in runtime.aggregates.values()
-        if aggregate.snapshot is not None and aggregate.snapshot.voice_states
+        for aggregate in map(runtime.aggregates.get, ids)
+        if aggregate and aggregate.snapshot and aggregate.snapshot.voice_states
     ]

@@ -91,7 +91,12 @@ async def adopt_voice(scope: SystemAggregateScope, body: SavedVoiceStates) -> No
         absent = [entry for entry in states if entry.user_id not in snapshot.voice_states]
         states = [replace(entry, self_stream=False) for entry in absent]
     else:
-        states = [*filter(nodes.can_adopt, states)]
+        states = [each for each in states if nodes.can_adopt(each) and not nodes.has_ended(each)]
+        # Replicas still have the others, and would offer them to the next leader.
+        staying = {each.user_id for each in states}
+        if gone := [e for e in body.states if nodes.can_adopt(e) and e.user_id not in staying]:
+            events = [VoiceStateUpdate(each, each.channel_id, gone=True) for each in gone]
+            runtime.publish(scope.aggregate, delete=gone, events=events)
     if not states:
         return
     new = {entry.channel_id for entry in states}

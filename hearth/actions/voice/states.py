@@ -87,7 +87,10 @@ async def request_voice_state(scope: GuildScope, body: UpdateVoiceState) -> None
 
 
 def _leave(scope: GuildScope, before: VoiceState | None) -> None:
-    if before is not None and before.session == scope.params["session_id"]:
+    session = scope.params["session_id"]
+    if before is None:
+        scope.runtime.voice.end_unadopted(scope.aggregate.id, lambda old: old.session == session)
+    elif before.session == session:
         apply_voice_changes(scope.runtime, scope.aggregate, [(before, None)])
 
 

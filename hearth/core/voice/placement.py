@@ -4,7 +4,7 @@ Time advances only in `tick`, so a stalled leader does not declare other nodes d
 """
 
 from collections import Counter
-from collections.abc import Set
+from collections.abc import Callable, Set
 
 from msgspec import Struct
 
@@ -94,6 +94,8 @@ class VoiceNodeRegistry:
         """The end of the adoption window of each newly acquired partition."""
         self._seen: set[tuple[int, int]] = set()
         """The (aggregate ID, user ID) pairs seen during the adoption window."""
+        self._ended: dict[int, list[Callable[[VoiceState], bool]]] = {}
+        """Matches the voice states that ended before their adoption, by aggregate."""
         self._by_user: dict[int, set[int]] = {}
         self._last_status: object = None
         self.aggregates: dict[int, dict[int, str]] = {}
@@ -119,6 +121,7 @@ class VoiceNodeRegistry:
         for aggregate_id in [id for id in self.aggregates if partition_of(id) in partitions]:
             self._remove_aggregate(aggregate_id)
         self._seen = {pair for pair in self._seen if partition_of(pair[0]) not in partitions}
+        self._ended = {i: e for i, e in self._ended.items() if partition_of(i) not in partitions}
 
     def tick(self) -> bool:
         """Advance time by one tick. Return whether rooms may need to move."""
@@ -131,6 +134,7 @@ class VoiceNodeRegistry:
         if all(until <= self._now for until in self._adopting.values()):
             self._adopting.clear()
             self._seen.clear()
+            self._ended.clear()
         nodes = [
             (i, self._keeps_rooms(i), self._accepts_rooms(record), self._is_stable(record))
             for i, record in self._records.items()
@@ -153,6 +157,7 @@ class VoiceNodeRegistry:
         for entity in commit.delete:
             if isinstance(entity, VoiceState):
                 self._remove_user(commit.aggregate_id, entity.user_id)
+                self._seen.add((commit.aggregate_id, entity.user_id))
             elif isinstance(entity, Guild):
                 self._remove_aggregate(commit.aggregate_id)
 
@@ -179,8 +184,19 @@ class VoiceNodeRegistry:
 
     def can_adopt(self, state: VoiceState) -> bool:
         """Return whether a previous leader's voice state is still the newest known."""
-        is_new = self._now < self._adopting.get(partition_of(state.home_id), 0.0)
-        return is_new and (state.home_id, state.user_id) not in self._seen
+        return self._is_adopting(state.home_id) and (state.home_id, state.user_id) not in self._seen
+
+    def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
+        """Remember a leave that may have overtaken the adoption of its voice state."""
+        if self._is_adopting(aggregate_id):
+            self._ended.setdefault(aggregate_id, []).append(matches)
+
+    def has_ended(self, state: VoiceState) -> bool:
+        """Return whether a previous leader's voice state was ended here before it arrived."""
+        return any(matches(state) for matches in self._ended.get(state.home_id, ()))
+
+    def _is_adopting(self, aggregate_id: int) -> bool:
+        return self._now < self._adopting.get(partition_of(aggregate_id), 0.0)
 
     def node(self, id: str) -> VoiceNode | None:
         """Return the last heartbeat of a node."""

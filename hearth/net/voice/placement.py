@@ -50,6 +50,8 @@ class RoomPlacer:
 
     def tick(self) -> None:
         """Reassign rooms as needed. Call this periodically."""
+        if not self._runtime.voice.has_bus():
+            return  # Nodes send no heartbeats without it, and must not lose their rooms for that.
         nodes = self._nodes
         dirty, self._dirty = self._dirty, set()
         if nodes.tick():

@@ -2,6 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 
+from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import VoiceNodeRegistry
 from hearth.core.voice.ports import IceServer, MediaHealth, MediaRoute
 
@@ -18,3 +19,10 @@ class VoiceServices:
         """Return the state of each media process."""
         self.nodes: VoiceNodeRegistry | None = None
         """The cluster's voice nodes. Leader only."""
+        self.has_bus: Callable[[], bool] = lambda: True
+        """Return whether this leader can send voice tokens to clients."""
+
+    def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
+        """End matching voice states of the previous leader that have yet to arrive here."""
+        if self.nodes is not None:
+            self.nodes.end_unadopted(aggregate_id, matches)

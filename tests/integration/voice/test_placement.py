@@ -101,3 +101,38 @@ async def test_adopted_users_need_access_and_a_gateway_session(
     rooms.placing.end_orphans()
     await rooms.run(TICK_INTERVAL_S)
     assert voice_env.places == {BOB: TALK}
+
+
+@pytest.mark.parametrize("change", ["none", "leave", "hang up", "other node", "end call", "ban"])
+async def test_adoption_undoes_no_change(voice_env: VoiceEnv, rooms: Rooms, change: str) -> None:
+    env = voice_env.gateway_env
+    await rooms.run(TICK_INTERVAL_S)
+    ann, bob = await env.connect(f"token{ANN}"), await env.connect(f"token{BOB}")
+    await voice_env.join(ann)
+    [kept] = collect_voice_states(rooms.runtime)
+    kept.states = [replace(kept.states[0], user_id=BOB, session=bob.session.id, session_id="old")]
+    if change == "leave":
+        await voice_env.join(bob, None)
+    elif change in ("hang up", "other node"):
+        at = {"user_id": BOB, "session_id": "old", "node": "here" if change == "hang up" else "x"}
+        await call_as_system(rooms.runtime, "leave_voice", home_id=GUILD_ID, **at)
+    elif change == "end call":
+        await call_as_system(rooms.runtime, "end_call", home_id=GUILD_ID)
+    elif change == "ban":
+        await env.call("ban_user_from_guild", ANN, guild_id=GUILD_ID, user_id=BOB)
+    await env.settle()
+    ann.take()
+    for _ in range(2):  # From the session's worker, and from the room's.
+        await call_as_system(rooms.runtime, "adopt_voice", kept, home_id=GUILD_ID)
+    await env.settle()
+    stays = change in ("none", "other node")
+    assert (BOB in voice_env.places) == stays
+    assert [state["channel_id"] for _, state in ann.take()] == [str(TALK) if stays else None]
+
+
+async def test_rooms_stay_while_the_bus_is_away(voice_env: VoiceEnv, rooms: Rooms) -> None:
+    await rooms.run(TICK_INTERVAL_S)
+    await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
+    rooms.runtime.voice.has_bus = lambda: False
+    await rooms.run(2, replace(HERE, id="there", name="there"))
+    assert collect_voice_states(rooms.runtime)[0].states[0].node == HERE.id
