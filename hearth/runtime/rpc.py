@@ -61,7 +61,7 @@ class _RpcResponse(Struct, array_like=True):
 
 
 _encode = msgspec.msgpack.encode
-_decode_request = msgspec.msgpack.Decoder(RpcRequest).decode
+decode_request = msgspec.msgpack.Decoder(RpcRequest).decode
 _decode_response = msgspec.msgpack.Decoder(_RpcResponse).decode
 _ERROR_NAMES = {id(row): name for name, row in errors.ERRORS.items()}
 
@@ -99,7 +99,7 @@ async def handle_call(
 
     `before_call` receives the decoded body first, and may reject the call.
     """
-    request = _decode_request(frame)
+    request = decode_request(frame)
     operation = OPERATIONS.get(request.name) or UNSUPPORTED.get(request.name)
     # The caller runs a newer version, and this process has not been upgraded yet.
     if operation is None:
@@ -124,11 +124,16 @@ async def handle_call(
                 request.uploads,
             )
     except ApiError as exc:
-        row = _ERROR_NAMES[id(exc.error)], dict(exc.extra), dict(exc.headers)
-        return _encode(_RpcResponse(None, exc.rate_limit, row, missing=exc.missing_permissions))
+        return encode_error(exc)
     return _encode(
         _RpcResponse(msgspec.json.encode(result.value), result.limit, None, result.created)
     )
+
+
+def encode_error(exc: ApiError) -> bytes:
+    """Serialize the rejection of a call."""
+    row = _ERROR_NAMES[id(exc.error)], dict(exc.extra), dict(exc.headers)
+    return _encode(_RpcResponse(None, exc.rate_limit, row, missing=exc.missing_permissions))
 
 
 def _decode_form(raw: bytes | None, form: type[Struct] | None) -> Struct | None:

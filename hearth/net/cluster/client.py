@@ -2,9 +2,11 @@
 
 import asyncio
 import logging
+import secrets
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Set
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION
@@ -13,18 +15,19 @@ from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.net.cluster.bus.broadcast import BroadcastListener
 from hearth.net.cluster.bus.failover import FailoverChecks
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S
-from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER
+from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER, aggregate_topic
 from hearth.net.cluster.bus.replicas import ReplicaFeed
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.bus.users import UserFeed
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.link import LeaderLink
-from hearth.net.cluster.protocol import ProcessIdentity, Welcome
+from hearth.net.cluster.protocol import ProcessIdentity, Response, Welcome
 from hearth.net.cluster.read_states import ClusterReadStates
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.cluster.router import FAILOVER_TIMEOUT_S, Router
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.connection import FrameKind
+from hearth.net.workers.stale_state import retry_until_available
 from hearth.runtime.bus import MemoryBus
 from hearth.util.tasks import BackgroundTasks
 
@@ -34,7 +37,7 @@ ISOLATED_STATUS = "another node serves"
 """The response of `/readyz` on an isolated node. Proxies look for this text."""
 
 ISOLATION_TIMEOUT_S = 15.0
-"""Time without a leader or the broker after which a worker sends its clients to other nodes."""
+"""How long a worker keeps its clients without a leader, or without a broker that others reach."""
 
 POLL_INTERVAL_S = 1.0
 
@@ -68,7 +71,7 @@ class ClusterClient:
         pages = broker if is_durable else None
         self.log = RemoteLog(self.router.read, self._aggregate_id_of, pages)
         self.isolated = self.router.isolated
-        """Set while this worker is cut off, or has long been without leaders or the broker."""
+        """Set while this worker is cut off, or has long been worse off than other nodes."""
         self.isolation_hooks: list[Callable[[], None]] = []
         self.lag_s: float | None = None
         """The latest round-trip time to the nearest leader."""
@@ -143,6 +146,12 @@ class ClusterClient:
         """Wait until this worker receives the bus."""
         await self.subscriber.wait_until_current()
 
+    async def sync_calls(self, partitions: Set[int]) -> list[int]:
+        """Return the aggregates with calls, once they have their previous leader's last changes."""
+        ids = [replica.id for replica in self.replicas.with_calls(partitions)]
+        await retry_until_available(partial(self.subscriber.sync, [*map(aggregate_topic, ids)]))
+        return [replica.id for replica in self.replicas.with_calls(partitions)]
+
     async def retain_blob(self, hash: bytes) -> None:
         """Protect a file from the coordinator's garbage collection."""
         await self.router.request(COORDINATOR_PARTITION, FrameKind.KEEP, hash)
@@ -159,23 +168,31 @@ class ClusterClient:
     async def collect_metrics(self) -> str:
         """Return the metrics of this node. Without a leader, they are those of this worker."""
         link = self._nearest_leader()
-        text = await self._ask(link, FrameKind.REPORT) if link and link.connection else None
-        return text or self.router.metrics()
+        report = await self._ask(link, FrameKind.REPORT) if link and link.connection else None
+        return (report and report.payload.decode()) or self.router.metrics()
 
     async def check_health(self) -> None:
         """Poll the nearest leader, and begin or end isolation. Call this every second."""
         started_at, link = time.monotonic(), self._nearest_leader()
-        reason = None if link is None else await self._ask(link, FrameKind.UNREADY)
+        status = None if link is None else await self._ask(link, FrameKind.UNREADY)
         now = time.monotonic()
-        self._unready_reason = reason or None
-        self.lag_s = None if reason is None else now - started_at
+        self._unready_reason = (status and status.payload.decode()) or None
+        self.lag_s = None if status is None else now - started_at
         if link is not None and link.welcome is not None:
             self._apply_welcome(link.welcome)
-        if reason is not None and self.subscriber.is_current and not self.discovery.view.cut_off:
+        is_healthy = status and (self.subscriber.is_current or await self._is_outage_shared())
+        if is_healthy and not self.discovery.view.cut_off:
             self._healthy_at = now
             self.isolated.clear()
         elif now - self._healthy_at > ISOLATION_TIMEOUT_S:
             self._isolate()
+
+    async def _is_outage_shared(self) -> bool:
+        """Return whether another node lacks the broker too, so clients gain nothing by leaving."""
+        links = [self.router.links[holder_id] for holder_id in self.router.serving]
+        links = [link for link in links if link.holder.address != self.identity.address] or links
+        status = await self._ask(secrets.choice(links), FrameKind.UNREADY) if links else None
+        return status is not None and not status.is_published
 
     def _nearest_leader(self) -> LeaderLink | None:
         """Return the leader that all workers of this node report to."""
@@ -183,10 +200,10 @@ class ClusterClient:
         local = next((link for link in links if link.holder.address == self.identity.address), None)
         return local or self.router.link_for(COORDINATOR_PARTITION)
 
-    async def _ask(self, link: LeaderLink, kind: FrameKind) -> str | None:
+    async def _ask(self, link: LeaderLink, kind: FrameKind) -> Response | None:
         with suppress(ApiError, TimeoutError):
             async with asyncio.timeout(STATUS_TIMEOUT_S):
-                return (await self.router.request(link, kind)).payload.decode()
+                return await self.router.request(link, kind, is_read=True)
         return None
 
     def _apply_welcome(self, welcome: Welcome) -> None:

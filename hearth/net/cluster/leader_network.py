@@ -2,12 +2,14 @@
 
 import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
+from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker
 from hearth.net.cluster.bus.broadcast import BroadcastListener
 from hearth.net.cluster.bus.leader_bus import ClusterBus
-from hearth.net.cluster.bus.publisher import Publisher, bus_unavailable
+from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
 from hearth.net.cluster.bus.subscriber import Subscriber
@@ -45,7 +47,7 @@ class LeaderNetwork:
         self._tasks = BackgroundTasks()
         self.bus = ClusterBus(Publisher(broker, on_fatal))
         self.subscriber = Subscriber(broker)
-        local = LocalLeader(holder_id, partitions, self.publish)
+        local = LocalLeader(holder_id, partitions, self.publish, self.try_publish)
         self.placement = Router(identity, discovery, path, self.subscriber, self._tasks, local)
         self.recovery: BusRecovery
         self.broadcast: BroadcastListener
@@ -58,6 +60,7 @@ class LeaderNetwork:
         self.broadcast = BroadcastListener(runtime, self.bus.deliver, self.bus.publisher.producer)
         self.broadcast.loss_hooks.append(self.recovery.save_all_soon)
         self.subscriber.listeners[BROADCAST.kind] = self.broadcast
+        runtime.voice.has_bus = lambda: self.subscriber.is_current
         runtime.tasks.start(self.recovery.run(), name="bus-checkpoints")
         runtime.tasks.start(self._subscribe(runtime), name="bus-subscribe")
 
@@ -85,12 +88,21 @@ class LeaderNetwork:
             if publisher.positions.get(BROADCAST) == position:
                 del publisher.positions[BROADCAST]
 
+    async def try_publish(self) -> bool:
+        """Like `publish`, but return False instead of waiting out an outage."""
+        if not self.is_broker_unavailable():
+            with suppress(ApiError, TimeoutError):
+                async with asyncio.timeout(OUTAGE_GRACE_S):
+                    await self.publish()
+                return True
+        return False
+
     async def flush(self) -> None:
         """Publish all commits and checkpoints, however long it takes. Precedes a clean release."""
         await self.recovery.flush()
 
     def is_broker_unavailable(self) -> bool:
-        """Return whether this leader rejects calls because of the broker."""
+        """Return whether this leader rejects writes because of the broker."""
         return self.subscriber.is_down or not self.bus.publisher.is_available
 
     async def close(self) -> None:

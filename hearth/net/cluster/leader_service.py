@@ -93,6 +93,7 @@ class LeaderService:
         self._is_draining = False
         self._acquired = asyncio.Event()
         self._served_epochs: dict[int, int] = {}
+        self._caches_expire_at = 0.0
         self._background_loads = asyncio.Semaphore(MAX_BACKGROUND_LOADS)
         runtime.partitions.acquired.append(self._on_acquired)
 
@@ -191,17 +192,25 @@ class LeaderService:
         bus, subscriber = network.bus, network.subscriber
         if aggregate_id is not None and not self._runtime.leads(aggregate_id):
             await self._wait_for_partition(aggregate_id)
-        if kind in (FrameKind.CALL, FrameKind.SYNC) and not subscriber.is_down:
+        if kind in (FrameKind.CALL, FrameKind.SYNC):
             self._require_led(aggregate_id)
-            if request.broadcast is not None:
-                await subscriber.catch_up(BROADCAST, request.broadcast)
-            await subscriber.require_current()
+            is_current = await subscriber.check_current(request.broadcast)
+            is_degraded = not is_current or request.is_stale or not bus.publisher.is_available
+            if kind is FrameKind.CALL and is_degraded:
+                try:
+                    await self._admit_without_broker(request, is_current=is_current)
+                except ApiError as error:
+                    return Response(Status.OK, rpc.encode_error(error), is_published=False)
         # No await follows before the dispatcher counts the call, so a handover waits for it.
         self._require_led(aggregate_id)
         epoch = 0 if aggregate_id is None else bus.epochs[partition_of(aggregate_id)]
         added, topic = bus.publisher.added, aggregate_topic(aggregate_id or 0)
         payload = await self._handle(connection, kind, aggregate_id or 0, request.payload)
-        if bus.publisher.added != added:
+        if request.is_read:
+            has_unsent = bus.publisher.added != added or bus.publisher.has_unsent(topic)
+            if network.is_broker_unavailable() or (has_unsent and not await network.try_publish()):
+                return Response(Status.OK, payload, is_published=False)
+        elif bus.publisher.added != added:
             await network.publish()
         elif bus.publisher.has_unsent(topic):  # The response may reflect those commits.
             if not bus.publisher.is_available:
@@ -209,6 +218,19 @@ class LeaderService:
             await network.publish()
         position = bus.publisher.positions.get(topic)
         return Response(Status.OK, payload, subscriber.position(BROADCAST), position, epoch)
+
+    async def _admit_without_broker(self, request: Request, *, is_current: bool) -> None:
+        """Reject clients' writes, and authenticate their reads in SQL. Raises `ApiError`."""
+        caller = rpc.decode_request(request.payload).who
+        if caller.kind in ("system", "operator"):
+            return  # Voice heartbeats and the operator's diagnosis must go on.
+        if not request.is_read or self._network.bus.publisher.is_full:
+            raise bus_unavailable()
+        if not is_current and time.monotonic() > self._caches_expire_at:
+            self._caches_expire_at = time.monotonic() + MAX_STALENESS_S
+            self._runtime.clear_caches()
+        if caller.token and not await self._runtime.tokens.verify(caller):
+            raise ApiError(UNAUTHORIZED)
 
     async def _wait_for_partition(self, aggregate_id: int) -> None:
         """Hold a request while its partition opens, which spares its caller from polling."""
@@ -283,11 +305,8 @@ class LeaderService:
         return result
 
     def _admit(self, request: rpc.RpcRequest, body: Struct | None) -> None:
-        """Reject a call that this leader cannot authenticate or publish, and count the others."""
-        caller, tokens, network = request.who, self._runtime.tokens, self._network
-        # The server's own calls go on, so that an outage of the broker doesn't cut off voice.
-        if caller.kind not in ("system", "operator") and network.is_broker_unavailable():
-            raise bus_unavailable()
+        """Reject a call with a revoked token, and count the others."""
+        caller, tokens = request.who, self._runtime.tokens
         if caller.token in tokens.revoked:
             raise ApiError(UNAUTHORIZED)
         if caller.token:
@@ -308,6 +327,8 @@ class LeaderService:
         await _gather((router.request(link, FrameKind.SYNC) for link in others), MAX_STALENESS_S)
 
     async def _load(self, aggregate_id: int) -> Aggregate:
+        if self._network.bus.publisher.is_full and aggregate_id not in self._runtime.aggregates:
+            raise bus_unavailable()
         aggregate = await self._runtime.load_aggregate(aggregate_id, members=())
         is_copy = aggregate.snapshot and self._runtime.aggregates.get(aggregate_id) is not aggregate
         if is_copy or not self._runtime.leads(aggregate_id):

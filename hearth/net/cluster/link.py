@@ -7,6 +7,7 @@ import msgspec
 
 from hearth.core.cluster.partitions import LeaseHolder
 from hearth.net.cluster.protocol import ProcessIdentity, Welcome
+from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import FrameKind, RemoteError, RpcConnection
 from hearth.util.tasks import BackgroundTasks
 
@@ -33,6 +34,19 @@ class LeaderLink:
         self._connection: RpcConnection | None = None
         self._attempt: asyncio.Task[None] | None = None
         self._is_stopping = False
+        self._backlog = RequestBacklog()
+        self._throttled: set[int] = set()
+
+    def throttle(self, partition: int) -> None:
+        """Pace the calls that have piled up for a partition that this leader has just taken."""
+        if not self._backlog.is_limited:
+            self._throttled.clear()
+            self._backlog.limit()
+        self._throttled.add(partition)
+
+    def backlog_of(self, partition: int) -> RequestBacklog | None:
+        """Return the queue for a partition's calls, if they are throttled."""
+        return self._backlog if self._backlog.is_limited and partition in self._throttled else None
 
     @property
     def connection(self) -> RpcConnection | None:
@@ -50,6 +64,7 @@ class LeaderLink:
 
     def abort(self) -> None:
         """Fail the requests in flight. A frozen leader would never answer them."""
+        self._backlog.lift()
         if self._attempt is not None:
             self._attempt.cancel()
         if self._connection is not None:

@@ -45,6 +45,10 @@ class Request(Struct, array_like=True, gc=False):
     broadcast: Position | None
     """The invalidations that the caller has seen, and the leader must apply first."""
     payload: bytes
+    is_read: bool = False
+    """Whether the request changes nothing, and so is served even without the broker."""
+    is_stale: bool = False
+    """Whether the caller may have missed the revocation of the call's token."""
 
 
 class Status(IntEnum):
@@ -66,6 +70,8 @@ class Response(Struct, array_like=True, gc=False):
     position: Position | None = None
     """The last entry of the aggregate's topic, if the leader knows it."""
     epoch: int = 0
+    is_published: bool = True
+    """False for a read that was served without the broker. It has no positions."""
 
 
 class ReplicaSeed(Struct, array_like=True):

@@ -62,6 +62,8 @@ class LocalLeader(Struct, frozen=True):
     partitions: LedPartitions
     publish: Callable[[], Awaitable[None]]
     """Publishes its commits, which must precede those of the leader that it calls."""
+    try_publish: Callable[[], Awaitable[bool]]
+    """The same for a read, which doesn't wait out an outage."""
 
 
 class Router:
@@ -128,22 +130,27 @@ class Router:
         *,
         is_idempotent: bool = True,
         any_leader: bool = False,
+        is_read: bool = False,
+        is_stale: bool = False,
+        is_urgent: bool = True,
     ) -> Response:
         """Send a request to the leader of an aggregate, or to one leader. Raises `ApiError`.
 
         If the leader fails before it answers, only an idempotent request goes to the next one. A
         request that has reached a live leader has no timeout, because its outcome would be unknown.
-        With `any_leader`, the target is only a preference.
+        With `any_leader`, the target is only a preference. Urgent requests bypass a new leader's
+        backlog. `Request` explains `is_read` and `is_stale`.
         """
         is_pinned = isinstance(target, LeaderLink)
         aggregate_id = None if isinstance(target, LeaderLink) or any_leader else target
+        request = Request(aggregate_id, None, payload, is_read, is_stale)
         deadline = time.monotonic() + FAILOVER_TIMEOUT_S
         link = self.link_for(target)
         while not self._discovery.view.cut_off and (link or not is_pinned):
             view_changed = self._view_changed
-            if connection := link and (link.connection or await link.connect(RETRY_DELAY_S)):
+            if link and (link.connection or await link.connect(RETRY_DELAY_S)):
                 try:
-                    response = await self._send(connection, kind, aggregate_id, payload)
+                    response = await self._send(link, kind, request, is_urgent=is_urgent)
                     if response.status is Status.OK:
                         return response
                     if response.status is Status.UNAVAILABLE:
@@ -167,7 +174,9 @@ class Router:
         link = self.link_for(aggregate_id)
         if link is not None and link.connection is not None and self.shares_formats(link):
             with suppress(PeerClosedError):
-                response = await self._send(link.connection, kind, aggregate_id, payload)
+                response = await self._send(
+                    link, kind, Request(aggregate_id, None, payload, is_read=True)
+                )
                 if response.status is Status.OK:
                     return response.payload
         raise LeaderChangedError
@@ -184,13 +193,23 @@ class Router:
             await self.replicas.settle(target, response)
 
     async def _send(
-        self, connection: RpcConnection, kind: FrameKind, aggregate_id: int | None, payload: bytes
+        self, link: LeaderLink, kind: FrameKind, request: Request, *, is_urgent: bool = True
     ) -> Response:
-        request = Request(aggregate_id, self.subscriber.position(BROADCAST), payload)
+        backlog = None
+        if not is_urgent and request.aggregate_id is not None:
+            backlog = link.backlog_of(partition_of(request.aggregate_id))
+        if backlog is not None:
+            await backlog.acquire()
         try:
+            if (connection := link.connection) is None:
+                return Response(Status.MOVED)  # It closed during the wait, so nothing was sent.
+            request.broadcast = self.subscriber.position(BROADCAST)
             return _decode_response(await connection.request(kind, _encode(request)))
         except RemoteError:
             raise ApiError(INTERNAL) from None
+        finally:
+            if backlog is not None:
+                backlog.release()
 
     async def _dial(self, holder: LeaseHolder, connection: RpcConnection) -> None:
         if holder.address == self.identity.address:
@@ -215,6 +234,9 @@ class Router:
             and (leader, after.epochs[partition])
             != (before.leader_of(partition), before.epochs[partition])
         }
+        # A leader's calls are steps of calls that have already had their turn.
+        for partition in granted if self.local is None else ():
+            self.links[after.holders[partition]].throttle(partition)
         for hook in self.leader_change_hooks if granted else ():
             hook(granted)
 
@@ -238,14 +260,18 @@ class Router:
 class RemoteLeader:
     """The `RpcClient` for whoever leads an aggregate, or for one particular leader."""
 
-    __slots__ = ("_router", "_target")
+    __slots__ = ("_is_behind", "_router", "_target")
 
     def __init__(self, router: Router, target: int | LeaderLink) -> None:
         self._router, self._target = router, target
+        self._is_behind = False
+        """Whether the broker has kept the last response's commits from this process."""
 
     @property
     def is_synced(self) -> bool:
         """Whether reads may run on a replica."""
+        if self._is_behind or self._router.subscriber.is_down:
+            return False
         link = self._router.link_for(self._target)
         return link is not None and bool(link.connection) and self._router.shares_formats(link)
 
@@ -261,10 +287,9 @@ class RemoteLeader:
     ) -> OperationResult:
         """Run an operation. If its leader fails meanwhile, it is repeated only if that is safe."""
         router, operation = self._router, OPERATIONS.get(name)
+        is_read = operation is not None and operation.method == "GET" and not operation.commits
         if router.local is not None:
-            await router.local.publish()
-        elif caller.token:  # A new leader doesn't know the tokens that were revoked before it.
-            await router.subscriber.require_current()
+            await (router.local.try_publish() if is_read else router.local.publish())
         # A worker's internal calls set state. A leader's can be any step of a larger change.
         safe_methods = ("GET",) if router.local else ("GET", "")
         is_safe = operation is None or operation.method in safe_methods or rpc.has_nonce(body)
@@ -274,20 +299,37 @@ class RemoteLeader:
             rpc.encode_call(name, caller, params, body, query, reason, uploads),
             is_idempotent=is_safe,
             any_leader=operation is not None and operation.any_leader,
+            is_read=is_read,
+            is_stale=await self._is_stale(caller),
+            is_urgent=caller.kind == "system",
         )
-        with suppress(ApiError):  # The call has taken effect, even if its events are late here.
-            await router.settle(self._target, response)
+        await self._settle(response)
         return rpc.decode_result(name, response.payload)
 
     async def count(
         self, name: str, caller: Principal, params: dict[str, int | str]
     ) -> RateLimitStatus | None:
-        """Charge a call's rate limit, and bring the replica up to date for it."""
-        await self._router.subscriber.require_current()
+        """Charge a call's rate limit, and bring the replica up to date or clear `is_synced`."""
+        is_stale = not await self._router.subscriber.check_current()
         frame = rpc.encode_count(name, caller, params)
-        response = await self._router.request(self._target, FrameKind.CALL, frame)
-        await self._router.settle(self._target, response)
+        response = await self._router.request(
+            self._target, FrameKind.CALL, frame, is_read=True, is_stale=is_stale, is_urgent=False
+        )
+        await self._settle(response)
+        self._is_behind |= is_stale
         return rpc.decode_result(name, response.payload).limit
+
+    async def _is_stale(self, caller: Principal) -> bool:
+        """A new leader doesn't know the tokens that were revoked before it, so workers must."""
+        router = self._router
+        return bool(caller.token) and not (router.local or await router.subscriber.check_current())
+
+    async def _settle(self, response: Response) -> None:
+        self._is_behind = True
+        if response.is_published and not self._router.subscriber.is_down:
+            with suppress(ApiError):  # The call has taken effect, even if its events are late here.
+                await self._router.settle(self._target, response)
+                self._is_behind = False
 
     async def snapshot(
         self, aggregate_id: int, members: Collection[int] | None = None
@@ -296,5 +338,5 @@ class RemoteLeader:
         if self._router.replicas is not None and members is None:
             return await self._router.replicas.load(aggregate_id)
         wanted = _encode(None if members is None else [*members])
-        response = await self._router.request(aggregate_id, FrameKind.COPY, wanted)
+        response = await self._router.request(aggregate_id, FrameKind.COPY, wanted, is_read=True)
         return rpc.decode_snapshot(response.payload)

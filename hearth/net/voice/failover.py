@@ -1,19 +1,18 @@
 """Sends a new leader the voice states that survive only in a worker's replicas."""
 
 import asyncio
-from collections.abc import Container
+from collections.abc import Iterable
 
 from msgspec.structs import replace
 
 from hearth.actions.voice.participants import collect_voice_states
-from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.voice.models import VoiceState
 from hearth.net.gateway.connection import Gateway
 from hearth.net.voice.dispatch import call_as_system
 
 
 async def resubmit_voice_states(
-    gateway: Gateway, node: str | None = None, partitions: Container[int] = range(PARTITIONS)
+    gateway: Gateway, node: str | None = None, aggregate_ids: Iterable[int] | None = None
 ) -> None:
     """Submit the voice states of this worker's sessions and of the rooms on `node`."""
     active = gateway.hub.voice.active_calls()
@@ -23,9 +22,8 @@ async def resubmit_voice_states(
 
     local = [
         replace(saved, states=states)
-        for saved in collect_voice_states(gateway.runtime)
-        if partition_of(saved.home_id) in partitions
-        and (states := [*filter(is_local, saved.states)])
+        for saved in collect_voice_states(gateway.runtime, aggregate_ids)
+        if (states := [*filter(is_local, saved.states)])
     ]
     await asyncio.gather(
         *(

@@ -3,6 +3,7 @@
 import hashlib
 
 from hearth.core.commits import Commit
+from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.operations import Principal
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
@@ -64,6 +65,19 @@ class TokenCache:
         self._principals[digest] = principal
         self.used.add(digest)
         return principal
+
+    async def verify(self, principal: Principal) -> bool:
+        """Return whether SQL still has a caller's token. Raises a 503 if it grants less by now."""
+        stored = await self._metadata.token_owner(principal.token)
+        if stored is None:
+            return False
+        await self._users.refresh([stored.user_id])
+        has_content = stored.flags & CONTENT_INTENT_FLAGS != 0
+        if principal.mfa > stored.mfa or (
+            principal.kind == "bot" and principal.content > has_content
+        ):
+            raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})  # A 401 would log it out.
+        return True
 
     def is_cached(self, principal: Principal) -> bool:
         """Return whether a caller's token is still in the cache, and therefore valid."""

@@ -126,7 +126,8 @@ class NodeVoice:
 
     async def _resubmit_states(self, partitions: Set[int]) -> None:
         """Give new leaders the voice states of this worker's rooms and sessions."""
-        await resubmit_voice_states(self._services.gateway, self._id, partitions)
+        aggregate_ids = await self._client.sync_calls(partitions)
+        await resubmit_voice_states(self._services.gateway, self._id, aggregate_ids)
         if self._gateway is not None:
             self._gateway.readmit(partitions)
 

@@ -57,10 +57,11 @@ class ValkeySubscription:
             for host, channels in by_host.items():
                 with self._client.reporting():
                     shard = await self._connect(host, next(iter(channels.values())))
+                    new = [channel for channel in channels if channel not in shard.topics]
                     shard.topics |= channels
                     shard.unwanted.difference_update(channels)
                     # One command each, because the channels of a command must share a slot.
-                    commands = [(b"SSUBSCRIBE", channel) for channel in channels]
+                    commands = [(b"SSUBSCRIBE", channel) for channel in new]
                     await shard.connection.execute([*commands, (b"PING",)])
         return await self._broker.positions(topics)
 

@@ -155,6 +155,7 @@ async def lose_valkey(scene: Scene) -> None:
     async def is_refused(who: Client) -> None:
         response = await who.post(f"/channels/{channel['id']}/messages", {"content": "hello"})
         assert (response.status, "Retry-After" in response.headers) == (503, True)
+        assert await scene.has_history(who)
 
     # The first post can be stored although it is refused, so it stays out of the checked history.
     channel = (await scene.people[0].post(f"/guilds/{scene.guild}/channels", {"name": "b"})).body

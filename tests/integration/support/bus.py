@@ -159,7 +159,7 @@ class ClusterLeader(_Process):
             is_durable=cluster.broker is not None,
             on_fatal=self.fatal.append,
         )
-        self.log = PartitionedMemoryLog(cluster.messages, wall=cluster.env.clock.wall)
+        self.log = await cluster.open_log(self)
         self.create_runtime(
             log=self.log,
             bus=network.bus,
@@ -238,7 +238,7 @@ class ClusterWorker(_Process):
             await leader.network.flush()
         for _ in range(2):
             await self.client.subscriber.sync([*self.broker.topics])
-            for name in "follow", "welcome", "bus-compare", "bus-reload":
+            for name in "follow", "welcome", "bus-compare", "bus-reload", "bus-users":
                 await self.runtime.tasks.wait(name)
         await wait_until(lambda: not any(each.unsent for each in self.gateway.sessions.values()))
 
@@ -260,6 +260,9 @@ class InProcessCluster:
         self.leaders: list[ClusterLeader] = []
         self.workers: list[ClusterWorker] = []
         self.view = ClusterView()
+
+    async def open_log(self, leader: ClusterLeader) -> Any:
+        return PartitionedMemoryLog(self.messages, wall=self.env.clock.wall)
 
     def leader_of(self, aggregate_id: int) -> ClusterLeader:
         return next(leader for leader in self.leaders if leader.runtime.leads(aggregate_id))

@@ -2,15 +2,22 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
+from functools import partial
 
+from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import Commit, decode_commit
 from hearth.core.ports.broker import Position, Topic
 from hearth.net.cluster.bus.records import Entry, Invalidated, Progress, TakenOver, epoch_of
+from hearth.net.workers.resync import batches
 from hearth.net.workers.stale_state import retry_until_available
+from hearth.runtime.caches.users import BATCH_SIZE
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
+
+USER_BATCH_INTERVAL_S = 1.0
+"""Paces the reload of users who are unlikely to have changed. All processes do it at once."""
 
 
 class BroadcastListener:
@@ -29,6 +36,9 @@ class BroadcastListener:
         """Reload from SQL what a missed invalidation may have changed."""
         self._is_reload_due = False
         self._reloading: asyncio.Task[None] | None = None
+        self._suspects: set[int] = set()
+        """The partitions whose users are reloaded first."""
+        self._reloading_users: asyncio.Task[None] | None = None
 
     def on_entry(self, topic: Topic, position: Position, entry: Entry) -> None:
         for record in entry.records:
@@ -41,7 +51,7 @@ class BroadcastListener:
                     self.refresh_soon()
             elif isinstance(record, TakenOver):
                 self.epochs |= record.epochs
-                self.refresh_soon()
+                self.refresh_soon(record.epochs)
                 self.on_takeover(record)
             elif isinstance(record, Progress):
                 self.on_progress(record)
@@ -52,9 +62,13 @@ class BroadcastListener:
         for hook in self.loss_hooks:
             hook()
 
-    def refresh_soon(self) -> None:
-        """Clear the caches that grant access now, and reload the others in the background."""
+    def refresh_soon(self, partitions: Iterable[int] = range(PARTITIONS)) -> None:
+        """Clear the caches that grant access now, and reload the others in the background.
+
+        The leaders of `partitions` are those whose broadcasts may be missing.
+        """
         self._runtime.clear_caches()
+        self._suspects.update(partitions)
         self._is_reload_due = True
         if self._reloading is None or self._reloading.done():
             self._reloading = self._runtime.tasks.start(self._reload(), name="bus-reload")
@@ -62,5 +76,25 @@ class BroadcastListener:
     async def _reload(self) -> None:
         while self._is_reload_due:
             self._is_reload_due = False
-            for reload in (*self.reload_hooks, self._runtime.users.reload):
+            for reload in self.reload_hooks:
                 await retry_until_available(reload)
+        # A separate task, so that the next check of tokens doesn't wait for a million users.
+        if self._reloading_users is not None:
+            self._reloading_users.cancel()
+        self._reloading_users = self._runtime.tasks.start(self._reload_users(), name="bus-users")
+
+    async def _reload_users(self) -> None:
+        """Reload the suspect partitions' users now. Other leaders change a user only rarely."""
+        users, suspects = self._runtime.users, {*self._suspects}
+        urgent, others = list[int](), list[int]()
+        for batch in batches([*users.loaded], BATCH_SIZE):
+            for user_id in batch:
+                (urgent if partition_of(user_id) in suspects else others).append(user_id)
+            await asyncio.sleep(0)
+        for batch in batches(urgent, BATCH_SIZE):
+            await retry_until_available(partial(users.refresh, batch))
+        if self._reloading is None or self._reloading.done():
+            self._suspects.clear()
+        for number, batch in enumerate(batches(others, BATCH_SIZE)):
+            await asyncio.sleep(USER_BATCH_INTERVAL_S if number else 0)
+            await retry_until_available(partial(users.refresh, users.loaded.keys() & batch))

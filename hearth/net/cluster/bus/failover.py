@@ -19,7 +19,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.missed_joins import MissedJoinDetector
 from hearth.net.workers.resync import BATCH_SIZE, GUILD_BATCH_SIZE, batches, reload_tokens
-from hearth.net.workers.stale_state import retry_until_available, voice_entities
+from hearth.net.workers.stale_state import retry_until_available
 
 logger = logging.getLogger(__name__)
 
@@ -56,8 +56,7 @@ class FailoverChecks:
 
     def _on_leader_change(self, partitions: Set[int]) -> None:
         """Have guilds with calls loaded, so that voice states that nobody resubmits expire."""
-        replicas = self._replicas.in_partitions(partitions)
-        self._confirm_now(r for r in replicas if r.aggregate and any(voice_entities(r.aggregate)))
+        self._confirm_now(self._replicas.with_calls(partitions))
 
     def _on_takeover(self, takeover: TakenOver) -> None:
         unrecoverable = {*takeover.unrecoverable}

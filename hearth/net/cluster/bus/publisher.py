@@ -74,7 +74,12 @@ class Publisher:
         """Whether new records can be expected to reach the broker soon."""
         since = self._failing_since
         is_failing = since is not None and time.monotonic() - since >= OUTAGE_GRACE_S
-        return not is_failing and self.buffered_bytes < HIGH_WATER_BYTES
+        return not is_failing and not self.is_full
+
+    @property
+    def is_full(self) -> bool:
+        """Whether even reads must stop, because loading an aggregate adds a record."""
+        return self.buffered_bytes >= HIGH_WATER_BYTES
 
     def add(self, topic: Topic, record: Record, *, row: int | None = None) -> None:
         """Queue a record. An aggregate's records have a journal `row`, and are fenced by epoch."""

@@ -6,6 +6,7 @@ leader loads the aggregate, its fingerprint decides whether the replica carries 
 
 import asyncio
 import logging
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Sequence
 
 import msgspec
@@ -124,6 +125,7 @@ class ReplicaFeed:
         self.followed: dict[int, Replica] = {}
         self.on_applied: Callable[[Topic, Position, Entry | None], None] = lambda *applied: None
         """Called once the hub has an entry of an aggregate or user. None starts a replica."""
+        self._by_partition = defaultdict[int, set[Replica]](set)
         self._loading: set[int] = set()
         hub.runtime.on_loaded = self._on_installed
         hub.runtime.confirm_replica = lambda aggregate: self.confirm(aggregate.id, is_urgent=True)
@@ -170,7 +172,9 @@ class ReplicaFeed:
         replica = self.followed.get(aggregate_id)
         if replica is not None and self._is_evicted(replica):
             self._forget(replica)
-        return self.followed.setdefault(aggregate_id, Replica(aggregate_id))
+        replica = self.followed.setdefault(aggregate_id, Replica(aggregate_id))
+        self._by_partition[partition_of(aggregate_id)].add(replica)
+        return replica
 
     async def _fetch(self, aggregate_id: int) -> tuple[ReplicaSeed, Snapshot | None]:
         """Return the leader's snapshot, once all earlier entries have arrived."""
@@ -373,8 +377,12 @@ class ReplicaFeed:
 
     def in_partitions(self, partitions: Iterable[int]) -> list[Replica]:
         """Return the replicas of some partitions."""
-        wanted = {*partitions}
-        return [each for each in self.followed.values() if partition_of(each.id) in wanted]
+        return [replica for partition in partitions for replica in self._by_partition[partition]]
+
+    def with_calls(self, partitions: Iterable[int]) -> list[Replica]:
+        """Return the replicas of some partitions that have voice state."""
+        replicas = self.in_partitions(partitions)
+        return [each for each in replicas if each.aggregate and any(voice_entities(each.aggregate))]
 
     # Dropping
 
@@ -406,4 +414,5 @@ class ReplicaFeed:
     def _forget(self, replica: Replica) -> None:
         if self.followed.get(replica.id) is replica:
             del self.followed[replica.id]
+            self._by_partition[partition_of(replica.id)].remove(replica)
             self._subscriber.unfollow([aggregate_topic(replica.id)])

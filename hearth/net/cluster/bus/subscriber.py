@@ -65,7 +65,7 @@ class Subscriber:
     def __init__(self, broker: Broker, grace_s: float = OUTAGE_GRACE_S) -> None:
         self.broker = broker
         self._grace_s = grace_s
-        self._subscription = broker.subscription(self._on_entry, self._mark_behind)
+        self._subscription = broker.subscription(self._on_entry, self._on_reset)
         self.listeners: dict[str, TopicListener] = {}
         """The listener for each kind of topic."""
         self.bridge_restart: Callable[[], Awaitable[None]] | None = None
@@ -75,6 +75,9 @@ class Subscriber:
         self._cursors = {BROADCAST: _Cursor()}
         self._due = {BROADCAST}
         """The topics for the next round."""
+        self._backlog: set[Topic] = set()
+        """Topics whose connection has broken. There can be millions, so each round takes a few."""
+        self._resets = 0
         self._behind: set[Topic] = set()
         """Topics that may have missed entries."""
         self._round_waiters: list[asyncio.Future[None]] = []
@@ -144,14 +147,29 @@ class Subscriber:
         self._schedule(topics)
         await done
 
+    async def check_current(self, seen: Position | None = None) -> bool:
+        """Return whether caches can be trusted, and include a broadcast that another has `seen`."""
+        if self.is_down:
+            return False
+        try:
+            if seen is not None:
+                await self.catch_up(BROADCAST, seen)
+            if not self.is_current:
+                await self.sync([BROADCAST])
+        except ApiError:
+            return False
+        return True
+
     async def require_current(self) -> None:
-        """Raise a 503 unless the caches of this process can be trusted."""
+        """Raise a 503 unless the caches and replicas of this process can be trusted."""
         if not self.is_current:
             await self.sync([BROADCAST])
+        while self._backlog:
+            await self.sync(())
 
     async def wait_until_current(self) -> None:
         """Like `require_current`, but wait out an outage."""
-        while not self.is_current:
+        while not self.is_current or self._backlog:
             with suppress(ApiError):
                 await self.sync([BROADCAST])
 
@@ -209,6 +227,12 @@ class Subscriber:
 
     # Syncing
 
+    def _on_reset(self, topics: Sequence[Topic]) -> None:
+        self._behind.update(topics)
+        self._backlog.update(topics)
+        self._resets += 1
+        self._schedule([BROADCAST])
+
     def _mark_behind(self, topics: Sequence[Topic]) -> None:
         self._behind.update(topics)
         self._schedule(topics)
@@ -225,7 +249,7 @@ class Subscriber:
             while batch := [*islice(remaining, step)]:
                 with suppress(StorageUnavailableError):  # The round reports the outage.
                     await self._subscription.ping()
-                self._schedule([BROADCAST, *batch])
+                self._schedule([BROADCAST] if self.is_down else [BROADCAST, *batch])
                 await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
     async def _run_rounds(self) -> None:
@@ -234,6 +258,8 @@ class Subscriber:
                 await self._wake.wait()
                 self._wake.clear()
                 await self._run_round()
+                if self._backlog:
+                    await asyncio.sleep(0)  # An in-memory broker never yields.
         finally:
             await self._subscription.close()
 
@@ -241,8 +267,12 @@ class Subscriber:
         due, self._due = self._due, set()
         waiters, self._round_waiters = self._round_waiters, []
         started_at = time.monotonic()
+        if self._failing_since is None:
+            due.update(islice(self._backlog, SUBSCRIBE_BATCH_SIZE))
+        resets = self._resets
         try:
-            topics = iter(due)
+            # Revocations come first, so that an ended session gets none of the missed events.
+            topics = iter(sorted(due, key=lambda topic: topic != BROADCAST))
             while batch := [*islice(topics, SUBSCRIBE_BATCH_SIZE)]:
                 await self._sync_batch(batch)
         except Exception as error:
@@ -259,7 +289,11 @@ class Subscriber:
             await asyncio.sleep(RETRY_DELAY_S)
             return
         self._failing_since = None
-        self._behind -= due - self._due
+        if resets == self._resets:  # Otherwise these subscriptions may be gone again.
+            self._backlog -= due
+        if self._backlog:
+            self._wake.set()
+        self._behind -= due - self._due - self._backlog
         if BROADCAST in due:
             self._synced_at = started_at
         for waiter in waiters:
@@ -277,7 +311,6 @@ class Subscriber:
             self._subscription.unsubscribe(unfollowed)
         if BROADCAST in targets:
             await self._check_restart(targets[BROADCAST])
-            # Revocations come first, so that an ended session gets none of the missed events.
             await self._fill(BROADCAST, cursors[BROADCAST], targets.pop(BROADCAST))
         for topic, target in targets.items():
             if cursors[topic].position is None:

@@ -2,20 +2,35 @@
 
 import random
 import secrets
+from contextlib import AsyncExitStack
 from pathlib import Path
 
 import pytest
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
+from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.bus import failover, leader_bus, replay, replicas
-from hearth.net.cluster.bus.records import Interrupted, Replayed, aggregate_topic, read_back
+from hearth.net.cluster.bus import broadcast, failover, leader_bus, replay, replicas
+from hearth.net.cluster.bus.records import (
+    AGGREGATE,
+    Interrupted,
+    Replayed,
+    aggregate_topic,
+    read_back,
+)
 from hearth.runtime.aggregate import UNCONFIRMED
+from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
 from tests.integration.cluster.bus.conftest import with_and_without_valkey
-from tests.integration.support.bus import ClusterWorker, InProcessCluster, in_process_cluster
+from tests.integration.support.bus import (
+    ClusterLeader,
+    ClusterWorker,
+    InProcessCluster,
+    in_process_cluster,
+)
 from tests.integration.support.followers import INVALID_SESSION, id_of, messages, next_event
 from tests.integration.support.gateway import (
     ANN,
@@ -29,8 +44,9 @@ from tests.integration.support.gateway import (
     token_of,
 )
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
-from tests.support.services.valkey import Valkey, address
-from tests.support.sizes import size
+from tests.support.services import cassandra
+from tests.support.services.valkey import Valkey, address, three_shards
+from tests.support.sizes import SOAK, size
 
 HIDE_ALL = {"body": {"permissions": "0"}, "guild_id": GUILD_ID, "role_id": GUILD_ID}
 
@@ -176,6 +192,12 @@ async def test_voice_states_expire_only_in_a_partition_that_moved(
     await wait_until(lambda: not guilds[0].snapshot.voice_states)
     assert guilds[1].snapshot.voice_states
 
+    # A leave that is still on its way to the worker is not offered to the next leader.
+    worker.broker.muted = {AGGREGATE}
+    runtime.publish(runtime.aggregates[OTHER_GUILD_ID], delete=[state])
+    await cluster.leader_of(OTHER_GUILD_ID).network.flush()
+    assert await worker.client.sync_calls({partition_of(OTHER_GUILD_ID)}) == []
+
 
 async def run_random_faults(cluster: InProcessCluster, seed: int) -> None:
     """Ann is in two guilds, and Bob in one of them. Each has a worker."""
@@ -220,20 +242,64 @@ async def test_random_faults_lose_and_double_nothing(cluster: InProcessCluster, 
     await run_random_faults(cluster, seed)
 
 
-async def test_faults_and_a_flush_with_valkey(
-    gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("loss", ["flush", "promotion", "shard"] if SOAK else ["flush"])
+async def test_faults_and_a_loss_in_valkey(
+    gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, loss: str
 ) -> None:
     monkeypatch.setattr(connection, "REQUEST_TIMEOUT_S", WAIT_TIMEOUT_S)
-    with Valkey(tmp_path) as valkey:
-        broker = ValkeyBroker(parse_valkey_url(address(valkey.port)), secrets.token_bytes(32))
-        try:
-            async with in_process_cluster(gateway_env, tmp_path, broker) as cluster:
-                await run_random_faults(cluster, seed=1)
-                valkey.ask("FLUSHALL")
-                await wait_until(lambda: not any(each.gateway.sessions for each in cluster.workers))
-                await cluster.workers[0].catch_up()
-                bob = await cluster.workers[0].log_in(BOB)
-                await cluster.workers[1].say("again")
-                assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "again"
-        finally:
-            await broker.close()
+    async with AsyncExitStack() as stack:
+        if loss == "shard":
+            servers = stack.enter_context(three_shards(tmp_path))
+        else:
+            primary = stack.enter_context(Valkey(tmp_path))
+            servers = [primary, stack.enter_context(primary.replica())]
+        key = secrets.token_bytes(32)
+        broker = ValkeyBroker(parse_valkey_url(address(*(each.port for each in servers))), key)
+        stack.push_async_callback(broker.close)
+        cluster = await stack.enter_async_context(in_process_cluster(gateway_env, tmp_path, broker))
+        await run_random_faults(cluster, seed=1)
+        if loss == "promotion":
+            servers[1].ask("REPLICAOF", "NO", "ONE")
+            await cluster.workers[1].say("not replicated")
+            servers[0].kill()
+        else:
+            host = await broker._client.host_of(broker._keys.stream(aggregate_topic(GUILD_ID)))
+            next(each for each in servers if each.port == host.port).ask("FLUSHALL")
+        await wait_until(lambda: not any(each.gateway.sessions for each in cluster.workers))
+        await cluster.workers[0].catch_up()
+        bob = await cluster.workers[0].log_in(BOB)
+        await cluster.workers[1].say("again")
+        assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "again"
+
+
+@pytest.mark.slow
+async def test_messages_are_replayed_from_cassandra(
+    gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def open_log(cluster: InProcessCluster, leader: ClusterLeader) -> object:
+        log = await cassandra.open_log()
+        cluster.stack.push_async_callback(log.close)
+        return log
+
+    cassandra.reset_keyspace()
+    monkeypatch.setattr(InProcessCluster, "open_log", open_log)
+    async with AsyncExitStack() as stack:
+        cluster = InProcessCluster(gateway_env, tmp_path, MemoryBroker(gateway_env.clock), stack)
+        partitions = {*map(partition_of, (0, GUILD_ID, ANN, BOB))}
+        await cluster.assign(await cluster.add_leader(), partitions, is_clean=True)
+        worker = await cluster.add_worker()
+        bob = await worker.log_in(BOB)
+        await test_a_new_leader_announces_stored_messages_once(cluster, worker, bob)
+
+
+async def test_a_takeover_reloads_the_users_of_its_partitions_first(
+    cluster: InProcessCluster, worker: ClusterWorker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await worker.catch_up()
+    monkeypatch.setattr(broadcast, "BATCH_SIZE", 1)
+    monkeypatch.setattr(broadcast, "USER_BATCH_INTERVAL_S", 1000.0)
+    users = worker.runtime.users
+    users.add(User(id=id, username="stale") for id in (ANN, BOB, CAT))
+    worker.client.broadcast.refresh_soon([partition_of(CAT)])
+    await wait_until(lambda: users.get(ANN).username != "stale")
+    assert [users.get(id).username == "stale" for id in (BOB, CAT)] == [True, False]

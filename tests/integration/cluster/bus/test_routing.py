@@ -7,14 +7,16 @@ import pytest
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
+from hearth.core.ports.broker import Topic
 from hearth.net.cluster import client
-from hearth.net.cluster.bus import publisher
+from hearth.net.cluster.bus import publisher, subscriber
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
     BROADCAST,
 )
 from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.gateway.protocol import RECONNECT
+from hearth.net.workers import backlog
 from hearth.runtime.handover import release_partitions
 from tests.integration.support.bus import ClusterWorker, InProcessCluster
 from tests.integration.support.followers import id_of, messages, next_event
@@ -25,6 +27,7 @@ from tests.integration.support.gateway import (
     OTHER_GUILD_ID,
     TEXT,
     MemoryClient,
+    token_of,
 )
 from tests.integration.workers.test_replica_reads import data, ran_in_owner, read
 from tests.support.harness import wait_until
@@ -166,7 +169,7 @@ async def test_a_revoked_token_fails_at_every_leader(
     assert await status_of(worker.call("trigger_typing_indicator", BOB, channel_id=TEXT)) == 401
 
 
-async def test_a_leader_without_the_broker_rejects_calls(
+async def test_a_leader_without_the_broker_rejects_writes(
     cluster: InProcessCluster,
     worker: ClusterWorker,
     bob: MemoryClient,
@@ -177,11 +180,11 @@ async def test_a_leader_without_the_broker_rejects_calls(
     leader.broker.cut()
     await wait_until(leader.network.is_broker_unavailable)
     assert await status_of(worker.say("refused")) == 503
-    assert await status_of(worker.call("list_guild_roles", BOB, guild_id=GUILD_ID)) == 503
     assert (
         await status_of(leader.call("update_guild", ANN, {"name": "No"}, guild_id=GUILD_ID)) == 503
     )
-    await leader.say("from a timer")
+    unpublished = await leader.say("from a timer")
+    assert [*map(id_of, data(await read(worker.runtime)))] == [unpublished]
     leader.broker.is_cut = False
     await wait_until(lambda: not leader.network.is_broker_unavailable())
     await worker.catch_up()
@@ -192,6 +195,7 @@ async def test_a_leader_without_the_broker_rejects_calls(
     leader.broker.blocks_publishing = True
     await leader.say("x" * 100)
     assert (await status_of(worker.say("refused")), leader.fatal) == (503, [])
+    assert await status_of(read(worker.runtime)) == 503
     await leader.say("x" * 2000)
     assert leader.fatal
 
@@ -206,7 +210,8 @@ async def test_a_worker_without_the_broker_fails_closed(
     worker.client.subscriber._grace_s = 0.0
     worker.broker.cut()
     assert await status_of(worker.say("refused")) == 503
-    assert await status_of(worker.call("list_messages", BOB, channel_id=TEXT)) == 503
+    await cluster.leader.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
+    assert await status_of(worker.call("list_messages", BOB, channel_id=TEXT)) in (403, 404)
     second = worker.identify(BOB)
     await wait_until(lambda: RECONNECT in second.ops())
     await worker.client.check_health()
@@ -218,6 +223,66 @@ async def test_a_worker_without_the_broker_fails_closed(
     worker.update(ClusterView(cluster.view.partitions, cut_off=True))
     assert worker.client.isolated.is_set()
     assert await status_of(worker.say("refused")) == 503
+
+
+@pytest.mark.parametrize("cut", ["worker", "leaders", "all"])
+async def test_reads_without_the_broker_authenticate_in_sql(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+    cut: str,
+) -> None:
+    monkeypatch.setattr(client, "ISOLATION_TIMEOUT_S", 0.0)
+    message = await worker.say("one")
+    subscribers = {} if cut == "worker" else {e: e.network.subscriber for e in cluster.leaders}
+    subscribers |= {} if cut == "leaders" else {worker: worker.client.subscriber}
+    for process, each in subscribers.items():
+        each._grace_s = 0.0
+        process.broker.cut()
+    assert [*map(id_of, await worker.call("list_messages", BOB, channel_id=TEXT))] == [message]
+    assert await worker.call("list_guild_roles", ANN, guild_id=OTHER_GUILD_ID)  # Not loaded yet.
+    assert await status_of(worker.say("refused")) == 503
+    await cluster.env.runtime.write([], [token_of(BOB)])
+    assert await status_of(worker.call("list_messages", BOB, channel_id=TEXT)) == 401
+    await worker.client.check_health()
+    assert worker.client.isolated.is_set() == (cut == "worker")
+
+
+async def test_a_new_leader_gets_its_backlog_a_few_calls_at_a_time(
+    cluster: InProcessCluster, worker: ClusterWorker, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(backlog, "MAX_IN_FLIGHT", 2)
+    monkeypatch.setattr(backlog, "CHECK_INTERVAL_S", 1000.0)
+    await cluster.hand_over()
+    runtime = cluster.leader.runtime
+    async with (await runtime.load_aggregate(GUILD_ID)).call_state.lock:
+        calls = asyncio.gather(
+            *(worker.call("update_guild", ANN, {"name": n * 2}, guild_id=GUILD_ID) for n in "abcd")
+        )
+        await worker.say("passes", OTHER_GUILD_ID + 1)
+        assert runtime.partitions.calls[partition_of(GUILD_ID)] == 2
+    await calls
+
+
+async def test_a_reconnect_serves_calls_before_all_topics_are_synced(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(subscriber, "SUBSCRIBE_BATCH_SIZE", 1)
+    bus = worker.client.subscriber
+    await asyncio.gather(*(bus.follow(Topic("idle", number)) for number in range(50)))
+    other = await cluster.add_worker()
+    worker.broker.cut()
+    await other.call("logout", BOB)
+    await other.say("secret")
+    worker.broker.is_cut = False
+    await bus.sync([BROADCAST])
+    assert (bus.is_current, bus.has_gaps) == (True, True)
+    await bus.require_current()
+    assert (bus.has_gaps, messages(bob), bob.code) == (False, [], 4004)
 
 
 async def test_a_worker_waits_for_leaders_that_have_its_migrations(
