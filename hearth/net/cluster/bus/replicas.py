@@ -123,7 +123,9 @@ class ReplicaFeed:
         self._hub, self._runtime, self._log = hub, hub.runtime, log
         self._router, self._subscriber = router, subscriber
         self.followed: dict[int, Replica] = {}
-        self.on_applied: Callable[[Topic, Position, Entry | None], None] = lambda *applied: None
+        self.on_applied: Callable[[Topic, Position, Entry | None], None] = (
+            lambda topic, position, entry: None
+        )
         """Called once the hub has an entry of an aggregate or user. None starts a replica."""
         self._by_partition = defaultdict[int, set[Replica]](set)
         self._loading: set[int] = set()

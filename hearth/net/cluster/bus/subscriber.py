@@ -264,7 +264,7 @@ class Subscriber:
             await self._subscription.close()
 
     async def _run_round(self) -> None:
-        due, self._due = self._due, set()
+        due, self._due = self._due, set[Topic]()
         waiters, self._round_waiters = self._round_waiters, []
         started_at = time.monotonic()
         if self._failing_since is None:
