@@ -15,8 +15,6 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from hearth.store.cassandra.log import CassandraLog
-
 from hearth.core.cluster.leases import Generation
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
@@ -24,7 +22,9 @@ from hearth.core.ids import SnowflakeGenerator
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.leadership import Leadership
+from hearth.server.cluster.partition_host import retry_during_outage
 from hearth.store.cassandra import fencing, write_ahead
+from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.store.sql.database import Database
 from hearth.store.sql.postgres import PostgresEngine
@@ -66,11 +66,11 @@ class BareLeader:
         await self._log.fence(holder_id)
 
     async def open(self, grants: Sequence[PartitionGrant]) -> None:
-        await self._log.open_partitions(grants)
+        await retry_during_outage(partial(self._log.open_partitions, grants))
         self._ids.advance(self._log.max_id())
         partitions = {grant.partition for grant in grants}
         for channel in (channel for channel in CHANNELS if partition_of(channel) in partitions):
-            await self._log.open_aggregate(channel, [channel])
+            await retry_during_outage(partial(self._log.open_aggregate, channel, [channel]))
             self._writers[channel] = asyncio.gather(*(self._write(to, channel) for to in STORES))
 
     async def close(self, partitions: Set[int]) -> None:
@@ -78,7 +78,7 @@ class BareLeader:
         await asyncio.gather(*map(self._writers.pop, channels))
         for channel in channels:
             self._log.close_aggregate(channel)
-        await self._log.close_partitions(partitions)
+        await retry_during_outage(partial(self._log.close_partitions, partitions))
 
     def _main(self) -> None:
         logging.basicConfig(
