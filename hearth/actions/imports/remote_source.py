@@ -5,16 +5,13 @@ place, the call fails with a 503, and the import resumes from its last checkpoin
 """
 
 import asyncio
-import io
-import pickle
-import sys
+import json
 from collections.abc import AsyncIterator
 from contextlib import suppress
-from enum import Enum
 from itertools import count
 from typing import Any, Literal
 
-from msgspec import Struct
+from msgspec import Struct, convert, to_builtins
 
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.imports.foreign import (
@@ -40,16 +37,32 @@ IDLE_TIMEOUT_S = 600.0
 MAX_OPEN_FILES = 64
 """Per source. An import abandons the files that it rejects, so the least recently read go."""
 
-_REBUILD_STRUCT = ImportLoss(reason="").__reduce__()[0]
-"""The function with which msgspec unpickles Structs that have keyword-only fields."""
-
 Method = Literal[
     "survey", "get_guild", "iter_threads", "iter_members", "iter_bans", "iter_messages", "read_file"
 ]
 
+_ITEM_TYPES: dict[Method, Any] = {
+    "survey": SourceSurvey,
+    "get_guild": ForeignGuild,
+    "iter_threads": list[ForeignChannel],
+    "iter_members": list[ForeignMember],
+    "iter_bans": list[ForeignBan],
+    "iter_messages": list[ForeignMessage],
+    "read_file": bytes,
+}
+
+
+class _Reply(Struct):
+    """An item, or the arguments of an error. With neither, the stream has ended."""
+
+    item: Any = None
+    losses: list[ImportLoss] = []
+    source_error: tuple[str, str] | None = None
+    file_error: str | None = None
+
 
 class SourceRead(Struct):
-    """A request for item `index` of what a method yields. `arguments` are pickled."""
+    """A request for item `index` of what a method yields. `arguments` are JSON."""
 
     method: Method
     arguments: bytes
@@ -110,34 +123,24 @@ class RemoteSource:
     async def _read(
         self, method: Method, arguments: object = (), stream: int = 0, index: int = 0
     ) -> Any:
-        request = SourceRead(method, pickle.dumps(arguments), stream, index)
-        return await self._call("read_import_source", request)
+        request = SourceRead(method, _encode(arguments), stream, index)
+        item = await self._call("read_import_source", request)
+        return None if item is None else convert(item, _ITEM_TYPES[method], str_keys=True)
 
     async def _call(self, name: str, body: Struct) -> Any:
         result = await dispatch(self._runtime, OPERATIONS[name], SYSTEM, self._params, body)
-        item, losses = _unpickle(result.value)
-        self._losses += losses
-        if isinstance(item, Exception):
-            raise item
-        return item
+        reply = convert(json.loads(result.value), _Reply)
+        self._losses += reply.losses
+        if reply.source_error is not None:
+            raise ImportSourceError(*reply.source_error)
+        if reply.file_error is not None:
+            raise FileUnavailableError(reply.file_error)
+        return reply.item
 
 
-class _DataUnpickler(pickle.Unpickler):
-    """Builds only plain data. MessagePack would reject an export's broken text and huge numbers."""
-
-    def find_class(self, module: str, name: str) -> Any:
-        value = getattr(sys.modules.get(module), name, None)
-        kinds = Struct, Enum, ImportSourceError, FileUnavailableError
-        is_data = (
-            module.startswith("hearth.") and isinstance(value, type) and issubclass(value, kinds)
-        )
-        if is_data or value is _REBUILD_STRUCT:
-            return value
-        raise pickle.UnpicklingError(f"{module}.{name} is not import data")
-
-
-def _unpickle(data: bytes) -> Any:
-    return _DataUnpickler(io.BytesIO(data)).load()
+def _encode(value: object) -> bytes:
+    """Encode with `json`, which unlike msgspec keeps an export's lone surrogates and NaNs."""
+    return json.dumps(to_builtins(value)).encode()
 
 
 # In the coordinator
@@ -150,10 +153,10 @@ async def open_import_source(scope: SystemScope, source_id: int, body: SourceSpe
     try:
         served = ServedSource(await runtime.imports.open_source(body), runtime.clock.now())
     except ImportSourceError as error:
-        return pickle.dumps((error, ()))
+        return _encode(_Reply(source_error=(error.reason, error.subject)))
     runtime.imports.served[source_id] = served
     runtime.tasks.start(_close_when_done(runtime, source_id, served), name="import-source")
-    return pickle.dumps((None, ()))
+    return _encode(_Reply())
 
 
 @operation(name="read_import_source")
@@ -164,10 +167,13 @@ async def read_import_source(scope: SystemScope, source_id: int, body: SourceRea
         raise ApiError(SHUTTING_DOWN)
     served.used_at = scope.runtime.clock.now()
     try:
-        item = await _next_item(served, body)
-    except (ImportSourceError, FileUnavailableError) as error:
-        item = error
-    return pickle.dumps((item, served.source.take_losses()))
+        reply = _Reply(await _next_item(served, body))
+    except ImportSourceError as error:
+        reply = _Reply(source_error=(error.reason, error.subject))
+    except FileUnavailableError as error:
+        reply = _Reply(file_error=error.reason)
+    reply.losses = served.source.take_losses()
+    return _encode(reply)
 
 
 @operation(name="close_import_source")
@@ -183,7 +189,7 @@ async def _next_item(served: ServedSource, request: SourceRead) -> object:
         return await method()
     streams = served.files if request.method == "read_file" else served.pages
     if not request.index:
-        iterator = method(*_unpickle(request.arguments))
+        iterator = method(*json.loads(request.arguments))
     elif (iterator := streams.pop((request.stream, request.index), None)) is None:
         raise ApiError(SHUTTING_DOWN)  # Answering a repeated request would skip an item.
     if (item := await anext(iterator, None)) is not None:
