@@ -46,7 +46,7 @@ from hearth.runtime.results import decode_value
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
-from hearth.runtime.voice import reconcile_voice_states
+from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
 
 
 class RequestContent(Struct, gc=False, kw_only=True):
@@ -212,6 +212,8 @@ async def _run_locked(call: _Call, aggregate: Aggregate, scope: Scope | None) ->
     state.calls += 1  # Keeps the lock from being discarded while calls are queued on it.
     try:
         async with state.lock:
+            if aggregate.snapshot is not None and aggregate.snapshot.voice_states:
+                await load_voice_bots(call.runtime, aggregate.snapshot)
             call.runtime.require_led(aggregate)
             version = aggregate.version
             try:

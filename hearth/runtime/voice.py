@@ -16,6 +16,7 @@ from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import CallRecord, Message, MessageType
 from hearth.core.messages.record import CorruptRecordError, decode_record, encode_record
 from hearth.core.permissions import is_read_only
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.voice.events import (
     CallDelete,
     CallUpdate,
@@ -239,8 +240,19 @@ def reconcile_voice_states(runtime: Runtime, aggregate: Aggregate) -> None:
         apply_voice_changes(runtime, aggregate, changes)
 
 
+async def load_voice_bots(runtime: Runtime, snapshot: Snapshot) -> None:
+    """Cache the applications of the bots in calls, which `reconcile_voice_states` cannot await."""
+    for user_id in [*snapshot.voice_states]:
+        user = runtime.cached_user(user_id)
+        if user is not None and user.bot and runtime.applications.get(user_id) is None:
+            try:
+                await runtime.applications.find(user_id)
+            except DatabaseUnavailableError:
+                return  # Calls must keep working, and no sanction can be stored now.
+
+
 def _has_read_only_owner(runtime: Runtime, snapshot: Snapshot, bot_id: int) -> bool:
-    """Return whether a bot shares its owner's timeout or hold. IDENTIFY caches its application."""
+    """Return whether a bot shares its owner's timeout or hold. See `load_voice_bots`."""
     application = runtime.applications.get(bot_id)
     owner = application and snapshot.members.get(application.owner_id)
     if owner is None or snapshot.has_independent_sponsor(bot_id, owner.user_id):

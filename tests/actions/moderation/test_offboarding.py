@@ -210,5 +210,6 @@ async def test_the_persons_bot_leaves_voice(app: AppHarness, working: Probe, kin
     body = {"guild_id": GUILD, "channel_id": room["id"]}
     await call_in_guild(app, "request_voice_state", APP, body, session_id="s")
     assert APP in (await app.snapshot()).voice_states
+    app.leader.applications._loaded.clear()  # The bot has identified in another process.
     await sanction(app, kind)
     assert (await app.snapshot()).voice_states == {}
