@@ -29,6 +29,7 @@ from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
 from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush_token_uses
+from hearth.actions.users.auth.tickets import prune_spent_tickets
 from hearth.actions.users.mentions import trim_mentions
 from hearth.actions.users.presence import remove_temporary_members
 from hearth.actions.webhooks import crossposts
@@ -69,6 +70,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await trim_mentions(runtime)
     await delete_orphaned_settings(runtime)
     await prune_revocations(runtime)
+    await prune_spent_tickets(runtime)
     await delete_expired_interactions(runtime)
     await delete_expired_reports(runtime)
 

@@ -62,13 +62,19 @@ async def require_unspent(runtime: Runtime, name: str, seconds: int) -> OneTimeL
 
 
 async def spend(runtime: Runtime, name: str, seconds: int) -> None:
-    """Mark a ticket as used, or raise 50035 if it is. Forget the tickets that have expired."""
-    marker, now = await require_unspent(runtime, name, seconds), runtime.wall_ms()
-    spent = await runtime.metadata.one_time_links(SPENT_LINK_KIND)
+    """Mark a ticket as used, or raise 50035 if it is."""
+    marker = await require_unspent(runtime, name, seconds)
     try:
-        await runtime.write([Insert(marker)], [link for link in spent if link.expires_at_ms < now])
+        await runtime.write([Insert(marker)])
     except ConflictError:
         raise invalid_ticket_error() from None
+
+
+async def prune_spent_tickets(runtime: Runtime) -> None:
+    """Forget the used tickets that have expired."""
+    spent, now_ms = await runtime.metadata.one_time_links(SPENT_LINK_KIND), runtime.wall_ms()
+    if expired := [link for link in spent if link.expires_at_ms < now_ms]:
+        await runtime.write([], expired)
 
 
 def invalid_ticket_error() -> ApiError:

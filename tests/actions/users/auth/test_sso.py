@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.users.auth.sso import FLOW_TIMEOUT_S
-from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
+from hearth.actions.users.auth.tickets import SPENT_LINK_KIND, prune_spent_tickets
 from hearth.commands.doctor.sso import check_sso
 from hearth.config import ConfigError, load
 from hearth.core.errors import (
@@ -177,6 +177,7 @@ async def test_a_ticket_works_once(app: AppHarness, idp: OidcProvider) -> None:
     assert await field_error(app, None, REGISTER, {**body, "username": "roy"}) == "INVALID_TICKET"
     app.clock.seconds += 2 * FLOW_TIMEOUT_S + 1
     await newcomer(app, idp, "dan")
+    await prune_spent_tickets(app.leader)
     assert len(await app.leader.metadata.one_time_links(SPENT_LINK_KIND)) == 1
 
 
