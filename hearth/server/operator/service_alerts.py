@@ -46,7 +46,9 @@ def alert_reporter(runtime: Runtime, key: str) -> AlertReporter:
 
 
 async def watch_services(runtime: Runtime, counters: StoreHealth, *, has_bucket: bool) -> None:
-    """Run `check_services` regularly until canceled."""
+    """Run `check_services` regularly until canceled, once this process is the coordinator."""
+    # Leaders that disagree would raise and clear the same alert in turns.
+    await runtime.partitions.coordinating.wait()
     while True:
         await asyncio.sleep(POLL_INTERVAL_S)
         check_services(runtime, counters, has_bucket=has_bucket)
