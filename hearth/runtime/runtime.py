@@ -227,6 +227,8 @@ class Runtime:
         self.partitions.acquired.append(
             lambda gained: self.interactions.invalidate(gained, self.cached_aggregate_id_of)
         )
+        # Updates write a cached row back, and the previous leader's broadcast may be on its way.
+        self.partitions.acquired.append(lambda _: self.applications.clear())
         bus.subscribe(self.receive)
         if self.is_leader:
             # Only the leader writes to the log.

@@ -46,7 +46,8 @@ async def make_application_keys(scope: SystemUserScope) -> None:
     """Generate the key pair for an application that an older version created without one."""
     application = await scope.runtime.metadata.bot_application(int(scope.params["user_id"]))
     if application is not None and application.public_key is None:
-        await scope.runtime.save([with_new_key_pair(scope.runtime, application)])
+        with_keys = with_new_key_pair(scope.runtime, application)
+        await scope.runtime.commit(scope.aggregate, [with_keys], [], [])
 
 
 async def serialize_application(runtime: Runtime, application: Application) -> ApplicationObject:

@@ -1,9 +1,12 @@
 """Caches applications, so bot calls and interactions don't query SQL for them."""
 
+from functools import partial
+
 from hearth.core.bots.request_log import RequestLogEntry
 from hearth.core.commits import Commit
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import Application
+from hearth.runtime.caches.fresh_reads import FreshReads
 
 
 class ApplicationCache:
@@ -14,7 +17,7 @@ class ApplicationCache:
         self._loaded: dict[int, Application] = {}
         self._stale: set[int] = set()
         """Applications that `find` must read again. Running calls can still `get` them."""
-        self._version = 0
+        self._reads = FreshReads()
         self.pending_log_entries: dict[int, tuple[RequestLogEntry, ...]] = {}
         """Unflushed request log entries, by application."""
 
@@ -24,15 +27,14 @@ class ApplicationCache:
 
     async def find(self, application_id: int) -> Application | None:
         """Return the application with an ID, or None. A bot has the ID of its application."""
-        while application_id not in self._loaded or application_id in self._stale:
-            version = self._version
-            application = await self._metadata.get_application(application_id)
-            if self._version == version:  # Otherwise the row may already be stale.
-                self._stale.discard(application_id)
-                if application is None:
-                    self._loaded.pop(application_id, None)
-                    return None
-                self._loaded[application_id] = application
+        if application_id not in self._loaded or application_id in self._stale:
+            query = partial(self._metadata.get_application, application_id)
+            application = await self._reads.read(application_id, query)
+            self._stale.discard(application_id)
+            if application is None:
+                self._loaded.pop(application_id, None)
+                return None
+            self._loaded[application_id] = application
         return self._loaded[application_id]
 
     def apply_commit(self, commit: Commit) -> None:
@@ -40,13 +42,16 @@ class ApplicationCache:
         for entity in commit.delete:
             if isinstance(entity, Application):
                 self._loaded.pop(entity.id, None)
-                self._version += 1
+                self._reads.invalidate(entity.id)
         for entity in commit.save:
             if isinstance(entity, Application):
-                self._loaded[entity.id] = entity
-                self._version += 1
+                self._reads.invalidate(entity.id)
+                if commit.aggregate_id:
+                    self._loaded[entity.id] = entity
+                elif entity.id in self._loaded:  # A broadcast can be older than a local change.
+                    self._stale.add(entity.id)
 
     def clear(self) -> None:
         """Invalidate the cache, because a commit may have been missed."""
         self._stale = {*self._loaded}
-        self._version += 1
+        self._reads.invalidate_all()

@@ -1,10 +1,12 @@
 """Caches relationships between users, because every direct message checks them."""
 
 from collections.abc import Iterable
+from functools import partial
 
 from hearth.core.commits import Commit
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.relationships import Relationship, RelationshipType
+from hearth.runtime.caches.fresh_reads import FreshReads
 
 MAX_ENTRIES = 65_536
 """Maximum number of cached relationships."""
@@ -16,21 +18,18 @@ class RelationshipCache:
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
         self._entries: dict[tuple[int, int], int] = {}
-        self._version = 0
+        self._reads = FreshReads()
 
     async def get_type(self, user_id: int, other_id: int) -> int:
         """Return what `other_id` is to `user_id`: a `RelationshipType`."""
         key = user_id, other_id
         cached = self._entries.get(key)
-        while cached is None:
-            version = self._version
-            row = await self._metadata.relationship(user_id, other_id)
-            if self._version == version:
-                cached = int(RelationshipType.NONE) if row is None else row.type
-                if len(self._entries) >= MAX_ENTRIES:
-                    del self._entries[next(iter(self._entries))]
-                self._entries[key] = cached
-            # Otherwise a relationship changed during the read. It may be this one, so read again.
+        if cached is None:
+            row = await self._reads.read(key, partial(self._metadata.relationship, *key))
+            cached = int(RelationshipType.NONE) if row is None else row.type
+            if len(self._entries) >= MAX_ENTRIES:
+                del self._entries[next(iter(self._entries))]
+            self._entries[key] = cached
         return cached
 
     async def is_blocked(self, user_id: int, other_id: int) -> bool:
@@ -50,15 +49,18 @@ class RelationshipCache:
         """Update the cache after a commit."""
         for entity in commit.save:
             if isinstance(entity, Relationship):
-                self._version += 1
-                if (entity.user_id, entity.other_id) in self._entries:
-                    self._entries[entity.user_id, entity.other_id] = entity.type
+                key = entity.user_id, entity.other_id
+                self._reads.invalidate(key)
+                if not commit.aggregate_id:  # A broadcast can arrive after a newer local change.
+                    self._entries.pop(key, None)
+                elif key in self._entries:
+                    self._entries[key] = entity.type
         for entity in commit.delete:
             if isinstance(entity, Relationship):
-                self._version += 1
+                self._reads.invalidate((entity.user_id, entity.other_id))
                 self._entries.pop((entity.user_id, entity.other_id), None)
 
     def clear(self) -> None:
         """Clear the cache, because a commit may have been missed."""
         self._entries.clear()
-        self._version += 1
+        self._reads.invalidate_all()

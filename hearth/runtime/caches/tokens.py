@@ -1,12 +1,14 @@
 """Caches tokens, so authenticating a call doesn't query SQL."""
 
 import hashlib
+from functools import partial
 
 from hearth.core.commits import Commit
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.operations import Principal
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
+from hearth.runtime.caches.fresh_reads import FreshReads
 from hearth.runtime.caches.users import UserCache
 
 MAX_ENTRIES = 250_000
@@ -23,7 +25,7 @@ class TokenCache:
         self._metadata = metadata
         self._users = users
         self._principals: dict[bytes, Principal] = {}
-        self._revocations = 0
+        self._reads = FreshReads()
         self.revoked: dict[bytes, None] = {}
         """The most recently revoked tokens."""
         self.used: set[bytes] = set()
@@ -41,30 +43,29 @@ class TokenCache:
         if cached is not None:
             self.used.add(digest)
             return cached
-        while True:
-            revocations = self._revocations
-            caller = await self._metadata.token_owner(digest)
-            if caller is None:
-                return None
-            await self._users.load([caller.user_id])
-            if self._revocations == revocations:
-                break
-            # A token was revoked during the reads. It may be this one, so read again.
+        principal = await self._reads.read(digest, partial(self._load, digest))
+        if principal is not None:
+            if len(self._principals) >= MAX_ENTRIES:
+                self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
+            self._principals[digest] = principal
+            self.used.add(digest)
+        return principal
+
+    async def _load(self, digest: bytes) -> Principal | None:
+        caller = await self._metadata.token_owner(digest)
+        if caller is None:
+            return None
+        await self._users.load([caller.user_id])
         user = self._users.get(caller.user_id)
         if user is None:
             return None
-        principal = Principal(
+        return Principal(
             kind="bot" if user.bot else "user",
             user_id=user.id,
             token=digest,
             mfa=caller.mfa,
             content=caller.flags & CONTENT_INTENT_FLAGS != 0,
         )
-        if len(self._principals) >= MAX_ENTRIES:
-            self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
-        self._principals[digest] = principal
-        self.used.add(digest)
-        return principal
 
     async def verify(self, principal: Principal) -> bool:
         """Return whether SQL still has a caller's token. Raises a 503 if it grants less by now."""
@@ -95,7 +96,7 @@ class TokenCache:
                     token_key for token_key, caller in cached if caller.user_id == entity.bot_id
                 ]:
                     del self._principals[digest]
-                self._revocations += 1
+                self._reads.invalidate_all()  # Their users are not known yet.
             elif isinstance(entity, Token):  # A paused token is valid again.
                 self.revoked.pop(entity.hash, None)
         for entity in commit.delete:
@@ -105,9 +106,9 @@ class TokenCache:
                 self.revoked[entity.hash] = None
                 if len(self.revoked) > MAX_REVOKED:
                     del self.revoked[next(iter(self.revoked))]
-                self._revocations += 1
+                self._reads.invalidate(entity.hash)
 
     def clear(self) -> None:
         """Clear the cache, because a commit may have been missed."""
         self._principals.clear()
-        self._revocations += 1
+        self._reads.invalidate_all()

@@ -1,20 +1,23 @@
 """What only a cluster can get wrong: foreign writes, handovers, stale caches and races."""
 
 import asyncio
+import hashlib
 from collections.abc import Iterable
 from typing import Any
 
 import pytest
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.users.auth import tickets
 from hearth.core.cluster.invalidations import TokenRotation
-from hearth.core.commits import broadcast_part
+from hearth.core.commits import Commit, broadcast_part
 from hearth.core.errors import ApiError
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
-from hearth.core.users.models import Token
+from hearth.core.users.models import Application, Token
+from hearth.core.users.relationships import Relationship
 from hearth.runtime import handover
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.partitions import NotLeaderError
@@ -181,6 +184,40 @@ async def test_caches_follow_what_other_leaders_write(app: AppHarness) -> None:
     await run_admin(app, "suspend_user", user="cat")
     await app.call("create_relationship", ANN, {"type": 2}, user_id=CAT)
     assert await standing() == (True, True, True)
+
+
+@pytest.mark.parametrize("query", ["token_owner", "relationship", "get_application"])
+async def test_only_a_change_of_its_own_row_repeats_a_cache_read(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch, query: str
+) -> None:
+    runtime, digest = app.leader, hashlib.sha256(b"token").digest()
+    token = Token(hash=digest, user_id=ANN, created_at_ms=0)
+    friend = Relationship(user_id=ANN, other_id=BOB, type=1, since_ms=0)
+    bot = Application(id=7, bot_id=7, owner_id=ANN, name="bot")
+    own = [token, friend, bot]
+    others = [replace(token, hash=b"other"), replace(friend, other_id=CAT), replace(bot, id=8)]
+    deletions = [own, others, []]
+
+    async def read(*_: object) -> None:
+        runtime.receive(Commit(0, 0, 0, (), deletions.pop(0)))
+
+    monkeypatch.setattr(runtime.metadata, query, read)
+    await runtime.tokens.authenticate("token")
+    await runtime.relationships.get_type(ANN, BOB)
+    await runtime.applications.find(7)
+    assert deletions == [[]]
+
+
+async def test_a_late_broadcast_undoes_no_block_or_secret_reset(app: AppHarness) -> None:
+    runtime, current = app.leader, Application(id=BOB, bot_id=BOB, owner_id=ANN, name="bot")
+    await runtime.write([current])
+    await app.call("create_relationship", ANN, {"type": 2}, user_id=CAT)
+    assert await runtime.applications.find(BOB) == current
+    assert await runtime.relationships.is_blocked(ANN, CAT)
+    friend = Relationship(user_id=ANN, other_id=CAT, type=1, since_ms=0)
+    runtime.receive(Commit(0, 0, 0, [friend, replace(current, secret_hash=b"leaked")]))
+    assert await runtime.relationships.is_blocked(ANN, CAT)
+    assert await runtime.applications.find(BOB) == current
 
 
 async def test_a_lagging_leaders_copy_of_a_user_replaces_nothing(app: AppHarness) -> None:
