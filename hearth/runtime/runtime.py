@@ -50,6 +50,7 @@ from hearth.core.messages.log import (
     LogEntry,
     MessageLog,
 )
+from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
@@ -110,6 +111,10 @@ _EXPECTED_ERRORS = (EntryNotFoundError, EntryExistsError, EntryLimitError)
 """Log errors that operations translate into their own API errors."""
 
 
+EventCollector = Callable[[LogEntry, Exception | None], Sequence[Event]]
+"""Takes an entry and its error, if any, and returns the events to publish with its batch."""
+
+
 class PendingAppend(Struct, gc=False):
     """Context that `Runtime.append` attaches to a log entry for `Runtime.on_batch_written`."""
 
@@ -117,6 +122,7 @@ class PendingAppend(Struct, gc=False):
     epoch: int
     events: tuple[Event, ...]
     done: asyncio.Future[None]
+    collect: EventCollector | None
 
 
 CommitReceiver = Callable[[Aggregate | None, VisibilityIndex | None, Commit], None]
@@ -594,16 +600,26 @@ class Runtime:
         except StorageFullError as error:
             raise error.to_api_error() from error
 
-    def append(self, aggregate: Aggregate, entry: LogEntry, *events: Event) -> asyncio.Future[None]:
+    def append(
+        self,
+        aggregate: Aggregate,
+        entry: LogEntry,
+        *events: Event,
+        collect: EventCollector | None = None,
+    ) -> asyncio.Future[None]:
         """Queue an entry for the message log. Needs no lock: the log orders its entries.
 
         The future resolves once the entry is durable and its events are published. It fails with
         `EntryNotFoundError`, `EntryExistsError` or `EntryLimitError` if the log cannot apply the
         entry (see `EntryKind`), and with `ApiError` if the disk is full.
+
+        For one event about several entries, pass `collect` instead of `events`.
         """
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        entry.context = PendingAppend(aggregate, self.require_led(aggregate), events, done)
+        entry.context = PendingAppend(aggregate, self.require_led(aggregate), events, done, collect)
         entry.aggregate_id = aggregate.id
+        if self.has_peers:
+            entry.outlines = outline_events(events)
         try:
             self.log.put(entry)
         except StorageFullError as error:
@@ -634,6 +650,8 @@ class Runtime:
                 assert isinstance(pending, PendingAppend)
                 if error is None and pending.events:
                     self._publish(pending.aggregate, pending.epoch, (), (), pending.events)
+                elif pending.collect and (events := pending.collect(entry, error)):
+                    self._publish(pending.aggregate, pending.epoch, (), (), events)
             if not respond_first:
                 _resolve_futures(results)
         finally:  # Workers receive no commits until these hooks have ended the batch.

@@ -30,6 +30,7 @@ from hearth.core.messages.gifs.proxy_urls import ProxyTarget
 from hearth.core.messages.log import EntryKind, JournalRow, MarkCount, MessageMarks
 from hearth.core.messages.log_rules import Tally
 from hearth.core.messages.models import MentionedUserObject, MessageFlag, MessageType
+from hearth.core.messages.outlines import EventOutline
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.messages.search.index import (
     IndexedAggregate,
@@ -161,6 +162,7 @@ FORMATS: dict[str, object] = {
     "cassandra_progress": Filling,
     "cassandra_replica_position": ReplicaPosition,
     "cassandra_batch": StoredBatch,
+    "cassandra_outline": EventOutline,
     "cassandra_tally": Tally,
     "cli_doctor": DoctorOutput,
     "cli_finding": Finding,

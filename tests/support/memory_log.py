@@ -23,6 +23,7 @@ from hearth.core.messages.log import (
 )
 from hearth.core.messages.log_rules import ChannelState, replaces_record
 from hearth.core.messages.models import Message
+from hearth.core.messages.outlines import RowOutlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.core.ports.errors import StorageFullError
 
@@ -38,6 +39,7 @@ class LogData:
         """The messages that each user has written (False) or marked (True)."""
         self.nonces: dict[bytes, tuple[int, int]] = {}
         self.journals = defaultdict[int, list[JournalRow]](list)
+        self.outlines = defaultdict[int, dict[int, RowOutlines]](dict)
         self.max_id = 0
 
 
@@ -58,6 +60,9 @@ class MemoryLookup:
     async def forget_author(self, user_id: int) -> None:
         places = self._data.authored[user_id, False]
         places -= {key for key in places if key[1] not in self._data.ids.get(key[0], ())}
+
+    async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:
+        return {n: row for n, row in self._data.outlines[partition].items() if after < n <= last}
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
         others = (stored for other, stored in self._data.ids.items() if other != channel_id)
@@ -293,14 +298,16 @@ class MemoryLog:
         self._pending.clear()
         last_entries = {self.journal_of(entry.aggregate_id): entry for entry in queue}
         for partition, last in last_entries.items():
-            row = tuple(
-                (int(entry.kind), entry.channel_id, entry.id)
+            applied = [
+                entry
                 for entry, error in outcome
                 if error is None and self.journal_of(entry.aggregate_id) == partition
-            )
-            if row:
+            ]
+            if row := tuple((int(entry.kind), entry.channel_id, entry.id) for entry in applied):
                 last.row = self.last_row(partition=partition) + 1
                 self._rows(partition).append(JournalRow(last.row, row))
+                if None not in (outlines := [entry.outlines for entry in applied]):
+                    self.data.outlines[partition][last.row] = outlines
         for committed in self._subscribers:
             committed(outcome)
 

@@ -79,16 +79,19 @@ async def remove_message(scope: ChannelScope, message: Message) -> None:
 
 async def delete_messages(scope: GuildScope, channel_id: int, message_ids: list[int]) -> list[int]:
     """Delete a batch of messages with a single event. Return the IDs that existed."""
-    runtime = scope.runtime
-    posted = [
-        runtime.append(scope.aggregate, LogEntry(EntryKind.DELETE, channel_id, message_id))
-        for message_id in message_ids
-    ]
-    outcomes = await asyncio.gather(*posted, return_exceptions=True)
-    deleted = [i for i, outcome in zip(message_ids, outcomes, strict=True) if outcome is None]
-    if deleted:
-        runtime.publish(scope.aggregate, events=[MessageDeleteBulk(channel_id, tuple(deleted))])
-    for outcome in outcomes:
+    message_ids = [*dict.fromkeys(message_ids)]
+    entries = [LogEntry(EntryKind.DELETE, channel_id, message_id) for message_id in message_ids]
+    deleted: list[int] = []
+
+    # The event goes out with the last batch, because no leader replays a published journal row.
+    def collect(entry: LogEntry, error: Exception | None) -> list[MessageDeleteBulk]:
+        if error is None:
+            deleted.append(entry.id)
+        is_last = entry.id == message_ids[-1]
+        return [MessageDeleteBulk(channel_id, tuple(deleted))] if is_last and deleted else []
+
+    posted = [scope.runtime.append(scope.aggregate, entry, collect=collect) for entry in entries]
+    for outcome in await asyncio.gather(*posted, return_exceptions=True):
         if outcome is not None and not isinstance(outcome, EntryNotFoundError):
             raise outcome
     return deleted

@@ -7,6 +7,7 @@ from typing import Protocol, runtime_checkable
 from msgspec import Struct
 
 from hearth.core.messages.models import Message
+from hearth.core.messages.outlines import EventOutline, RowOutlines
 
 
 class EntryKind(IntEnum):
@@ -76,6 +77,8 @@ class LogEntry(Struct, gc=False):
     """Whether a pin keeps its timestamp instead of becoming the newest."""
     aggregate_id: int = 0
     """The channel's guild or DM, which determines the journal. `Runtime.append` sets it."""
+    outlines: tuple[EventOutline, ...] | None = None
+    """The entry's events, which a partitioned log keeps for a cluster's next leader."""
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
         """Return a timestamp that is unique among `pins`, because clients paginate by it."""
@@ -151,7 +154,7 @@ class LogHealth(Protocol):
 
 
 class MessageLookup(Protocol):
-    """Finds committed messages without knowing their channel, in any leader's partitions."""
+    """Finds committed messages and events without their channel, in any leader's partitions."""
 
     def ids_by_user(
         self, user_id: int, limit: int, *, marked: bool = False
@@ -164,6 +167,10 @@ class MessageLookup(Protocol):
 
     async def forget_author(self, user_id: int) -> None:
         """Drop the IDs of a purged user's messages. Any that still exist can still be found."""
+        ...
+
+    async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:
+        """Return the unexpired outlines of the journal rows above `after`, up to `last`."""
         ...
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:

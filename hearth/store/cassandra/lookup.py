@@ -6,13 +6,15 @@ therefore only a hint, and readers check the record.
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import suppress
 from itertools import groupby
 from operator import itemgetter
 
+from hearth.core.messages.outlines import RowOutlines, decode_outlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.state import LogState
-from hearth.store.cassandra.tables import AuthorBucket, slot_of
+from hearth.store.cassandra.tables import SEGMENT_BITS, AuthorBucket, slot_of
 
 _BUCKET = "user_id = ? AND is_mark = ? AND shard = ? AND bucket = ?"
 _BUCKETS = "SELECT shard, bucket FROM {}.authors WHERE user_id = ? AND is_mark = ?"
@@ -25,6 +27,7 @@ _FORGET = (
     " AND channel_id = ? AND id >= ? AND id <= ?"
 )
 _LOCATIONS = "SELECT channel_id, id FROM {}.locations WHERE slot IN ? AND id IN ?"
+_OUTLINES = "SELECT n, outlines FROM {}.journal WHERE part = ? AND segment = ? AND n > ? AND n <= ?"
 
 FORGET_BATCH_SIZE = 1_000
 """Rows that share one range tombstone."""
@@ -62,6 +65,14 @@ class CassandraLookup:
                 # A channel's timestamps only grow, so this hides none of its later writes.
                 values = max(timestamps.values()), *bucket, channel_id, ids[0], ids[-1]
                 await self._session.write((_FORGET, values))
+
+    async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:
+        found: dict[int, RowOutlines] = {}
+        for segment in range(after >> SEGMENT_BITS, (last >> SEGMENT_BITS) + 1):
+            for n, stored in await self._select(_OUTLINES, partition, segment, after, last):
+                with suppress(ValueError):  # They have expired, or are corrupt.
+                    found[n] = decode_outlines(stored or b"")
+        return found
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
         reads = (self._select(_LOCATIONS, [*{*map(slot_of, some)}], some) for some in in_lists(ids))

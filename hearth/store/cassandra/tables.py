@@ -9,7 +9,7 @@
     authors      (user_id, is_mark), shard, bucket  a user's partitions of `authored`
     locations    (slot), id, channel_id             the channels that ever had a message ID
     nonces       (nonce)                            a recent message's ID
-    journal      (part, segment), n                 the IDs that each batch changed
+    journal      (part, segment), n                 the IDs that each batch changed, and its events
     partitions   (part)                             its writer, checkpoint and last batch
     fenced       (writer)                           processes that must not write again
     epochs       (log), epoch                       lower bounds for write timestamps
@@ -34,6 +34,7 @@ from msgspec import Struct
 
 from hearth.core.messages.log import NONCE_TTL_MS
 from hearth.core.messages.log_rules import Tally
+from hearth.core.messages.outlines import OUTLINE_TTL_S
 
 FORMAT = "2"
 """The value of `format` in the `server` table. The first format has no such row."""
@@ -56,7 +57,7 @@ TABLES = {
     " PRIMARY KEY (slot, id, channel_id))",
     "nonces": "(nonce blob PRIMARY KEY, id bigint, expires_ms bigint)"
     " WITH gc_grace_seconds = 10800",
-    "journal": "(part int, segment bigint, n bigint, changes blob,"
+    "journal": "(part int, segment bigint, n bigint, changes blob, outlines blob,"
     " PRIMARY KEY ((part, segment), n))",
     "partitions": "(part int PRIMARY KEY, writer bigint, checkpoint blob, last_batch blob)",
     "fenced": "(writer bigint PRIMARY KEY)",
@@ -119,6 +120,7 @@ class Write(IntEnum):
     LAST_BATCH = 17
     AUTHORED = 18
     LOCATION = 19
+    OUTLINES = 20
 
 
 class WriteStatement(Struct, frozen=True):
@@ -146,6 +148,7 @@ _BUCKET, _MESSAGE = "channel_id bucket", "id = ? AND item = 0x"
 _HEAD, _MARK = "aggregate_id = ? AND channel_id = ?", "name = ? AND user_id = ?"
 _PLACE = "channel_id = ? AND id = ?"
 _NONCE_TTL = f" AND TTL {NONCE_TTL_MS // 1000}"
+_OUTLINE_TTL = f" AND TTL {OUTLINE_TTL_S}"
 
 WRITES = {
     Write.RECORD: _statement("messages", "value", _BUCKET, _MESSAGE),
@@ -165,6 +168,7 @@ WRITES = {
     Write.LOCATION: _statement("locations", "used", "slot", _PLACE),
     Write.NONCE: _statement("nonces", "id expires_ms", "nonce", ttl=_NONCE_TTL),
     Write.JOURNAL: _statement("journal", "changes", "part segment", "n = ?"),
+    Write.OUTLINES: _statement("journal", "outlines", "part segment", "n = ?", _OUTLINE_TTL),
     Write.TRIM_JOURNAL: _statement("journal", "", "part segment", "n < ?"),
     Write.CHECKPOINT: _statement("partitions", "writer checkpoint last_batch", "part"),
     Write.LAST_BATCH: _statement("partitions", "writer last_batch", "part"),

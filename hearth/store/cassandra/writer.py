@@ -18,6 +18,7 @@ from hearth.core.messages.log import (
     JournalRow,
     LogEntry,
 )
+from hearth.core.messages.outlines import encode_outlines
 from hearth.store.cassandra.channel_edit import ChannelEdit
 from hearth.store.cassandra.session import unavailable_error
 from hearth.store.cassandra.state import LogState
@@ -217,7 +218,10 @@ class CassandraWriter:
                 by_partition[partition_of(aggregate_id)].append(edit)
         rows = {each: self._next_row(each, applied[each]) for each in applied if journal}
         await self._wal.commit(
-            {each: self._build_batch(each, by_partition[each], rows.get(each)) for each in applied}
+            {
+                each: self._build_batch(each, by_partition[each], applied[each], rows.get(each))
+                for each in applied
+            }
         )
         for partition in applied:
             for edit in by_partition[partition]:
@@ -267,15 +271,21 @@ class CassandraWriter:
         return JournalRow(self._wal.partitions[partition].checkpoint.last_row + 1, changes)
 
     def _build_batch(
-        self, partition: int, edits: Sequence[ChannelEdit], row: JournalRow | None
+        self,
+        partition: int,
+        edits: Sequence[ChannelEdit],
+        entries: Sequence[LogEntry],
+        row: JournalRow | None,
     ) -> StoredBatch:
         mutations = [mutation for edit in edits for mutation in edit.finish()]
         before, timestamp = self._wal.partitions[partition].checkpoint, self._wal.next_timestamp()
         count = before.count + sum(edit.index.growth for edit in edits)
         after = replace(before, count=count, timestamp=timestamp)
         if row is not None:
-            values = encode_value(row.entries), partition, row.n >> SEGMENT_BITS, row.n
-            mutations.append((Write.JOURNAL, timestamp, values))
+            key = partition, row.n >> SEGMENT_BITS, row.n
+            mutations.append((Write.JOURNAL, timestamp, (encode_value(row.entries), *key)))
+            if None not in (outlines := [entry.outlines for entry in entries]):
+                mutations.append((Write.OUTLINES, timestamp, (encode_outlines(outlines), *key)))
             created = (id for kind, _, id in row.entries if kind == EntryKind.CREATE)
             after = replace(after, last_row=row.n, max_id=max([before.max_id, *created]))
         return StoredBatch(after, mutations)

@@ -72,7 +72,7 @@ class Replayed(_Record, tag=3):
 
     row: int
     commit: bytes | None
-    """None if the journal doesn't describe the change fully, as with a reaction."""
+    """None if the events are unknown, for example because their outlines have expired."""
 
 
 class Interrupted(_Record, tag=4):

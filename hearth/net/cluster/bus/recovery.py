@@ -34,7 +34,7 @@ from hearth.net.cluster.bus.records import (
     aggregate_topic,
     read_entry,
 )
-from hearth.net.cluster.bus.replay import read_changes, rebuild_events
+from hearth.net.cluster.bus.replay import add_members, read_changes, rebuild_events
 from hearth.net.cluster.huge_guilds.commits import annotate_replay
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
@@ -238,7 +238,8 @@ class BusRecovery:
             bus.add(aggregate.id, replace(whole, sequence=bus.next_sequence(aggregate.id)))
 
     def _annotate(self, aggregate: Aggregate, record: Replayed) -> Replayed:
-        return replace(record, commit=annotate_replay(self._runtime, aggregate, record.commit))
+        frame = add_members(aggregate.snapshot, record.commit)
+        return replace(record, commit=annotate_replay(self._runtime, aggregate, frame))
 
     def _on_released(self, partitions: Set[int]) -> None:
         for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:

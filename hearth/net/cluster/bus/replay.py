@@ -2,24 +2,60 @@
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
+
+from msgspec import Struct
 
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.commits import Commit, encode_commit
+from hearth.core.commits import Commit, decode_commit, encode_commit
 from hearth.core.events.base import Event
-from hearth.core.messages.events import MessageCreate, MessageDelete, MessageUpdate
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.events import (
+    ChannelPinsUpdate,
+    MessageCreate,
+    MessageDelete,
+    MessageDeleteBulk,
+    MessagesRestore,
+    MessageUpdate,
+    ReactionAdd,
+    ReactionRemove,
+    ReactionRemoveAll,
+    ReactionRemoveEmoji,
+)
 from hearth.core.messages.log import EntryKind, MessageLog
 from hearth.core.messages.models import Message
+from hearth.core.messages.outlines import EventOutline
+from hearth.core.messages.polls.events import PollVoteAdd, PollVoteRemove
 from hearth.net.cluster.bus.records import Replayed
 from hearth.runtime.runtime import Runtime
 
 MAX_ROWS = 2000
 """The most rows of one journal that are replayed. Beyond that, sessions identify again."""
 
-_REPLAYABLE = EntryKind.CREATE, EntryKind.UPDATE, EntryKind.DELETE
+_USUAL_OUTLINES: dict[int, tuple[EventOutline, ...]] = {
+    EntryKind.CREATE: (EventOutline(MessageCreate.name),),
+    EntryKind.UPDATE: (EventOutline(MessageUpdate.name),),
+    EntryKind.DELETE: (EventOutline(MessageDelete.name),),
+}
+"""What can be replayed from a row that has no outlines."""
 
-Changes = dict[int, list[tuple[int, int, int]]]
+_WITH_MESSAGE = {kind.name: kind for kind in (MessageCreate, MessageUpdate)}
+
+
+class Change(Struct, frozen=True):
+    """A journal entry, and the outlines of its events if they are known."""
+
+    kind: int
+    place: tuple[int, int]
+    outlines: tuple[EventOutline, ...] | None
+
+
+class _UnknownEventError(Exception):
+    """An outline is missing, or from a newer version."""
+
+
+Changes = dict[int, list[Change]]
 """One aggregate's journal entries, by row."""
 
 
@@ -35,15 +71,20 @@ async def read_changes(
     rows = await log.journal(after, last - after, partition=log.journal_of(partition))
     if [row.n for row in rows] != [*range(after + 1, last + 1)]:
         return None
+    stored = await log.lookup.outlines(partition, after, last) if log.lookup else {}
     channel_ids = [*{channel_id for row in rows for _, channel_id, _ in row.entries}]
     found = await asyncio.gather(*map(runtime.aggregate_id_of, channel_ids))
     aggregate_ids = dict(zip(channel_ids, found, strict=True))
     changes = defaultdict[int, Changes](dict)
     for row in rows:
-        for entry in row.entries:
-            aggregate_id = aggregate_ids[entry[1]]
+        outlines = stored.get(row.n, [])
+        if len(outlines) != len(row.entries):
+            outlines = [_USUAL_OUTLINES.get(kind) for kind, _, _ in row.entries]
+        for (kind, channel_id, id), events in zip(row.entries, outlines, strict=True):
+            aggregate_id = aggregate_ids[channel_id]
             if aggregate_id is not None and partition_of(aggregate_id) == partition:
-                changes[aggregate_id].setdefault(row.n, []).append(entry)
+                change = Change(kind, (channel_id, id), events)
+                changes[aggregate_id].setdefault(row.n, []).append(change)
     return dict(changes)
 
 
@@ -52,16 +93,36 @@ async def rebuild_events(
 ) -> list[Replayed]:
     """Return a record for each row above `after`. Messages appear as they are now."""
     changes = {row: entries for row, entries in changes.items() if row > after}
-    messages = await _fetch(log, {entry[1:] for entries in changes.values() for entry in entries})
+    shown = {
+        change.place
+        for entries in changes.values()
+        for change in entries
+        if any(outline.name in _WITH_MESSAGE for outline in change.outlines or ())
+    }
+    messages = await _fetch(log, shown)
     messages |= await _fetch(log, {*filter(None, map(_quoted_place, messages.values()))})
     records: list[Replayed] = []
     for row, entries in changes.items():
-        if any(kind not in _REPLAYABLE for kind, _, _ in entries):
+        try:
+            events = _row_events(entries, messages)
+        except _UnknownEventError:
             records.append(Replayed(0, row, None))
-        elif events := [*filter(None, (_event(entry, messages) for entry in entries))]:
+            continue
+        if events:
             commit = Commit(aggregate_id, 0, 0, events=events)
             records.append(Replayed(0, row, encode_commit(commit)))
     return records
+
+
+def add_members(snapshot: Snapshot | None, frame: bytes | None) -> bytes | None:
+    """Complete a rebuilt commit's reactions, once their guild is loaded."""
+    if frame is None or snapshot is None or snapshot.guild is None:
+        return frame
+    commit = decode_commit(frame)
+    for event in commit.events:
+        if isinstance(event, ReactionAdd):
+            event.member = snapshot.members.get(event.user)
+    return encode_commit(commit)
 
 
 async def _fetch(
@@ -77,16 +138,59 @@ def _quoted_place(message: Message) -> tuple[int, int] | None:
     return message.reference.channel_id, message.reference.message_id
 
 
+def _row_events(
+    changes: Sequence[Change], messages: Mapping[tuple[int, int], Message]
+) -> list[Event]:
+    """Return a row's events. Bulk deletions and restores have one for many entries."""
+    events: list[Event] = []
+    restored = defaultdict[int, list[int]](list)
+    pinned: set[int] = set()
+    for change in changes:
+        channel_id, id = change.place
+        if change.outlines is None:
+            raise _UnknownEventError
+        if change.outlines:
+            events += filter(None, (_event(o, change.place, messages) for o in change.outlines))
+        elif change.kind == EntryKind.DELETE:
+            last = events[-1] if events else None
+            if isinstance(last, MessageDeleteBulk) and last.channel == channel_id:
+                last.ids += (id,)
+            else:
+                events.append(MessageDeleteBulk(channel_id, (id,)))
+        elif change.kind == EntryKind.RESTORE:
+            restored[channel_id].append(id)
+        elif change.kind == EntryKind.PIN and channel_id in restored:
+            pinned.add(channel_id)
+    events += [MessagesRestore(channel_id, tuple(ids)) for channel_id, ids in restored.items()]
+    return [*events, *map(ChannelPinsUpdate, pinned)]
+
+
 def _event(
-    entry: tuple[int, int, int], messages: Mapping[tuple[int, int], Message]
+    outline: EventOutline, place: tuple[int, int], messages: Mapping[tuple[int, int], Message]
 ) -> Event | None:
-    """Return the event of a change, or None if its message was deleted since."""
-    kind, channel_id, message_id = entry
-    if kind == EntryKind.DELETE:
-        return MessageDelete(channel_id, message_id)
-    message = messages.get((channel_id, message_id))
-    if message is None:
-        return None
-    place = _quoted_place(message)
-    quoted = None if place is None else messages.get(place)
-    return (MessageCreate if kind == EntryKind.CREATE else MessageUpdate)(message, quoted)
+    """Return an outline's event, or None if it shows a message that was deleted since."""
+    if kind := _WITH_MESSAGE.get(outline.name):
+        if (message := messages.get(place)) is None:
+            return None
+        quoted = _quoted_place(message)
+        return kind(message, None if quoted is None else messages.get(quoted), outline.nonce)
+    match outline.name:
+        case MessageDelete.name:
+            event = MessageDelete(*place)
+        case ReactionAdd.name if outline.emoji:
+            event = ReactionAdd(*place, outline.user_id, outline.emoji, outline.author_id)
+        case ReactionRemove.name if outline.emoji:
+            event = ReactionRemove(*place, outline.user_id, outline.emoji)
+        case ReactionRemoveEmoji.name if outline.emoji:
+            event = ReactionRemoveEmoji(*place, outline.emoji)
+        case ReactionRemoveAll.name:
+            event = ReactionRemoveAll(*place)
+        case PollVoteAdd.name:
+            event = PollVoteAdd(*place, outline.user_id, outline.answer_id)
+        case PollVoteRemove.name:
+            event = PollVoteRemove(*place, outline.user_id, outline.answer_id)
+        case ChannelPinsUpdate.name:
+            event = ChannelPinsUpdate(place[0])
+        case _:
+            raise _UnknownEventError
+    return event

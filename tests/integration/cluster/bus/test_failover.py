@@ -99,6 +99,7 @@ async def test_sessions_identify_again_if_events_cannot_be_replayed(
         await cluster.leader.call("update_guild_role", ANN, **HIDE_ALL)
     elif lost == "pin":
         await cluster.leader.call("create_pin", ANN, channel_id=TEXT, message_id=message)
+        cluster.messages.outlines.clear()  # They have expired.
     else:
         monkeypatch.setattr(replay, "MAX_ROWS", 0)
     await cluster.leader.say("secret")
