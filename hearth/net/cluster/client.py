@@ -130,8 +130,11 @@ class ClusterClient:
         await self.tasks.close()
 
     def evict_idle(self) -> None:
-        """Drop idle replicas, and stop following what no session needs."""
-        self._gateway.runtime.evict_idle(self._gateway.is_in_use)
+        """Drop idle replicas and users, and stop following what no session needs."""
+        runtime, hub = self._gateway.runtime, self._gateway.hub
+        runtime.evict_idle(self._gateway.is_in_use)
+        if runtime.users.needs_sweep:
+            runtime.users.sweep(runtime.member_ids().union(hub.by_user, runtime.tokens.user_ids()))
         self.replicas.sweep()
         self._users.sweep()
 

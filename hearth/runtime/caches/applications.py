@@ -1,5 +1,6 @@
 """Caches applications, so bot calls and interactions don't query SQL for them."""
 
+from collections import OrderedDict
 from functools import partial
 
 from hearth.core.bots.request_log import RequestLogEntry
@@ -8,13 +9,16 @@ from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import Application
 from hearth.runtime.caches.fresh_reads import FreshReads
 
+MAX_ENTRIES = 20_000
+"""The least recently found application is evicted, so running calls can still `get` theirs."""
+
 
 class ApplicationCache:
     """A cache of applications by ID. Commits keep it up to date."""
 
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
-        self._loaded: dict[int, Application] = {}
+        self._loaded = OrderedDict[int, Application]()
         self._stale: set[int] = set()
         """Applications that `find` must read again. Running calls can still `get` them."""
         self._reads = FreshReads()
@@ -34,8 +38,15 @@ class ApplicationCache:
             if application is None:
                 self._loaded.pop(application_id, None)
                 return None
-            self._loaded[application_id] = application
-        return self._loaded[application_id]
+            return self._put(application)
+        return self._put(self._loaded[application_id])
+
+    def _put(self, application: Application) -> Application:
+        self._loaded[application.id] = application
+        self._loaded.move_to_end(application.id)
+        if len(self._loaded) > MAX_ENTRIES:
+            self._stale.discard(self._loaded.popitem(last=False)[0])
+        return application
 
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
@@ -47,7 +58,7 @@ class ApplicationCache:
             if isinstance(entity, Application):
                 self._reads.invalidate(entity.id)
                 if commit.aggregate_id:
-                    self._loaded[entity.id] = entity
+                    self._put(entity)
                 elif entity.id in self._loaded:  # A broadcast can be older than a local change.
                     self._stale.add(entity.id)
 

@@ -80,6 +80,10 @@ class TokenCache:
             raise ApiError(SHUTTING_DOWN, headers={"Retry-After": "1"})  # A 401 would log it out.
         return True
 
+    def user_ids(self) -> set[int]:
+        """Return the users whom `authenticate` would not load again."""
+        return {principal.user_id for principal in self._principals.values()}
+
     def is_cached(self, principal: Principal) -> bool:
         """Return whether a caller's token is still in the cache, and therefore valid."""
         return principal.token in self._principals

@@ -63,7 +63,10 @@ class UserCache:
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
         for entity in commit.save:
-            if isinstance(entity, User) and (
+            if not isinstance(entity, User):
+                continue
+            self._unused.discard(entity.id)
+            if (
                 entity.id not in self.loaded
                 or commit.changes_user(entity)
                 # In a cluster, a guild's announcement of a change can overtake the change.

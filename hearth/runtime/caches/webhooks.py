@@ -13,6 +13,9 @@ logger = logging.getLogger(__name__)
 STORE_INTERVAL_MS = 60_000
 """Minimum interval between writes of a webhook's last use."""
 
+MAX_ENTRIES = 100_000
+"""A table with this many webhooks starts over from SQL."""
+
 
 class WebhookCache:
     """Per-process webhook caches."""
@@ -35,11 +38,16 @@ class WebhookCache:
         if guild_id is None:
             guild_id = await self._metadata.get_webhook_guild_id(webhook_id)
             if guild_id is not None:
+                if len(self.guilds) >= MAX_ENTRIES:
+                    self.guilds.clear()
                 self.guilds[webhook_id] = guild_id
         return guild_id
 
     def record_use(self, webhook_id: int, wall_ms: int) -> None:
         """Record a webhook's use without waiting for the write."""
+        if len(self._used_ms) >= MAX_ENTRIES:
+            self._used_ms.clear()
+            self._stored_ms.clear()
         self._used_ms[webhook_id] = wall_ms
         if wall_ms - self._stored_ms.get(webhook_id, 0) >= STORE_INTERVAL_MS:
             self._stored_ms[webhook_id] = wall_ms
