@@ -18,6 +18,7 @@ over RPC, unless the operation is a read that a worker can serve from its own re
 import asyncio
 import zlib
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, cast
 
@@ -47,6 +48,9 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
+
+PEER_TIMEOUT_S = 2.0
+"""How long `dispatch_to_available` waits for each leader."""
 
 
 class RequestContent(Struct, gc=False, kw_only=True):
@@ -144,6 +148,24 @@ async def dispatch_to_all(
             raise result
         values.append(result.value)
     return values
+
+
+async def dispatch_to_available(
+    runtime: Runtime, operation: Operation, caller: Principal, params: Params, body: Any = None
+) -> list[Any]:
+    """Like `dispatch_to_all`, but omit other leaders that are down or slow."""
+    assert operation.any_leader
+    call = _Call(runtime, operation, caller, params, 0, RequestContent(body=body))
+
+    async def ask(leader: RpcClient | None) -> OperationResult | None:
+        if leader is None:
+            return await _dispatch_in_leader(call, None)
+        with suppress(ApiError, TimeoutError):
+            return await asyncio.wait_for(_forward(call, leader), PEER_TIMEOUT_S)
+        return None
+
+    results = await asyncio.gather(*map(ask, runtime.placement.leaders()))
+    return [result.value for result in results if result is not None]
 
 
 async def charge_rate_limit(

@@ -22,7 +22,7 @@ from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.words import search_terms, tokenize
 from hearth.core.voice.models import stage_object
-from hearth.runtime.dispatch import dispatch_to_all
+from hearth.runtime.dispatch import dispatch_to_available
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope, SystemScope
 
@@ -95,7 +95,9 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
         if _matches_terms(terms, f"{guild.name} {guild.description or ''}")
     ]
     selection = GuildSelection([guild.id for guild in guilds])
-    parts = await dispatch_to_all(runtime, OPERATIONS["list_loaded_guilds"], SYSTEM, {}, selection)
+    parts = await dispatch_to_available(
+        runtime, OPERATIONS["list_loaded_guilds"], SYSTEM, {}, selection
+    )
     loaded = {int(item.id): item for part in parts for item in part}
     ranked = [
         loaded.get(guild.id) or await _render_listed_guild(runtime, guild) for guild in guilds
@@ -129,7 +131,7 @@ async def list_live_stages(scope: HumanScope) -> list[LiveStageObject]:
     listed = (guild.id for guild in await _load_listed_guilds(runtime))
     ids = [*dict.fromkeys((*await runtime.metadata.user_guild_ids(caller_id), *listed))]
     find, params = OPERATIONS["find_live_stages"], {"caller_id": caller_id}
-    parts = await dispatch_to_all(runtime, find, SYSTEM, params, GuildSelection(ids))
+    parts = await dispatch_to_available(runtime, find, SYSTEM, params, GuildSelection(ids))
     return _busiest([stage for part in parts for stage in part])
 
 

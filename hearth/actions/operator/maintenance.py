@@ -1,6 +1,5 @@
 """Server status, statistics and background maintenance tasks for the console."""
 
-import asyncio
 import logging
 from collections import Counter
 from collections.abc import Awaitable
@@ -38,7 +37,7 @@ from hearth.core.operator.statistics import (
 )
 from hearth.core.serialization import timestamp
 from hearth.runtime import future_ids
-from hearth.runtime.dispatch import dispatch_to_all
+from hearth.runtime.dispatch import dispatch_to_all, dispatch_to_available
 from hearth.runtime.maintenance import check_stores
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemScope
@@ -84,8 +83,6 @@ MAX_FINDINGS = 100
 
 MAX_ROOMS = 100
 """Maximum voice channels that are listed."""
-
-ROOMS_TIMEOUT_S = 2.0
 
 
 class TaskForm(Struct):
@@ -336,11 +333,7 @@ async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
 
 async def _list_rooms(runtime: Runtime) -> list[RoomSummary]:
     """Return the fullest voice channels."""
-    try:
-        async with asyncio.timeout(ROOMS_TIMEOUT_S):
-            parts = await dispatch_to_all(runtime, OPERATIONS["list_leader_rooms"], SYSTEM, {})
-    except (ApiError, TimeoutError):  # Operators need the rest of the page most during a failure.
-        return []
+    parts = await dispatch_to_available(runtime, OPERATIONS["list_leader_rooms"], SYSTEM, {})
     return _fullest([room for part in parts for room in part])
 
 

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from hearth.actions.users.auth import tickets
 from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit, broadcast_part
-from hearth.core.errors import ApiError
+from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
@@ -24,6 +24,7 @@ from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.scopes import PublicScope
 from tests.actions.support.accounts import PASSWORD, register
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.actions.support.cluster import InProcessRpc
 from tests.actions.support.console import run_admin
 
 pytestmark = pytest.mark.parametrize("app", [2], indirect=True, ids=["cluster"])
@@ -165,6 +166,17 @@ async def test_public_operations_spread_over_the_leaders(app: AppHarness) -> Non
         params = {"address": f"192.0.2.{number}"}
         await dispatch(app.entry, OPERATIONS["get_registration"], ANONYMOUS, params)
     assert all(leader.null_aggregate.call_state.buckets for leader in app.leaders[:2])
+
+
+async def test_stages_are_listed_while_other_leaders_are_down(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def fail(*_: object) -> None:
+        raise ApiError(SHUTTING_DOWN)
+
+    monkeypatch.setattr(InProcessRpc, "call", fail)
+    ann = Principal(kind="user", user_id=ANN)
+    assert (await dispatch(app.leader_of(ANN), OPERATIONS["list_live_stages"], ann, {})).value == []
 
 
 async def test_caches_follow_what_other_leaders_write(app: AppHarness) -> None:
