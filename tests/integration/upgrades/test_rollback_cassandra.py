@@ -16,9 +16,7 @@ import psycopg
 import pytest
 
 from hearth.store.cassandra.bulk.log_file import LogFile
-from hearth.store.cassandra.stored import StoredKeyspace
 from hearth.store.messages.backend import read_keyspace_id
-from hearth.store.upgrades.metadata import open_writable
 from tests.integration.upgrades.test_rollback import (
     Done,
     expect_error,
@@ -47,6 +45,7 @@ from tests.support.sizes import size
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
+FIRST_WITH_CASSANDRA = "df2394a5"
 MAP_BYTES = 1 << 30
 NEXT = "CREATE TABLE next_things (id ID PRIMARY KEY) STRICT;\n"
 
@@ -84,11 +83,14 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     tmp_path: Path, stack: ExitStack
 ) -> None:
     data, env = tmp_path / "data", {"HEARTH_STORAGE_MESSAGES": cassandra.reset_keyspace()}
-    lived, server = earlier_versions.unpack_old_data(data), Server(data, **env)
+    cassandra.allow_first_format()
+    oldest = earlier_versions.check_out(FIRST_WITH_CASSANDRA, tmp_path / "oldest")
+    server = Server(data, **env)
     stack.callback(end, server)
-    with open_writable(data / "metadata.db") as sql:
-        keyspace = StoredKeyspace(data, env["HEARTH_STORAGE_MESSAGES"], MAP_BYTES)
-        keyspace.refill("server", sql, first_format=True)
+    server.prefix = oldest
+    lived = await earlier_versions.populate(server.start())
+    server.kill()
+    server.prefix = ()
     before = log_hash(data)
     lose_copy(data)  # The snapshot must have what Cassandra has.
     for step in count(1, 11):
@@ -105,6 +107,10 @@ async def test_one_machine_goes_there_and_back_whatever_step_is_killed(
     assert log_hash(data) == before
     assert "later" in (kept_in(data) / "messages.jsonl").read_text()
     lose_copy(data)
+    server.prefix = oldest
+    assert await history(server.start(), lived) == [*TEXTS, *FILES]
+    server.kill()
+    server.prefix = ()  # This time, the migration reads a replica that the old version wrote.
     assert await history(server.start(), lived) == [*TEXTS, *FILES]
     assert server.admin_call("check_storage")["faults"] == []
     assert server.stop() == 0
