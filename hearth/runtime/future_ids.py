@@ -6,12 +6,14 @@ restart.
 """
 
 import logging
+from collections.abc import Sequence
 
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import MessageLog
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.serialization import timestamp
+from hearth.runtime.maintenance import BATCH_SIZE, all_channels
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -21,10 +23,10 @@ TOLERANCE_MS = 3_600_000
 
 
 async def starting_id(metadata: MetadataStore, log: MessageLog, wall_ms: int) -> int:
-    """Return the lower bound for new IDs at startup."""
+    """Return the lower bound for new IDs at startup. `log` must have all partitions open."""
     greatest = max(await metadata.greatest_id(), log.max_id())
     limit = first_id(wall_ms + TOLERANCE_MS)
-    if greatest <= limit or await _affected_channels(log, limit):
+    if greatest <= limit or await _affected_channels(log, await log.channels(), limit):
         return greatest
     # No future-dated messages remain. Users who read one must still see new messages as unread.
     now = first_id(wall_ms)
@@ -38,13 +40,15 @@ async def starting_id(metadata: MetadataStore, log: MessageLog, wall_ms: int) ->
 async def find_problems(runtime: Runtime) -> list[str]:
     """Describe the channels with future-dated messages, if any."""
     limit = first_id(runtime.wall_ms() + TOLERANCE_MS)
-    last = runtime.ids.last
+    if runtime.ids.last <= limit and not runtime.has_peers:
+        return []
+    channels = await _affected_channels(runtime.log, await all_channels(runtime), limit)
+    last = max([runtime.ids.last, *channels.values()])
     if last <= limit:
         return []
     summary = (
         f"New messages have the time {timestamp(created_ms(last))}, because the clock was ahead."
     )
-    channels = await _affected_channels(runtime.log, limit)
     if not channels:
         return [f"{summary} Restart the server to end this."]
     problems = [summary]
@@ -62,13 +66,16 @@ def log_if_ahead(runtime: Runtime) -> None:
         logger.error("IDs are ahead of the clock by %d s; see `hearth admin check`", ahead_s)
 
 
-async def _affected_channels(log: MessageLog, limit: int) -> dict[int, int]:
+async def _affected_channels(
+    log: MessageLog, channel_ids: Sequence[int], limit: int
+) -> dict[int, int]:
     """Return the newest message of each channel that has one above `limit`."""
     newest: dict[int, int] = {}
-    for channel_id in await log.channels():
-        await log.load_heads([channel_id])
-        newest[channel_id] = log.last_id(channel_id) or 0
-    return {channel_id: id for channel_id, id in newest.items() if id > limit}
+    for start in range(0, len(channel_ids), BATCH_SIZE):
+        batch = channel_ids[start : start + BATCH_SIZE]
+        await log.load_heads(batch)
+        newest |= {each: id for each in batch if (id := log.last_id(each) or 0) > limit}
+    return newest
 
 
 def _ahead_s(id: int, wall_ms: int) -> int:

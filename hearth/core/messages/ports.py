@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.mentions import Mention
 from hearth.core.users.models import ReadState
 
@@ -18,8 +19,8 @@ class ReadStateStore(Protocol):
         """Store how far users have read. Only those in `back` can move back."""
         ...
 
-    async def cap_read_states(self, id: int) -> None:
-        """Clamp all read states to the message ID `id`."""
+    async def cap_read_states(self, id: int, partitions: PartitionFilter = None) -> None:
+        """Clamp the read states of these partitions' channels to the message ID `id`."""
         ...
 
     async def mention_counts(

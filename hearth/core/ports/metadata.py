@@ -137,11 +137,11 @@ class MetadataStore(
         """Check the integrity of all data, and describe each problem."""
         ...
 
-    async def greatest_id(self) -> int:
+    async def greatest_id(self, *, keys_only: bool = False) -> int:
         """Return the greatest stored ID that the server made; 0 at first.
 
         Read states do not count, because clients choose their IDs. Mentions do not count, because
-        the message log knows their messages.
+        the message log knows their messages. `keys_only` reads only primary keys, to avoid scans.
         """
         ...
 

@@ -7,8 +7,10 @@ from typing import Any, TypeVar
 
 from hearth.core.cluster.partitions import PartitionGrant
 from hearth.core.errors import ApiError
+from hearth.core.ids import first_id
 from hearth.core.ports.errors import StorageFullError, failure_reason
-from hearth.runtime.future_ids import starting_id
+from hearth.core.ports.metadata import MetadataStore
+from hearth.runtime.future_ids import TOLERANCE_MS
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.runtime import Runtime
 from hearth.store.cassandra.log import CassandraLog
@@ -49,7 +51,9 @@ class RuntimeHost:
         await retry_during_outage(lambda: log.open_partitions(grants))
         # The previous leader's clock may have been ahead, and IDs must keep increasing.
         runtime.ids.advance(
-            await retry_during_outage(lambda: starting_id(runtime.metadata, log, runtime.wall_ms()))
+            await retry_during_outage(
+                lambda: takeover_id(runtime.metadata, log, grants, runtime.wall_ms())
+            )
         )
         await retry_during_outage(lambda: runtime.partitions.acquire(grants))
 
@@ -57,6 +61,25 @@ class RuntimeHost:
         await release_partitions(self._runtime, partitions)
         await self._flush_bus()
         await retry_during_outage(lambda: self._log.close_partitions(partitions))
+
+
+async def takeover_id(
+    metadata: MetadataStore, log: CassandraLog, grants: Sequence[PartitionGrant], wall_ms: int
+) -> int:
+    """Return the lower bound for new IDs, given partitions that are open but not yet served.
+
+    Like `starting_id`, this recovers from deleted future-dated messages, but once per partition.
+    """
+    limit = first_id(wall_ms + TOLERANCE_MS)
+    newest = await log.newest_ids((grant.partition for grant in grants), above=limit)
+    if recovered := {partition: id for partition, id in newest.items() if id <= limit}:
+        cap = max(first_id(wall_ms), *recovered.values())
+        # In this order, the next leader repeats an interrupted recovery.
+        await metadata.cap_read_states(cap, recovered.keys())
+        await log.reset_max_id(recovered.keys(), cap)
+        logger.warning("future-dated messages are gone partitions=%d", len(recovered))
+    stored = await metadata.greatest_id(keys_only=True)
+    return max(log.max_id(), stored if stored <= limit else 0)
 
 
 async def retry_during_outage(step: Callable[[], Awaitable[T]]) -> T:

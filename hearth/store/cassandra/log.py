@@ -121,6 +121,19 @@ class CassandraLog:
 
         await self._writer.run(release, lambda id, _: partition_of(id) in partitions)
 
+    async def newest_ids(self, partitions: Iterable[int], above: int) -> dict[int, int]:
+        """Return the newest remaining ID, or 0, of each partition whose `max_id` is `above`."""
+        cql = "SELECT max(last_id) FROM {}.heads WHERE part = ?"
+        return {
+            partition: (await self._select(cql, partition))[0][0] or 0
+            for partition in partitions
+            if self._wal.require(partition).checkpoint.max_id > above
+        }
+
+    async def reset_max_id(self, partitions: Collection[int], id: int) -> None:
+        """Make `max_id` forget the deleted messages above `id`, before partitions are served."""
+        await self._writer.run(partial(self._writer.reset_max_id, partitions, id))
+
     # Writes
 
     def subscribe(self, committed: CommitCallback) -> None:

@@ -4,7 +4,7 @@ import asyncio
 import logging
 import time
 from collections import defaultdict, deque
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -327,6 +327,16 @@ class CassandraWriter:
         ]
         await self._wal.commit({partition: StoredBatch(new, mutations)})
         return new.trimmed - old.trimmed
+
+    async def reset_max_id(self, partitions: Collection[int], id: int) -> int:
+        """Replace the greatest ID in these partitions' checkpoints. Return their count."""
+        wal, timestamp = self._wal, self._wal.next_timestamp()
+        batches: dict[int, StoredBatch] = {}
+        for partition in partitions:
+            checkpoint = replace(wal.require(partition).checkpoint, max_id=id, timestamp=timestamp)
+            batches[partition] = StoredBatch(checkpoint, [])
+        await wal.commit(batches)
+        return len(batches)
 
 
 def _channel_of(entry: LogEntry) -> _Channel:

@@ -193,8 +193,13 @@ def write(connection: SqlConnection, save: Batches, delete: Batches) -> None:
         table.save(connection, rows)
 
 
-def max_id(connection: SqlConnection) -> int:
+def max_id(connection: SqlConnection, *, keys_only: bool = False) -> int:
     """Return the highest stored server-generated ID, or 0."""
-    columns = [(table.name, column) for table in TABLES for column in table.ids]
+    columns = [
+        (table.name, column)
+        for table in TABLES
+        for column in table.ids
+        if not keys_only or column == table.key[0]
+    ]
     rows = [connection.one(f"SELECT max({column}) FROM {name}") for name, column in columns]  # noqa: S608
     return max(row[0] or 0 for row in rows if row)

@@ -181,8 +181,8 @@ class SqlMetadataStore(
         """Return whether the database could not be reached at its last use."""
         return self._database.is_unavailable
 
-    async def greatest_id(self) -> int:
-        return await self._database.read(schema.max_id)
+    async def greatest_id(self, *, keys_only: bool = False) -> int:
+        return await self._database.read(lambda c: schema.max_id(c, keys_only=keys_only))
 
     def pause_writes(self) -> AbstractAsyncContextManager[None]:
         """Flush queued writes, then block new ones for the duration of the block."""

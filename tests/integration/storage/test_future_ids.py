@@ -1,6 +1,7 @@
 """Recovery after a wrong clock in the future, with the steps of the operator's guide."""
 
 import re
+from contextlib import AsyncExitStack
 from pathlib import Path
 from typing import Any
 
@@ -8,12 +9,21 @@ import msgspec
 import pytest
 
 from hearth.config import Config, LimitsConfig, ServerConfig
-from hearth.core.ids import created_ms
+from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.models import Guild
+from hearth.core.ids import SnowflakeGenerator, created_ms, first_id
+from hearth.core.messages.log import EntryKind
 from hearth.core.operations import OPERATIONS, OPERATOR, Principal
+from hearth.core.users.models import ReadState, User
 from hearth.runtime import future_ids
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
+from hearth.server.cluster.partition_host import takeover_id
+from tests.actions.support.app import ANN, TEXT, AppHarness
+from tests.contract.messages.test_cassandra_log import entry, grants, put_all, resolve
+from tests.support.services import cassandra, postgres
 
 YEAR_S = 365 * 86_400.0
 
@@ -79,3 +89,66 @@ async def test_the_documented_recovery_from_future_ids_works(
             assert (await run(runtime, "check_storage", OPERATOR, None)).faults == []
             (state,) = await runtime.metadata.read_states(who.user_id)
             assert state.last_message_id <= int(created.id), "what comes now is unread"
+
+
+@pytest.mark.slow
+async def test_a_leader_recovers_only_the_partitions_that_it_takes_over() -> None:
+    wall_ms = 1_800_000_000_000
+    skewed, future = first_id(wall_ms + 5_000), first_id(wall_ms + int(1000 * YEAR_S))
+    # A DM and a guild's channel lose their future-dated message. Another DM keeps it.
+    dm, guild, kept, channel = 1, 2, 3, 3 + PARTITIONS
+    aggregates = {dm: dm, kept: kept, channel: guild}
+    states = [ReadState(user_id=7, channel_id=id, last_message_id=future) for id in aggregates]
+    cassandra.reset_keyspace()
+    async with AsyncExitStack() as stack:
+        store = await postgres.open_store(postgres.server().create())
+        stack.push_async_callback(store.close)
+        rows = [
+            User(id=7, username="ann"),
+            Guild(id=guild, name="Den", owner_id=7),
+            Channel(id=channel, guild_id=guild, type=0, name="general"),
+            *(Channel(id=id, guild_id=None, type=1, name="") for id in (dm, kept)),
+        ]
+        await store.commit(rows, [])
+        await store.mark_read(states, [])
+        old = await cassandra.open_log(dm, guild, kept)
+        stack.push_async_callback(old.close)
+        old.subscribe(resolve)
+        for kind, id, channels in (
+            (EntryKind.CREATE, skewed, [channel]),
+            (EntryKind.CREATE, future, [dm, kept, channel]),
+            (EntryKind.DELETE, future, [dm, channel]),
+        ):
+            await put_all(
+                old, (entry(kind, id, "", c, aggregate_id=aggregates[c]) for c in channels)
+            )
+        await old.close()
+
+        async def take_over(*partitions: int) -> tuple[int, list[int]]:
+            log = await cassandra.open_log(*partitions)
+            stack.push_async_callback(log.close)
+            bound = await takeover_id(store, log, grants(*partitions), wall_ms)
+            return bound, [state.last_message_id for state in await store.read_states(7)]
+
+        assert await take_over(4) == (channel, [future] * 3)
+        await store.commit([User(id=future, username="bob")], [])
+        assert await take_over(4) == (0, [future] * 3)
+        assert await take_over(kept) == (future, [future] * 3)
+        assert await take_over(dm, guild) == (skewed, [skewed, future, skewed])
+        await store.mark_read(states, [])
+        assert await take_over(dm, guild) == (skewed, [future] * 3), "the recovery runs once"
+
+
+async def test_the_check_reports_the_channels_of_other_leaders() -> None:
+    app = await AppHarness.build(4)
+    try:
+        assert await future_ids.find_problems(app.coordinator) == []
+        app.leader.ids = SnowflakeGenerator(1, first_id(app.leader.wall_ms() + int(1000 * YEAR_S)))
+        who = Principal(kind="user", user_id=ANN)
+        sent = await run(app.leader, "create_message", who, {"content": "x"}, channel_id=TEXT)
+        assert app.coordinator.ids.last < int(sent.id)
+        assert (await future_ids.find_problems(app.coordinator))[1:] == [
+            f"Channel {TEXT} has messages from the future: {sent.id} to {sent.id}."
+        ]
+    finally:
+        await app.close()

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Sequence
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.ids import EPOCH_MS
 from hearth.core.messages.mentions import Mention
 from hearth.core.users.models import ReadState
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
@@ -121,8 +122,11 @@ class ReadStateQueries(BaseQueries):
 
         await self._database.write(write)
 
-    async def cap_read_states(self, id: int) -> None:
+    async def cap_read_states(self, id: int, partitions: PartitionFilter = None) -> None:
         statement = "UPDATE read_states SET last_message_id = ?1 WHERE last_message_id > ?1"
+        if partitions is not None:
+            led = in_partitions("COALESCE(guild_id, id)", partitions)
+            statement += f" AND channel_id IN (SELECT id FROM channels WHERE {led})"  # noqa: S608
         await self._database.write(lambda c: c.execute(statement, (id,)))
 
     async def mention_counts(
