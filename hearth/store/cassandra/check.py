@@ -1,7 +1,8 @@
 """Integrity checks for a keyspace, which can run while leaders write."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Mapping
+from itertools import chain
 
 from hearth.core.messages.log import EntryKind
 from hearth.core.messages.models import Message
@@ -19,12 +20,22 @@ from hearth.store.cassandra.bulk.scan import (
 )
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow
-from hearth.store.cassandra.tables import SEGMENT_BITS
+from hearth.store.cassandra.mutations import in_lists
+from hearth.store.cassandra.tables import SEGMENT_BITS, author_bucket, slot_of
 from hearth.store.messages.check import check_record
 from hearth.store.messages.tables import message_key
 
 _CHANNEL_TIME = "SELECT WRITETIME(used) FROM {}.channels WHERE channel_id = ?"
 _ROW_TIME = "SELECT WRITETIME(changes) FROM {}.journal WHERE part = ? AND segment = ? AND n = ?"
+_LOCATIONS = "SELECT channel_id, id FROM {}.locations WHERE slot IN ? AND id IN ?"
+_AUTHORS = (
+    "SELECT user_id, is_mark, shard, bucket FROM {}.authors"
+    " WHERE user_id IN ? AND is_mark = false AND shard = ? AND bucket = ?"
+)
+_AUTHORED = (
+    "SELECT user_id, channel_id, id FROM {}.authored WHERE user_id IN ? AND is_mark = false"
+    " AND shard = ? AND bucket = ? AND channel_id = ? AND id IN ?"
+)
 
 
 def check_keyspace(
@@ -107,6 +118,8 @@ class _Pass:
                 newest[channel_id] = max(id, newest.get(channel_id, 0))
                 self._expected.pop(key, None)
                 yield from self._check_message(key, found.get(key))
+            yield from self._check_locations([*found])
+            yield from self._check_authors(found)
         for key in pinned:
             yield heads[key[0]].partition, f"{_describe(key)} does not exist, but is pinned.", None
         # Totals can be compared only where nothing was written during the scan.
@@ -138,6 +151,34 @@ class _Pass:
             for name in {name for name, _ in marks.items() ^ tallies.items()}:
                 text = f"has {marks[name]} marks {name!r}, its tally says {tallies[name]}"
                 yield partition, f"{_describe(key)} {text}.", None
+
+    def _check_locations(self, keys: list[MessageKey]) -> Iterator[_Problem]:
+        queries = [([*{*map(slot_of, ids)}], ids) for ids in in_lists([id for _, id in keys])]
+        for key in {*keys}.difference(*select_each(self._connection, _LOCATIONS, queries)):
+            text = f"{_describe(key)} is missing from the index of message IDs."
+            yield self._heads[key[0]].partition, text, None
+
+    def _check_authors(self, messages: Mapping[MessageKey, Content]) -> Iterator[_Problem]:
+        """Report messages that their author's export or purge would miss."""
+        buckets = {
+            key: author_bucket(message.author_id, *key, is_mark=False)
+            for key, content in messages.items()
+            if (message := content.decode(key)) is not None
+        }
+        groups = defaultdict[tuple[int, int, int], list[int]](list)
+        for (channel_id, id), (_, _, shard, number) in buckets.items():
+            groups[shard, number, channel_id].append(id)
+        queries = [
+            ([*{buckets[channel_id, id][0] for id in some}], shard, number, channel_id, some)
+            for (shard, number, channel_id), ids in groups.items()
+            for some in in_lists(ids)
+        ]
+        authored = {*chain(*select_each(self._connection, _AUTHORED, queries))}
+        listed = {*chain(*select_each(self._connection, _AUTHORS, (q[:3] for q in queries)))}
+        for key, bucket in buckets.items():
+            if bucket not in listed or (bucket[0], *key) not in authored:
+                text = f"{_describe(key)} is missing from its author's index."
+                yield self._heads[key[0]].partition, text, None
 
     def _check_unlisted(self) -> Iterator[_Problem]:
         """Report messages that only the journal has, unless their channel was purged since."""
