@@ -88,6 +88,7 @@ from hearth.net.voice.protocol import _Payload as VoicePayload
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.leader import LeaderInfo, LoggedBatch, RefollowRequest
 from hearth.net.workers.log_reads import (
+    AroundRead,
     CountRead,
     ExtrasRead,
     FetchRead,
@@ -225,6 +226,7 @@ FORMATS: dict[str, object] = {
     "restore_plan": RecoveryPlan,
     "restore_request": RestoreRequest,
     "restore_response": RestoreResponse,
+    "rpc_around": AroundRead,
     "rpc_barrier": TransferBarrier,
     "rpc_count": CountRead,
     "rpc_extras": ExtrasRead,

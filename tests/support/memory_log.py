@@ -164,6 +164,11 @@ class MemoryLog:
             found = ids[max(end - limit, 0) : end]
         return [self.data.channels[channel_id].messages[id].record for id in reversed(found)]
 
+    async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        newer = await self.page(channel_id, limit, after=id)
+        anchor = await self.fetch([(channel_id, id)])
+        return [*newer, *anchor, *await self.page(channel_id, limit, before=id)]
+
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         ids = self.data.ids.get(channel_id, [])
         return min(len(ids) - bisect_right(ids, after), limit)

@@ -16,11 +16,7 @@ async def list_messages(scope: MessageScope, query: MessagesQuery) -> list[Messa
     log, channel_id, limit = scope.runtime.log, scope.channel.id, query.limit
     if query.around is not None:
         # As on Discord: half of `limit` on both sides, and the message itself. 100 gives 101.
-        half = limit // 2
-        newer = await log.page(channel_id, half, after=query.around) if half else []
-        anchor = await log.fetch([(channel_id, query.around)])
-        older = await log.page(channel_id, half, before=query.around) if half else []
-        records = [*newer, *anchor, *older]
+        records = await log.page_around(channel_id, query.around, limit // 2)
     else:
         # `after` takes precedence over `before`, as in list_my_guilds.
         before = query.before if query.after is None else None

@@ -214,7 +214,7 @@ async def render_messages(
         ids.append(message.id)
         if message.reference is not None:
             is_unrestricted = False
-            if message.shows_referenced:
+            if message.shows_referenced and message.reference.channel_id == message.channel_id:
                 ids.append(message.reference.message_id)
         elif message.mentions or message.interaction is not None or message.flags & HAS_THREAD:
             is_unrestricted = False

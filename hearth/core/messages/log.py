@@ -281,6 +281,10 @@ class MessageLog(Protocol):
         """
         ...
 
+    async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        """Return the record `id` if it exists, and up to `limit` on each side, newest first."""
+        ...
+
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         """Return the number of committed records above the ID `after`, at most `limit`."""
         ...

@@ -14,6 +14,7 @@ from hearth.net.cluster.page_cache import PageCache
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import (
     UNAVAILABLE,
+    AroundRead,
     CountRead,
     ExtrasRead,
     FetchRead,
@@ -82,6 +83,10 @@ class RemoteLog(ChannelHeadCache):
                 await self._pages.put(channel_id, page)
         self._last_page = page
         return page.records[: max(limit, 0)]
+
+    async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        """Return a record and its neighbors, newest first."""
+        return await self._ask(channel_id, AroundRead(channel_id, id, limit), list[bytes])
 
     async def fetch(self, places: Sequence[tuple[int, int]]) -> list[bytes]:
         """Return the records of single messages."""

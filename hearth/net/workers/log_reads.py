@@ -74,6 +74,14 @@ class JournalRead(_Read, tag=6):
     limit: int
 
 
+class AroundRead(_Read, tag=7):
+    """A call of `MessageLog.page_around`."""
+
+    channel_id: int
+    id: int
+    limit: int
+
+
 class NewestPage(Struct, array_like=True):
     """A channel's newest records, which are the same for every reader."""
 
@@ -85,7 +93,16 @@ class NewestPage(Struct, array_like=True):
     """The messages without marks or a pin."""
 
 
-LogRead = PageRead | FetchRead | ExtrasRead | MarksRead | CountRead | NewestRead | JournalRead
+LogRead = (
+    PageRead
+    | FetchRead
+    | ExtrasRead
+    | MarksRead
+    | CountRead
+    | NewestRead
+    | JournalRead
+    | AroundRead
+)
 
 _decode: Callable[[bytes], LogRead] = msgspec.msgpack.Decoder(LogRead).decode
 
@@ -105,6 +122,8 @@ async def _execute(log: MessageLog, read: LogRead) -> object:
             result = await log.page(
                 read.channel_id, read.limit, before=read.before, after=read.after
             )
+        case AroundRead():
+            result = await log.page_around(read.channel_id, read.id, read.limit)
         case FetchRead():
             result = await log.fetch(read.places)
         case ExtrasRead():

@@ -12,7 +12,7 @@ from hearth.core.messages.log_rules import ChannelState, MessageState
 from hearth.core.messages.record import add_checksum
 from hearth.store.cassandra.heads import Head, next_version
 from hearth.store.cassandra.id_index import IndexEdit, Run
-from hearth.store.cassandra.lookup import author_of
+from hearth.store.cassandra.lookup import author_of, try_decode
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.records import StoredMessage
 from hearth.store.cassandra.state import LogState
@@ -24,6 +24,7 @@ from hearth.store.cassandra.tables import (
     author_bucket,
     decode_ids,
     encode_value,
+    reply_target,
     slot_of,
 )
 from hearth.store.messages.tables import message_key
@@ -170,9 +171,11 @@ class ChannelEdit:
                 record = message.record
                 value = add_checksum(message_key.pack(channel_id, id), record)
                 self._write(Write.RECORD, value, *key)
-                author_id = author_of(record)
-                if author_id is not None and author_id != author_of(before.record):
-                    self._write_authored(author_id, id, is_mark=False)
+                decoded = try_decode(record)
+                if decoded is not None and decoded.author_id != author_of(before.record):
+                    self._write_authored(decoded.author_id, id, is_mark=False)
+                if target := reply_target(decoded):
+                    self.index.set_target(id, target)
                 if before is _MISSING:
                     self._write(Write.LOCATION, True, slot_of(id), channel_id, id)
             if tallies != before.tallies:

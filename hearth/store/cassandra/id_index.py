@@ -1,6 +1,6 @@
 """The sorted message IDs of each channel, in the blocks of the `message_ids` table."""
 
-from bisect import bisect_left, bisect_right, insort
+from bisect import bisect_right
 from collections.abc import Iterator, Set
 
 from msgspec import Struct
@@ -9,7 +9,13 @@ from hearth.core.ids import MAX_ID
 from hearth.store.cassandra.cache import ByteCache
 from hearth.store.cassandra.heads import Head
 from hearth.store.cassandra.queries import Queries
-from hearth.store.cassandra.tables import MAX_BLOCK_IDS, decode_ids, encode_ids
+from hearth.store.cassandra.tables import (
+    MAX_BLOCK_IDS,
+    IndexEntry,
+    decode_block,
+    decode_ids,
+    encode_blocks,
+)
 
 TAIL_BLOCKS = 4
 """Blocks that a commit caches. They cover a page, unless most of their messages were deleted."""
@@ -42,31 +48,46 @@ class IdIndex:
         self._queries = queries
         self._cache = cache
 
-    async def below(self, head: Head, top: int, limit: int) -> list[int]:
-        """Return the `limit` greatest IDs up to `top`, descending."""
-        found: list[int] = []
+    async def around(self, head: Head, id: int, limit: int) -> list[IndexEntry]:
+        """Return the entry of `id` if it exists, and up to `limit` on each side, descending."""
+        top = min(id, _ceiling(head))
+        run = await self._run(head, top, limit + 1) if top >= 0 else None
+        older = await self.below(head, top, limit + 1, run)
+        if older and older[0][0] != id:
+            del older[limit:]
+        return [*reversed(await self.above(head, id, limit, run)), *older]
+
+    async def below(
+        self, head: Head, top: int, limit: int, run: Run | None = None
+    ) -> list[IndexEntry]:
+        """Return the last `limit` entries up to `top`, descending. `run` has the block of `top`."""
+        found: list[IndexEntry] = []
         top = min(top, _ceiling(head))
         while top >= 0 and len(found) < limit:
-            run = await self._run(head, top, limit - len(found))
+            run = run or await self._run(head, top, limit - len(found))
             for _, ids in run.blocks:
                 if len(found) < limit:
-                    found += [id for id in reversed(decode_ids(ids)) if id <= top]
-            top = run.floor - 1
+                    found += [
+                        each for each in reversed(decode_block(ids).items()) if each[0] <= top
+                    ]
+            top, run = run.floor - 1, None
         return found[:limit]
 
-    async def above(self, head: Head, after: int, limit: int) -> list[int]:
-        """Return the `limit` smallest IDs above `after`, ascending."""
+    async def above(
+        self, head: Head, after: int, limit: int, run: Run | None = None
+    ) -> list[IndexEntry]:
+        """Return the first `limit` entries above `after`. `run` has the block of `after`."""
         top = _ceiling(head)
         if after >= top:
             return []
-        found: list[int] = []
+        found: list[IndexEntry] = []
         start = max(after, 0)
-        blocks, has_more = (await self._run(head, start)).blocks[::-1], True
+        blocks, has_more = (run or await self._run(head, start)).blocks[::-1], True
         while True:
             for start, ids in blocks:  # noqa: B007 - the next read continues there
                 if len(found) < limit:
-                    found += [id for id in decode_ids(ids) if after < id <= top]
-            after = found[-1] if found else after
+                    found += [each for each in decode_block(ids).items() if after < each[0] <= top]
+            after = found[-1][0] if found else after
             if len(found) >= limit or after == top or not has_more:
                 return found[:limit]
             blocks, has_more = await self._read(head, _UP, (start, top), limit - len(found))
@@ -135,22 +156,28 @@ class IndexEdit:
         self._blocks = blocks
         self._starts = sorted({0, *blocks})
         self._tail_floor = tail_floor
-        self._decoded: dict[int, list[int]] = {}
+        self._decoded: dict[int, dict[int, int]] = {}
+        self._prefixes: dict[int, bytes] = {}
+        """What precedes a block's decoded entries. Appending leaves the stored ones encoded."""
         self.growth = 0
 
     def __contains__(self, id: int) -> bool:
-        ids = self._block_of(id)
-        return bisect_left(ids, id) != bisect_right(ids, id)
+        return id in self._block_of(id)
 
     def add(self, id: int) -> None:
         """Add an ID that isn't there."""
-        insort(self._block_of(id), id)
+        self._block_of(id)[id] = 0
         self.growth += 1
+
+    def set_target(self, id: int, target: int) -> None:
+        """Set a message's reply target. An edited message's block may not be loaded."""
+        if id in self:
+            self._block_of(id)[id] = target
 
     def discard(self, id: int) -> None:
         """Remove an ID if it is there."""
         if id in self:
-            self._block_of(id).remove(id)
+            del self._block_of(id)[id]
             self.growth -= 1
 
     def finish(self) -> tuple[list[Block], Run]:
@@ -163,21 +190,27 @@ class IndexEdit:
         return changed, Run(tail, 0 if is_whole else tail[-1][0])
 
     def _split(self) -> Iterator[Block]:
-        for start, ids in self._decoded.items():
-            encoded = encode_ids(ids)
-            if len(ids) <= MAX_BLOCK_IDS:
+        for start, decoded in self._decoded.items():
+            prefix, entries = self._prefixes[start], sorted(decoded.items())
+            encoded = prefix + b"".join(ids for _, ids in encode_blocks(entries, MAX_BLOCK_IDS))
+            if len(encoded) <= 8 * MAX_BLOCK_IDS:
                 yield start, encoded
                 continue
             # Appending fills blocks. Any other insertion leaves room for more of its kind.
             is_append = encoded.startswith(self._blocks.get(start, b""))
             size = MAX_BLOCK_IDS if is_append else MAX_BLOCK_IDS // 2 + 1
-            for i in range(0, len(ids), size):
-                yield ids[i] if i else start, encode_ids(ids[i : i + size])
+            first, *rest = encode_blocks(decode_block(encoded).items(), size)
+            yield start, first[1]
+            yield from rest
 
-    def _block_of(self, id: int) -> list[int]:
+    def _block_of(self, id: int) -> dict[int, int]:
         start = self._starts[bisect_right(self._starts, id) - 1]
         if start not in self._decoded:
-            self._decoded[start] = [*decode_ids(self._blocks.get(start, b""))]
+            self._decoded[start], self._prefixes[start] = {}, self._blocks.get(start, b"")
+        # The last entry takes 16 bytes if it has a target.
+        if (prefix := self._prefixes[start]) and id <= decode_ids(prefix[-16:])[-1]:
+            self._decoded[start] |= decode_block(prefix)
+            self._prefixes[start] = b""
         return self._decoded[start]
 
 

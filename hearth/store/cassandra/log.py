@@ -28,11 +28,13 @@ from hearth.core.messages.log_rules import replaces_record
 from hearth.core.messages.models import Message
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import PartitionRow, fence, read_partitions
+from hearth.store.cassandra.heads import Head
 from hearth.store.cassandra.keyspace import explain_open_errors
 from hearth.store.cassandra.lookup import CassandraLookup
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.session import CassandraSession, unavailable_error
 from hearth.store.cassandra.state import LogState
+from hearth.store.cassandra.tables import IndexEntry
 from hearth.store.cassandra.url import KeyspaceLocation
 from hearth.store.cassandra.write_ahead import WriteAheadLog
 from hearth.store.cassandra.writer import PURGE_BATCH_SIZE, CassandraWriter
@@ -287,25 +289,42 @@ class CassandraLog:
         # A short page ends a scan, so corrupt and just deleted messages are replaced by others.
         while (wanted := limit - len(records)) > 0:
             if after is None:
-                ids = await index.below(head, top, wanted)
+                entries = await index.below(head, top, wanted)
             else:
-                ids = await index.above(head, after, wanted)
-            found = await self._state.records.load(head, ids)
-            stored = (found[id].record for id in ids if id in found)
-            records += [record for record in stored if record is not None]
-            if len(ids) < wanted:
+                entries = await index.above(head, after, wanted)
+            records += await self._load_page(head, entries)
+            if len(entries) < wanted:
                 break
-            top, after = ids[-1] - 1, None if after is None else ids[-1]
+            last_id = entries[-1][0]
+            top, after = last_id - 1, None if after is None else last_id
         return records if after is None else records[::-1]
+
+    async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        head = self._heads.get(channel_id)
+        entries = await self._state.index.around(head, id, limit)
+        records = await self._load_page(head, entries)
+        if len(records) == len(entries):
+            return records
+        # Some are corrupt or just deleted, and `page` replaces them.
+        newer = await self.page(channel_id, limit, after=id)
+        anchor = await self.fetch([(channel_id, id)])
+        return [*newer, *anchor, *await self.page(channel_id, limit, before=id)]
+
+    async def _load_page(self, head: Head, entries: Sequence[IndexEntry]) -> list[bytes]:
+        """Return the readable records. The same query brings their reply targets into the cache."""
+        ids = [id for id, _ in entries]
+        targets = [target for _, target in entries if target and head.version]
+        found = await self._state.records.load(head, ids + targets)
+        return [record for id in ids if id in found and (record := found[id].record) is not None]
 
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         head, total = self._heads.get(channel_id), 0
         while (wanted := min(limit - total, COUNT_BATCH_SIZE)) > 0:
-            ids = await self._state.index.above(head, after, wanted)
-            total += len(ids)
-            if len(ids) < wanted:
+            entries = await self._state.index.above(head, after, wanted)
+            total += len(entries)
+            if len(entries) < wanted:
                 break
-            after = ids[-1]
+            after = entries[-1][0]
         return total
 
     async def load_marks(

@@ -10,6 +10,7 @@ from contextlib import suppress
 from itertools import groupby
 from operator import itemgetter
 
+from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import RowOutlines, decode_outlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.store.cassandra.mutations import in_lists
@@ -35,12 +36,18 @@ FORGET_BATCH_SIZE = 1_000
 _Load = Callable[[Sequence[tuple[int, int]]], Awaitable[dict[tuple[int, int], bytes | None]]]
 
 
-def author_of(record: bytes | None) -> int | None:
-    """Return a record's author, or None if it is missing or corrupt."""
+def try_decode(record: bytes | None) -> Message | None:
+    """Return a record's message, or None if it is missing or corrupt."""
     try:
-        return None if record is None else decode_record(record).author_id
+        return None if record is None else decode_record(record)
     except CorruptRecordError:
         return None
+
+
+def author_of(record: bytes | None) -> int | None:
+    """Return a record's author, or None if it is missing or corrupt."""
+    message = try_decode(record)
+    return None if message is None else message.author_id
 
 
 class CassandraLookup:

@@ -71,6 +71,6 @@ def _group_by_partition(mutations: Iterable[Mutation]) -> Iterator[tuple[list[St
     yield from groups.values()
 
 
-def in_lists(values: Sequence[T]) -> list[list[T]]:
+def in_lists(values: Sequence[T], size: int = MAX_IN_VALUES) -> list[list[T]]:
     """Split values into lists that fit an IN restriction."""
-    return [[*values[i : i + MAX_IN_VALUES]] for i in range(0, len(values), MAX_IN_VALUES)]
+    return [[*values[i : i + size]] for i in range(0, len(values), size)]

@@ -14,7 +14,7 @@ from hearth.store.cassandra.cache import ByteCache
 from hearth.store.cassandra.heads import Head, next_version
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.queries import Queries
-from hearth.store.cassandra.tables import BUCKET_BITS, decode_tallies
+from hearth.store.cassandra.tables import BUCKET_BITS, MAX_PAGE_IN_VALUES, decode_tallies
 from hearth.store.messages.tables import message_key
 
 logger = logging.getLogger(__name__)
@@ -64,7 +64,7 @@ class Records:
             self._cache.put((head.cache_id, id), message, size)
 
     async def load(self, head: Head, ids: Iterable[int]) -> dict[int, StoredMessage]:
-        """Return those messages that exist, with one query per 100 uncached ones."""
+        """Return those messages that exist, with one query per page of uncached ones."""
         found: dict[int, StoredMessage] = {}
         missing: set[int] = set()
         top = (head.last_id or 0) if head.version else MAX_ID
@@ -74,7 +74,9 @@ class Records:
             elif 0 <= id <= top and self._cache.get((head.cache_id, id)) is not _ABSENT:
                 missing.add(id)
         if missing and head.channel_id <= MAX_ID:
-            reads = (self._read(head, some) for some in in_lists(sorted(missing)))
+            reads = (
+                self._read(head, some) for some in in_lists(sorted(missing), MAX_PAGE_IN_VALUES)
+            )
             for messages in await asyncio.gather(*reads):
                 found |= messages
         return found
@@ -106,9 +108,10 @@ class Records:
         """Return the existing combinations. Pass either one name or one user."""
         if not ids:
             return []
+        split = (in_lists([*values], MAX_PAGE_IN_VALUES) for values in (ids, names, user_ids))
         reads = (
             self._queries.select(_MARKS, head.channel_id, *lists, version=head.version)
-            for lists in product(in_lists([*ids]), in_lists([*names]), in_lists([*user_ids]))
+            for lists in product(*split)
         )
         return [(row[0], row[1], row[2]) for rows in await asyncio.gather(*reads) for row in rows]
 

@@ -20,20 +20,25 @@ request scans empty buckets or the tombstones of deleted messages. An ID belongs
 the greatest `start` that is not above it, and no block is empty. `item` is always empty: the first
 format kept pins and marks there.
 
+In a block, a reply's ID is followed by the negated ID of its target, so that one query can read a
+page together with the messages that it quotes. Targets are only hints for prefetching.
+
 Write timestamps are counters, so clocks don't matter. All formats are permanent: extend them,
 never change them.
 """
 
 import struct
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator
 from enum import IntEnum
 from typing import Any
 
 import msgspec
 from msgspec import Struct
 
+from hearth.core.ids import MAX_ID
 from hearth.core.messages.log import NONCE_TTL_MS
 from hearth.core.messages.log_rules import Tally
+from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import OUTLINE_TTL_S
 
 FORMAT = "2"
@@ -75,10 +80,13 @@ SEGMENT_BITS = 12
 """A journal row's segment is `n >> SEGMENT_BITS`."""
 
 MAX_BLOCK_IDS = 64
-"""Maximum IDs per row of `message_ids`. Each new message rewrites the last row."""
+"""Maximum IDs per row of `message_ids`, with reply targets. Each post rewrites the last row."""
 
 MAX_IN_VALUES = 100
 """Maximum values of an IN restriction, which is ScyllaDB's default limit."""
+
+MAX_PAGE_IN_VALUES = 256
+"""The same for reads of records and marks. A page has up to 101 messages, plus their targets."""
 
 AUTHOR_SHARDS = 251
 """Splits a bucket of `authored` by channel, for bots that post everywhere."""
@@ -210,14 +218,47 @@ decode_pins = msgspec.msgpack.Decoder(list[tuple[int, int]]).decode
 decode_entries = msgspec.msgpack.Decoder(tuple[tuple[int, int, int], ...]).decode
 
 
-def encode_ids(ids: Sequence[int]) -> bytes:
-    """Encode the ascending IDs of a block."""
-    return struct.pack(f">{len(ids)}Q", *ids)
+IndexEntry = tuple[int, int]
+"""A message's ID, and its `reply_target`."""
 
 
-def decode_ids(stored: bytes) -> tuple[int, ...]:
-    """Return the ascending IDs of a block."""
-    return struct.unpack(f">{len(stored) // 8}Q", stored)
+def reply_target(message: Message | None) -> int:
+    """Return the ID of the message of the same channel that is shown with this one, or 0."""
+    if message is None or (reference := message.reference) is None or not message.shows_referenced:
+        return 0
+    is_local = reference.channel_id == message.channel_id and 0 < reference.message_id <= MAX_ID
+    return reference.message_id if is_local else 0
+
+
+def encode_blocks(entries: Iterable[IndexEntry], size: int) -> Iterator[tuple[int, bytes]]:
+    """Pack ascending entries into blocks of up to `size` IDs. Yield each with its first ID."""
+    words: list[int] = []
+    for id, target in entries:
+        added = (id, -target) if target else (id,)
+        if len(words) + len(added) > size:
+            yield words[0], struct.pack(f">{len(words)}q", *words)
+            words.clear()
+        words += added
+    if words:
+        yield words[0], struct.pack(f">{len(words)}q", *words)
+
+
+def decode_block(stored: bytes) -> dict[int, int]:
+    """Return the ascending entries of a block."""
+    entries: dict[int, int] = {}
+    id = 0
+    for word in struct.unpack(f">{len(stored) // 8}q", stored):
+        if word < 0:
+            entries[id] = -word
+        else:
+            id = word
+            entries[id] = 0
+    return entries
+
+
+def decode_ids(stored: bytes) -> list[int]:
+    """Return the ascending message IDs of a block."""
+    return [word for word in struct.unpack(f">{len(stored) // 8}q", stored) if word >= 0]
 
 
 def token_ranges(count: int) -> Iterable[tuple[int, int]]:

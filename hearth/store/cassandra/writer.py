@@ -304,7 +304,7 @@ class CassandraWriter:
         head = await heads.for_writing(aggregate_id, channel_id)
         entries = [
             LogEntry(EntryKind.DELETE, channel_id, id, aggregate_id=aggregate_id)
-            for id in await self._state.index.below(head, MAX_ID, PURGE_BATCH_SIZE)
+            for id, _ in await self._state.index.below(head, MAX_ID, PURGE_BATCH_SIZE)
         ]
         edits = {(aggregate_id, channel_id): await self._load(entries)} if entries else {}
         for _, error in await self._commit(entries, edits, journal=False):

@@ -127,6 +127,11 @@ class LogReader:
         )
         return await self._loop.run_in_executor(self._readers, read)
 
+    async def page_around(self, channel_id: int, id: int, limit: int) -> list[bytes]:
+        newer = await self.page(channel_id, limit, after=id)
+        anchor = await self.fetch([(channel_id, id)])
+        return [*newer, *anchor, *await self.page(channel_id, limit, before=id)]
+
     async def count_after(self, channel_id: int, after: int, limit: int) -> int:
         # Count in batches, so that page reads do not queue behind a long count.
         total = 0

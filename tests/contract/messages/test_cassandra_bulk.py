@@ -16,7 +16,7 @@ import msgspec
 import pytest
 
 from hearth.core.messages.log import CONSUMERS, EntryKind, LogEntry, MessageLog
-from hearth.core.messages.models import Attachment, Message
+from hearth.core.messages.models import Attachment, Message, MessageReference
 from hearth.core.messages.record import add_checksum, decode_record, encode_record
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.backups import keyspace as backup
@@ -127,9 +127,9 @@ async def churn(log: MessageLog, seed: int, channels: Sequence[int] = (*AGGREGAT
 async def populate(data: Path) -> None:
     async with opened(data) as log:
         keys = [(channel, id) for channel in AGGREGATES for id in IDS]
-        await commit(
-            log, *(LogEntry(EntryKind.CREATE, *key, record(*key, "first")) for key in keys)
-        )
+        replies = {key: MessageReference(key[0], IDS[5]) for key in keys[::4]}
+        records = {key: record(*key, "first", reference=replies.get(key)) for key in keys}
+        await commit(log, *(LogEntry(EntryKind.CREATE, *key, records[key]) for key in keys))
         await churn(log, 0)
 
 
@@ -434,6 +434,16 @@ async def test_a_backup_has_one_moment_although_two_leaders_write(
     ]
 
 
+async def test_a_load_indexes_reply_targets(
+    tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace
+) -> None:
+    await populate(tmp_path)
+    keyspace.move_from_disk(sql)
+    async with opened() as log:
+        await log.page(10, 10)
+        assert decode_record(log.get(10, IDS[5])).id == IDS[5]  # It raises unless it is cached.
+
+
 async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
     tmp_path: Path, sql: SqlConnection, keyspace: StoredKeyspace
 ) -> None:
@@ -441,12 +451,16 @@ async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
         for id in (1, 2):
             await commit(log, LogEntry(EntryKind.CREATE, 10, id, record(10, id, "text")))
         await commit(log, LogEntry(EntryKind.MARK, 10, 2, name=b"rb", user_id=ANN))
+        await commit(log, LogEntry(EntryKind.CREATE, 11, 3, record(11, 3, "text")))
     keyspace.move_from_disk(sql)
     at = begin_epoch(cassandra.shared_connection()) << EPOCH_BITS
     for table, key in {
         "messages": "channel_id = 10 AND bucket = 0 AND id = 1",
         "marks": "channel_id = 10 AND id = 2",
         "journal": "part = 1 AND segment = 0 AND n = 2",
+        "locations": "slot = 0 AND id = 2",
+        "authored": f"user_id = {ANN} AND is_mark = false AND shard = 10 AND bucket = 0",
+        "authors": f"user_id = {ANN} AND is_mark = false AND shard = 11 AND bucket = 0",
     }.items():
         query(f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {key}", at)
     async with opened() as log:
@@ -454,6 +468,9 @@ async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
             "Journal row 2 of partition 1 cannot be read.",
             "Message 1 of channel 10 is lost, but its channel lists it.",
             "Message 2 of channel 10 has 0 marks b'rb', its tally says 1.",
+            "Message 2 of channel 10 is missing from its author's index.",
+            "Message 2 of channel 10 is missing from the index of message IDs.",
+            "Message 3 of channel 11 is missing from its author's index.",
         ]
     there = keyspace.move_to_disk(sql, 0)
     async with opened(tmp_path) as log:

@@ -6,6 +6,7 @@ import secrets
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import closing, suppress
 from copy import copy
+from functools import partial
 from typing import Any
 
 import pytest
@@ -13,7 +14,7 @@ from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
 from hearth.core.messages.log import ADDITIONS, EntryKind, LogEntry, MessageLog, NotLoadedError
-from hearth.core.messages.models import Message
+from hearth.core.messages.models import Message, MessageReference
 from hearth.core.messages.record import decode_record, encode_record
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.channel_heads import channel_head
@@ -27,8 +28,9 @@ from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
 from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
 from hearth.util.clock import SystemClock
+from tests.actions.support import app as harness
 from tests.support.harness import wait_until
-from tests.support.memory_log import LogData, PartitionedMemoryLog
+from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK, size
 
@@ -68,11 +70,13 @@ async def open_log(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Open]:
 
 
 def entry(
-    kind: EntryKind, id: int, text: str = "", channel: int = CHANNEL, **more: Any
+    kind: EntryKind, id: int, text: str = "", channel: int = CHANNEL, reply_to: int = 0, **more: Any
 ) -> LogEntry:
     value = None
     if kind in ADDITIONS or kind is EntryKind.UPDATE:
         message = Message(id=id, channel_id=channel, author_id=ANN, type=0, content=text)
+        if reply_to:
+            message = replace(message, type=19, reference=MessageReference(channel, reply_to))
         value = encode_record(message)
     return LogEntry(kind, channel, id, value, **{"aggregate_id": GUILD, **more})
 
@@ -310,6 +314,7 @@ async def test_random_changes_and_handovers_match_the_memory_log(
             await source.page(CHANNEL, limit, before=id),
             await source.page(CHANNEL, limit, after=id),
             await source.page(CHANNEL, limit),
+            await source.page_around(CHANNEL, id, limit - 1),
             await source.page(CHANNEL, limit, before=1 << 80),
             await source.count_after(CHANNEL, -5, 100),
             await source.load_marks(CHANNEL, ids, 1),
@@ -321,7 +326,15 @@ async def test_random_changes_and_handovers_match_the_memory_log(
         kinds = rng.choice([[EntryKind.CREATE], [EntryKind.DELETE], [*EntryKind], [EntryKind.MARK]])
         some = ids[rng.randrange(len(ids)) :][: rng.choice([2, 10, 60])]
         changes = [
-            entry(kind, rng.choice(some), str(step), name=name, user_id=rng.randint(1, 2), limit=3)
+            entry(
+                kind,
+                rng.choice(some),
+                str(step),
+                reply_to=rng.choice([0, rng.choice(ids)]),
+                name=name,
+                user_id=rng.randint(1, 2),
+                limit=3,
+            )
             for kind in rng.choices(kinds, k=rng.choice([1, 10, 60]))
             for name in [rng.choice([b"ra", b"rb", b"v1"])]
         ]
@@ -412,35 +425,70 @@ async def test_a_slow_read_does_not_hide_a_restored_message(open_log: Open) -> N
     assert len(await texts(log)) == 3
 
 
+@pytest.fixture
+async def app() -> AsyncIterator[harness.AppHarness]:
+    app = await harness.AppHarness.build(1)
+    yield app
+    await app.close()
+
+
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("shape", ["votes", "sparse", "deleted", "thinned"])
-async def test_a_cold_page_needs_at_most_four_queries(open_log: Open, shape: str) -> None:
-    log, deletions = await open_log(GUILD), size(3_000, 150_000)
-    step = {"sparse": 5 << BUCKET_BITS, "thinned": deletions // 60}.get(shape, 1)
-    ids = [*range(step, 60 * step, step), 60 * step + deletions]
-    gone = {*range(1, deletions + 60)} - {*ids} if shape in ("deleted", "thinned") else set[int]()
-    await put_all(log, (entry(EntryKind.CREATE, id) for id in sorted({*ids, *gone})))
-    await put_all(log, (entry(EntryKind.DELETE, id) for id in sorted(gone)))
-    votes = size(1_000, 50_000) if shape == "votes" else ANN
-    voters = range(1, votes + 1)
-    await put_all(log, (entry(EntryKind.MARK, ids[30], name=b"v1", user_id=i) for i in voters))
+async def test_a_cold_page_needs_at_most_four_queries(
+    open_log: Open, app: harness.AppHarness, shape: str
+) -> None:
+    log, model, deletions = await open_log(GUILD), MemoryLog(), size(3_000, 150_000)
+    channel, reader = harness.TEXT, harness.BOB
+    step = {"sparse": 5 << BUCKET_BITS, "thinned": deletions // 240}.get(shape, 2)
+    ids = [n * step + (deletions if shape == "deleted" and n > 180 else 0) for n in range(1, 241)]
+    gone = {*range(1, ids[-1])} - {*ids} if shape in ("deleted", "thinned") else set[int]()
+    # The newer half replies to the older one, and once to a missing message.
+    targets = dict(zip(ids[120:], ids, strict=False)) | {ids[200]: 1}
+    voters = range(2, size(1_000, 50_000) + 2 if shape == "votes" else 3)
+    change, fire = partial(entry, channel=channel), "r🔥".encode()
+    model.subscribe(resolve)
+    for each in (log, model):
+        posts = sorted({*ids, *gone})
+        await put_all(
+            each, (change(EntryKind.CREATE, i, reply_to=targets.get(i, 0)) for i in posts)
+        )
+        await put_all(each, (change(EntryKind.DELETE, id) for id in sorted(gone)))
+        await put_all(
+            each, (change(EntryKind.MARK, ids[195], name=b"v1", user_id=i) for i in voters)
+        )
+        await put_all(each, (change(EntryKind.MARK, id, name=fire, user_id=reader) for id in ids))
 
-    async def check(expected: list[int], **where: int) -> None:
-        found = [decode_record(record).id for record in await log.page(CHANNEL, 50, **where)]
-        # Replies refer to an older and a deleted message. With `after`, they take a fifth query.
-        referenced = [] if "after" in where else [ids[0], ids[-1] - 1]
-        [tally] = (await log.load_marks(CHANNEL, found + referenced, ANN))[ids[30]].tallies
-        assert len(await log.fetch([(CHANNEL, id) for id in referenced])) == len(referenced[:1])
-        assert (found, tally.count, tally.mine) == (expected[::-1], votes, True)
+    async def get(source: object, where: dict[str, int], readers: int = 1) -> list[Any]:
+        query = {name: str(value) for name, value in where.items()}
+        call = partial(app.call, "list_messages", reader, query=query, channel_id=channel)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(app.entry, "log", source)
+            return await asyncio.gather(*(call() for _ in range(readers)))
 
-    pages = ({}, ids[10:]), ({"before": ids[-1]}, ids[9:-1]), ({"after": ids[9]}, ids[10:])
-    for where, expected in pages:
-        log = await open_log(GUILD)
-        log.session.queries.clear()
-        await asyncio.gather(*(check(expected, **where) for _ in range(20)))
-        assert log.session.queries.pop("read") <= 4
-        await check(expected, **where)
-        assert not log.session.queries
+    worker = RemoteLog(lambda _id, _kind, data: handle_log_read(log, data))
+    for where, length, max_queries in (
+        ({"limit": 100}, 100, 3),
+        ({"before": ids[200]}, 50, 3),
+        ({"after": ids[130], "limit": 100}, 100, 4),
+        ({"around": ids[180], "limit": 100}, 101, 4),
+        ({"around": ids[179] + 1}, 50, 4),
+        ({"around": ids[-1]}, 26, 3),
+    ):
+        [expected] = await get(model, where)
+        assert len(expected) == length
+        assert expected[0]["referenced_message"]["reactions"][0]["me"]
+        for source in (log, worker):
+            await log.close_partitions([GUILD])  # This invalidates the cache.
+            await log.open_partitions(grants(GUILD))
+            await log.open_aggregate(GUILD)
+            worker.update_heads([channel_head(log, channel)])
+            log.session.queries.clear()
+            assert await get(source, where, readers=2) == [expected] * 2
+            assert 3 <= log.session.queries.pop("read") <= max_queries, where
+            assert await get(source, where) == [expected]
+            assert not log.session.queries, where
+    marks = [await each.load_marks(channel, ids, voters[-1]) for each in (log, model)]
+    assert marks[0] == marks[1]
     if SOAK:  # `reset_keyspace` can't scan this many tombstones.
         cassandra.shared_connection().execute_ddl("TRUNCATE {}.messages")
 
@@ -494,6 +542,7 @@ async def test_a_corrupt_record_is_reported_and_skipped(open_log: Open) -> None:
         (log._wal.next_timestamp(), CHANNEL),
     )
     assert [decode_record(record).id for record in await log.page(CHANNEL, 2)] == [3, 1]
+    assert await log.page_around(CHANNEL, 3, 1) == await log.page(CHANNEL, 2)
     assert log.damaged() == [(CHANNEL, 2)]
     assert await put(log, entry(EntryKind.DELETE, 2)) is None
     assert log.damaged() == []

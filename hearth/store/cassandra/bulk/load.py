@@ -43,8 +43,10 @@ from hearth.store.cassandra.tables import (
     Mutation,
     Write,
     author_bucket,
-    encode_ids,
+    decode_ids,
+    encode_blocks,
     encode_value,
+    reply_target,
     slot_of,
 )
 from hearth.store.messages.tables import message_key
@@ -52,6 +54,9 @@ from hearth.store.sql.database import SqlConnection
 
 ProgressCallback = Callable[[int], None]
 """Called after each batch with the number of messages so far."""
+
+_HASH_BYTES = 16
+"""In the ledger, a reply's hash is followed by its target, from which the index is built."""
 
 _UNVERIFIED = b"?"
 """The ledger's entry for a message that may be partly written."""
@@ -98,7 +103,7 @@ class KeyspaceLoader:
         total, start = ContentHash(), (0, 0)
         for batch in file.batches():
             last = next(reversed(batch))
-            known = dict(self._read_ledger(start, last))
+            known = {key: value[:_HASH_BYTES] for key, value in self._read_ledger(start, last)}
             hashes = {key: digest(key, content) for key, content in batch.items()}
             changed = {key: batch[key] for key in batch if known.get(key) != hashes[key]}
             self._delete(known.keys() - batch.keys())
@@ -118,6 +123,7 @@ class KeyspaceLoader:
         stored = read_messages(self.connection, messages)
         timestamp, authors = next(self.timestamps), set[AuthorBucket]()
         mutations: list[Mutation] = []
+        targets: dict[MessageKey, bytes] = {}
         for key, content in messages.items():
             old, message = stored.get(key), content.decode(key)
             # A flipped bit on this disk must not replace an intact record.
@@ -127,6 +133,8 @@ class KeyspaceLoader:
             if message is not None:
                 buckets.add(author_bucket(message.author_id, *key, is_mark=False))
             authors |= buckets
+            if target := reply_target(message):
+                targets[key] = target.to_bytes(8)
             mutations += [(Write.AUTHORED, timestamp, (True, *bucket, *key)) for bucket in buckets]
             mutations.append((Write.LOCATION, timestamp, (True, slot_of(key[1]), *key)))
             mutations += _diff(key, old, messages[key], timestamp)
@@ -138,7 +146,7 @@ class KeyspaceLoader:
             if stored.get(key) != messages[key]:
                 raise MismatchError(key[0])
         hashes = {key: digest(key, content) for key, content in stored.items()}
-        self._write_ledger(hashes)
+        self._write_ledger({key: value + targets.get(key, b"") for key, value in hashes.items()})
         return hashes
 
     def _delete(self, keys: Iterable[MessageKey]) -> None:
@@ -216,8 +224,10 @@ class KeyspaceLoader:
             # The server purges the channels that SQL lacks, in whichever partition they are.
             aggregate_id = aggregates.get(channel_id, channel_id)
             partition, last_id = partition_of(aggregate_id), 0
-            for ids in batched((key[1] for key, _ in rows), MAX_BLOCK_IDS):
-                yield Write.BLOCK, at, (encode_ids(ids), channel_id, ids[0])
+            entries = ((key[1], int.from_bytes(value[_HASH_BYTES:])) for key, value in rows)
+            for start, block in encode_blocks(entries, MAX_BLOCK_IDS):
+                yield Write.BLOCK, at, (block, channel_id, start)
+                ids = decode_ids(block)
                 counts[partition] += len(ids)
                 last_id = ids[-1]
             max_ids[partition] = max(max_ids[partition], last_id)
@@ -244,7 +254,8 @@ class KeyspaceLoader:
         with self._ledger.begin() as txn:
             for keys in scan_keys(self.connection, heads):
                 for key in keys:
-                    total.add_message(key[0], txn.get(message_key.pack(*key)) or _UNVERIFIED)
+                    value = txn.get(message_key.pack(*key)) or _UNVERIFIED
+                    total.add_message(key[0], value[:_HASH_BYTES])
         for channel_id, head in heads.items():
             total.add_pins(channel_id, head.pins)
         return total
