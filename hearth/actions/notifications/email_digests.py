@@ -105,7 +105,7 @@ class DigestSender:
         self._after = first_id(runtime.wall_ms() - LOOKBACK_MS)
         self.missed: dict[int, MissedMessages] = {}
         self._last: dict[int, Digest] = {}
-        """Digests sent by this process, in case a full disk prevented saving them."""
+        """Digests that were sent, but could not be saved."""
         self._must_rescan = False
         runtime.partitions.acquired.append(self._on_acquired)
 
@@ -122,13 +122,10 @@ class DigestSender:
         if self._must_rescan:
             self._must_rescan, self._after = False, first_id(self._runtime.wall_ms() - LOOKBACK_MS)
         rows = await metadata.list_mentions_after(self._after, PAGE_SIZE, partitions)
-        user_ids = await metadata.get_verified_email_user_ids(partitions) if rows else set[int]()
         last = self._after
         while rows:
             started_at = time.monotonic()
-            for row in rows:
-                for user_id in await self._mentioned_users(row, user_ids):
-                    self._add(user_id, row)
+            await self._add_page(rows)
             # A page can end in the middle of a message, so the next page begins with that message.
             last = max(rows[-1].message_id - 1, rows[0].message_id)
             await throttle_since(started_at)
@@ -139,25 +136,35 @@ class DigestSender:
             )
         self._after = max(self._after, first_id(created_ms(last) - OVERLAP_MS))
 
-    async def _mentioned_users(self, row: Mention, user_ids: set[int]) -> Iterable[int]:
-        """Return the users with an email address that a mention applies to."""
-        if row.target_id in user_ids:
-            return (row.target_id,)
+    async def _add_page(self, rows: list[Mention]) -> None:
+        """Track these mentions for the led users who have an email address."""
+        runtime = self._runtime
+        users = await runtime.metadata.users({row.target_id for row in rows})
+        targets = {user.id: {user.id} for user in users}
+        for row in rows:
+            if not targets.get(row.target_id):
+                targets[row.target_id] = {*await self._mentioned_members(row)}
+        led = {*filter(runtime.jobs.covers, set[int]().union(*targets.values()))}
+        _, verified = await runtime.metadata.get_reachable_users(led)
+        for row in rows:
+            for user_id in targets[row.target_id] & verified:
+                self._add(user_id, row)
+
+    async def _mentioned_members(self, row: Mention) -> Iterable[int]:
+        """Return the users whom a DM or a role mention applies to."""
         aggregate_id = await self._runtime.aggregate_id_of(row.channel_id)
         if aggregate_id is None or (
             row.target_id == aggregate_id and row.target_id != row.channel_id
         ):
             return ()  # A deleted channel, or @everyone, which would send an email to everyone.
         runtime = self._runtime
-        if not user_ids:
-            return ()
         if row.target_id == row.channel_id:
             snapshot = (await runtime.load_aggregate(aggregate_id)).snapshot
-            return () if snapshot is None else user_ids & snapshot.members.keys()
+            return () if snapshot is None else snapshot.members
         led = runtime.jobs.partitions
         query = RoleMembersQuery(row.target_id, None if led is None else {*led})
         members = await _ask(runtime, "list_role_member_ids", {"guild_id": aggregate_id}, query)
-        return user_ids.intersection(members or ())
+        return members or ()
 
     def _add(self, user_id: int, row: Mention) -> None:
         if user_id == row.author_id:
@@ -245,6 +252,7 @@ class DigestSender:
         row = Digest(user_id=user_id, sent_at_ms=now, message_id=newest)
         self._last[user_id] = row
         await self._runtime.write([row])
+        self._last.pop(user_id, None)
         rejected = result.result != "sent"
         decisions = [
             Decision(

@@ -116,7 +116,12 @@ async def deliver_crosspost(scope: ChannelScope, body: CrosspostDelivery) -> Non
     # The source's next leader can repeat a delivery that is still running here.
     key = body.crosspost.webhook_id, body.crosspost.message_id
     async with scope.runtime.messages.delivery_locks.setdefault(key, asyncio.Lock()):
-        await _write_copy(scope, body.crosspost, body.original)
+        row, original = body.crosspost, body.original
+        if original is not None:
+            # A former leader's delivery can also arrive last, with text that was since deleted.
+            records = await scope.runtime.log.fetch([(row.source_channel_id, row.message_id)])
+            original = next(iter(decode_messages(records)), None)
+        await _write_copy(scope, row, original)
 
 
 async def _write_copy(scope: ChannelScope, row: Crosspost, original: Message | None) -> None:

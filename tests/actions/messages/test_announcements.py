@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.messages.render import try_fetch_message
 from hearth.actions.webhooks import crossposts
 from hearth.core.errors import (
     ALREADY_CROSSPOSTED,
@@ -261,3 +262,14 @@ async def test_publishing_has_its_rules(news_env: AnnouncementEnv) -> None:
     last = await place(ANN, news_env.news, {"content": "x"})
     await app.expect_error(RATE_LIMITED, "crosspost_message", ANN, **last)
     assert len(await news_env.copies()) == 12
+
+
+async def test_a_late_delivery_does_not_restore_deleted_text(news_env: AnnouncementEnv) -> None:
+    app, at = news_env.app, await news_env.publish()
+    (row,) = await app.leader.metadata.list_crossposts([at["message_id"]])
+    late = crossposts.CrosspostDelivery(row, await try_fetch_message(app.leader, *at.values()))
+    await news_env.copies()
+    await app.call("delete_message", ANN, **at)
+    blanked = await news_env.copies()
+    await crossposts._deliver(app.leader, [late])
+    assert await news_env.copies() == blanked

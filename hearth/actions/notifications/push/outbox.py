@@ -22,6 +22,7 @@ from hearth.core.notifications.push.errors import DELIVERY_ERRORS
 from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
 from hearth.core.notifications.push.providers import get_push_host
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
+from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.state.notifications import ChannelBadge
 
@@ -113,6 +114,9 @@ RetryPredicate = Callable[[PushJob], Awaitable[bool]]
 RefreshCallback = Callable[[PushJob], Awaitable[bool]]
 """Refreshes a notification's text just before sending. Returns whether to send it."""
 
+
+_OUTAGES = ApiError, StorageFullError
+"""What a call raises while storage is unavailable."""
 
 _DROPPED = DeliveryResult(result="refused")
 """The result for a device or a message that is gone."""
@@ -228,6 +232,9 @@ class PushOutbox:
                 self._sending.add(job)
                 try:
                     await self._fan_out(job)
+                except _OUTAGES:
+                    job.reason = DELIVERY_ERRORS["server_error"]
+                    self._end_attempt(job, must_retry=True)
                 except Exception:
                     logger.exception("notification not sent user=%d", job.user_id)
                     self._finish(job)
@@ -271,9 +278,7 @@ class PushOutbox:
                     job.wait_s = max(job.wait_s, delivery.wait_s)
                 job.reason = delivery.reason or job.reason
                 if delivery.result == "gone":
-                    with suppress(
-                        ApiError
-                    ):  # Storage is unavailable. The next notification retries.
+                    with suppress(*_OUTAGES):  # The next notification retries.
                         await delete_device(self._runtime, device)
                 self._finish_device(job)
         finally:
@@ -291,7 +296,7 @@ class PushOutbox:
                 return _DROPPED
             push = DevicePush(device, job.notification, self._badges(job.user_id))
             notification = await prepare_push(self._runtime, push)
-        except ApiError:  # Storage is unavailable.
+        except _OUTAGES:
             return DeliveryResult(result="later", reason=DELIVERY_ERRORS["server_error"])
         except Exception:
             logger.exception("notification dropped user=%d", job.user_id)
@@ -330,19 +335,22 @@ class PushOutbox:
     def _finish_device(self, job: PushJob) -> None:
         """Mark one device as done. After the last one, report the outcome or schedule a retry."""
         job.pending_devices -= 1
-        if job.pending_devices:
-            return
+        if not job.pending_devices:
+            job.device_ids = job.retry_device_ids
+            self._end_attempt(job, must_retry=bool(job.retry_device_ids))
+
+    def _end_attempt(self, job: PushJob, *, must_retry: bool) -> None:
         key = job.user_id, job.notification.tag
         newest = self._newest.get(key)
         self._finish(job)
-        if job.retry_device_ids and newest is not job:
+        if must_retry and newest is not job:
             # A newer notification covers all messages and goes to all devices.
             newest = newest or (self._retries[key][1] if key in self._retries else None)
             if newest is not None and not newest.settled:
                 _merge_jobs(job, newest)
             elif not job.settled:
                 self._on_outcome(job, "sent", "", "")
-        elif job.retry_device_ids:
+        elif must_retry:
             self._schedule_retry(job)
         elif not job.settled:
             self._on_outcome(job, "failed" if job.reason else "no_device", "", job.reason)
@@ -358,7 +366,7 @@ class PushOutbox:
         if not job.settled:
             # It is saved as waiting, so it does not need a journal replay.
             self._on_outcome(job, "waiting", "", job.reason)
-        job.journal_rows, job.device_ids = {}, job.retry_device_ids
+        job.journal_rows = {}
         wait_s = min(INITIAL_BACKOFF_S * 2 ** (job.attempts - 1), MAX_BACKOFF_S)
         wait_s, job.wait_s = max(wait_s, min(job.wait_s, 4 * MAX_BACKOFF_S)), 0.0
         loop = asyncio.get_running_loop()
@@ -368,7 +376,7 @@ class PushOutbox:
         self._retries.pop(key, None)
 
         async def put() -> None:
-            with suppress(ApiError):  # Storage is unavailable. `_refresh` checks again.
+            with suppress(*_OUTAGES):  # `_refresh` checks again.
                 if job.is_released or not await self._should_retry(job):
                     return
             newer = self._newest.get(key)

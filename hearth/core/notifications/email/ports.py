@@ -45,10 +45,6 @@ class EmailStore(Protocol):
         """Return the accounts that have confirmed this address, by user ID."""
         ...
 
-    async def get_verified_email_user_ids(self, partitions: PartitionFilter = None) -> set[int]:
-        """Return the IDs of all users with a verified address."""
-        ...
-
     async def list_due_emails(
         self, wall_ms: int, limit: int, partitions: PartitionFilter = None
     ) -> list[QueuedEmail]:

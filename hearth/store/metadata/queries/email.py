@@ -23,11 +23,6 @@ class EmailQueries(BaseQueries):
         clause = "WHERE hash = ? AND verified_at_ms IS NOT NULL ORDER BY user_id"
         return await self._few(EMAIL_ADDRESSES, clause, hash)
 
-    async def get_verified_email_user_ids(self, partitions: PartitionFilter = None) -> set[int]:
-        led = in_partitions("user_id", partitions)
-        source = f"FROM mail_addresses WHERE {led} AND verified_at_ms IS NOT NULL"
-        return {*await self._ids("user_id", source)}
-
     async def list_due_emails(
         self, wall_ms: int, limit: int, partitions: PartitionFilter = None
     ) -> list[QueuedEmail]:
