@@ -288,7 +288,9 @@ class Commit(Struct, gc=False):
         return not self.version or self.aggregate_id == user.id
 
 
-_BROADCAST_TYPES = frozenset({Application, Relationship, StoredSettings, StandingChange})
+_BROADCAST_TYPES = frozenset(
+    {Application, RecipientChange, Relationship, StoredSettings, StandingChange}
+)
 
 _RECIPIENT_EVENTS = frozenset({UserGuildSettingsUpdate, NotificationPreferencesUpdate})
 

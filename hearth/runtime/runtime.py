@@ -25,6 +25,7 @@ from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from msgspec import Struct
 
 from hearth.core.backups.manifest import BackupWriter
+from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
@@ -52,6 +53,7 @@ from hearth.core.messages.log import (
 )
 from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
+from hearth.core.notifications.push.models import StoredDevice
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
@@ -213,6 +215,8 @@ class Runtime:
         """Called with each message log batch, before its events are published."""
         self.after_batch_hooks: list[Callable[[], None]] = []
         """Called after each message log batch."""
+        self.write_hooks: list[Callable[[Sequence[object]], None]] = []
+        """Called with the rows that this process has tried to save or delete."""
         self.cache_hooks: list[Callable[[], None]] = []
         """Called by `clear_caches`."""
         self.load_hooks: list[Callable[[Aggregate], None]] = []
@@ -545,8 +549,15 @@ class Runtime:
         except StorageFullError as error:
             raise error.to_api_error() from error
         finally:
-            self.sanctions.invalidate((*save, *delete))
-            if self.has_peers and (changes := standing_changes((*save, *delete))):
+            self._invalidate_written((*save, *delete))
+
+    def _invalidate_written(self, rows: Sequence[Entity | Precondition]) -> None:
+        self.sanctions.invalidate(rows)
+        for hook in self.write_hooks:
+            hook(rows)
+        if self.has_peers:
+            devices = (RecipientChange(row.user_id) for row in rows if type(row) is StoredDevice)
+            if changes := [*standing_changes(rows), *devices]:
                 self.bus.publish(Commit(0, 0, 0, changes))
 
     async def save(

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
 from hearth.actions.community.scheduled_events import scheduler as events
-from hearth.actions.guilds.bans import resume_ban_sweeps
+from hearth.actions.guilds.bans import resume_ban_sweeps, retry_ban_sweeps
 from hearth.actions.imports.claims.claim_secrets import delete_expired_bot_tokens
 from hearth.actions.imports.claims.erasure import apply_objections
 from hearth.actions.imports.claims.reassign_messages import sweep_all
@@ -104,7 +104,8 @@ LOG_JOBS = (
     Job("account-deletions", _PARTITIONS, resume_deletions, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions,
         wakeup=lambda runtime: runtime.operator.purge_interrupted),
-    Job("ban-sweeps", _PARTITIONS, recover=resume_ban_sweeps),
+    Job("ban-sweeps", _PARTITIONS, retry_ban_sweeps, recover=resume_ban_sweeps,
+        wakeup=lambda runtime: runtime.messages.sweep_failed),
     Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,
         recover=lambda runtime, _: remove_temporary_members(runtime)),
     Job("exports", _PARTITIONS, _maintain_exports, HOUR_S, recover=resume_exports),

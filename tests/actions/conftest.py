@@ -23,6 +23,7 @@ def _cheap_hashes() -> Iterator[None]:
 
 
 POSTGRES_FILES = {
+    "tests/actions/operator/test_query_plans.py",
     "tests/actions/notifications/test_handover.py",
     "tests/actions/imports/test_authors.py",
     "tests/actions/guilds/test_bans.py",

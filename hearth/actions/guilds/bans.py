@@ -4,7 +4,7 @@ from hearth.actions.guilds.bot_removal import plan_bot_cleanup
 from hearth.actions.messages.bulk_delete import channels_active_since, sweep_channel
 from hearth.actions.messages.undo import new_moderator_action
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
-from hearth.core.cluster.partitions import PartitionFilter
+from hearth.core.cluster.partitions import PartitionFilter, partition_of
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     MISSING_PERMISSIONS,
@@ -242,17 +242,45 @@ def _plan_sweeps(scope: GuildScope, user_ids: list[int], seconds: int) -> list[B
 def _start_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
     """Run sweeps in the background."""
     if sweeps:
-        scope.runtime.jobs.start(scope.guild.id, _run_sweeps(scope, sweeps), name="ban-sweep")
+        scope.runtime.jobs.start(scope.guild.id, _try_sweeps(scope, sweeps), name="ban-sweep")
+
+
+async def _try_sweeps(scope: GuildScope, sweeps: list[BanSweep]) -> None:
+    try:
+        await _run_sweeps(scope, sweeps)
+    except Exception:
+        scope.runtime.messages.failed_sweeps.add(scope.guild.id)
+        scope.runtime.messages.sweep_failed.set()
+        raise
+
+
+async def retry_ban_sweeps(runtime: Runtime) -> None:
+    """Repeat the sweeps whose first run failed. A guild that fails again holds up no other."""
+    failed, errors = runtime.messages.failed_sweeps, list[Exception]()
+    for guild_id in [*failed]:
+        failed.remove(guild_id)
+        try:
+            if runtime.jobs.covers(guild_id):
+                await _request_sweep(runtime, guild_id)
+        except Exception as error:  # noqa: BLE001 - raised below
+            failed.add(guild_id)
+            errors.append(error)
+    if errors:
+        raise errors[0]
 
 
 async def resume_ban_sweeps(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Continue sweeps that a restart or a handover has interrupted."""
     for guild_id in {sweep.guild_id for sweep in await runtime.metadata.ban_sweeps(partitions)}:
-        try:
-            await dispatch(runtime, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
-        except ApiError as exc:
-            if exc.error.status >= 500:  # The job retries. Otherwise, the guild is gone.
-                raise
+        await _request_sweep(runtime, guild_id)
+
+
+async def _request_sweep(runtime: Runtime, guild_id: int) -> None:
+    try:
+        await dispatch(runtime, OPERATIONS["sweep_banned"], SYSTEM, {"guild_id": guild_id})
+    except ApiError as exc:
+        if exc.error.status >= 500:  # The job retries. Otherwise, the guild is gone.
+            raise
 
 
 @operation(name="sweep_banned")
@@ -260,7 +288,7 @@ async def sweep_banned(scope: GuildScope) -> None:
     """Delete the remaining messages of banned users in a guild."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    pending_sweeps = await scope.runtime.metadata.ban_sweeps()
+    pending_sweeps = await scope.runtime.metadata.ban_sweeps({partition_of(scope.guild.id)})
     if sweeps := [sweep for sweep in pending_sweeps if sweep.guild_id == scope.guild.id]:
         await scope.runtime.jobs.run(scope.guild.id, _run_sweeps(scope, sweeps))
 

@@ -314,6 +314,7 @@ class NotificationFanout:
 
     def prune(self) -> None:
         """Forget channels without recent messages."""
+        self._audiences.prune()
         now_ms = self._runtime.wall_ms()
         self._candidates = {
             i: candidates

@@ -186,11 +186,15 @@ class Notifier:
 
     async def _load_pending(self, journals: Set[int]) -> list[tuple[int, NotifiablePost, int]]:
         """Return the user, message and due time of each notification saved as waiting."""
-        runtime, last, now_ms = self.runtime, 0, self.runtime.wall_ms()
+        runtime, now_ms = self.runtime, self.runtime.wall_ms()
         pending: list[tuple[int, NotifiablePost, int]] = []
-        while page := await runtime.metadata.scan_waiting_decisions(last, BATCH_SIZE):
-            started_at, last = time.monotonic(), page[-1][0]
-            for user_id, decisions in page:
+        partitions = journals if runtime.log.is_partitioned else None
+        user_ids = await runtime.metadata.list_waiting_users(partitions)
+        for start in range(0, len(user_ids), BATCH_SIZE):
+            batch = user_ids[start : start + BATCH_SIZE]
+            page = await runtime.metadata.get_waiting_decisions(batch)
+            started_at = time.monotonic()
+            for user_id, decisions in page.items():
                 for decision in decisions:
                     journal = runtime.log.journal_of(decision.guild_id or decision.channel_id)
                     if journal in journals and (post := await self._load_post(decision)):

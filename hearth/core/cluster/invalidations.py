@@ -16,7 +16,7 @@ class StandingChange(Struct, frozen=True, gc=False, array_like=True):
 
 @wire_name("RecipientChange")
 class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
-    """A user changed their notification settings, which their channels' leaders cache."""
+    """A change to a user's notification settings or devices, which channels' leaders cache."""
 
     user_id: int
 

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Protocol
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.notifications.models import Decision, RecipientSettings
 from hearth.core.notifications.push.models import DeviceUse, StoredDevice
 
@@ -36,10 +37,12 @@ class NotificationStore(Protocol):
         """Return a user's last decisions as they were last saved, oldest first."""
         ...
 
-    async def scan_waiting_decisions(
-        self, after: int, limit: int
-    ) -> list[tuple[int, list[Decision]]]:
-        """Return the pending notifications of up to `limit` users above `after`, by user ID."""
+    async def list_waiting_users(self, partitions: PartitionFilter) -> list[int]:
+        """Return the users who may have pending notifications from these partitions."""
+        ...
+
+    async def get_waiting_decisions(self, user_ids: Collection[int]) -> dict[int, list[Decision]]:
+        """Return all pending notifications of these users, by user ID."""
         ...
 
     async def add_decisions(

@@ -200,6 +200,7 @@ class PostgresEngine:
         "INTEGER": "BIGINT",
         "BYTES": "BYTEA",
         "STRICT": "",
+        "INSTR": "pg_catalog.position",
         # Text sorts by its bytes, as in SQLite, whatever the locale of the database is.
         "TEXT": 'TEXT COLLATE "C"',
     }

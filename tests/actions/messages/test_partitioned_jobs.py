@@ -9,13 +9,14 @@ from zipfile import ZipFile
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.imports.claims.reassign_messages import sweep_all
 from hearth.actions.messages import scheduled
 from hearth.actions.messages.consumers import attachments, lazy_search, search, unread
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
 from hearth.actions.operator.account_deletion import UserDeleteForm, finish_deletions
 from hearth.actions.operator.export_contents import write_export
 from hearth.actions.operator.purge import purge_users
-from hearth.core.cluster.partitions import PartitionFilter, partition_of
+from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter, partition_of
 from hearth.core.errors import INDEX_NOT_READY, MISSING_ACCESS, SHUTTING_DOWN, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import StoredFile
@@ -32,6 +33,7 @@ from tests.actions.messages.files.test_attachments import uploaded_file
 from tests.actions.messages.test_search import say
 from tests.actions.notifications.test_delivery import dm
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.actions.support.imported_guild import EVE, ImportedGuild
 from tests.support.harness import wait_until
 from tests.support.memory_log import MemoryLog
 
@@ -216,7 +218,56 @@ async def test_a_purge_continues_after_an_outage(
     assert app.log.get(TEXT, message_id) is None
 
 
+async def test_a_claimed_author_is_erased_without_reading_the_guild(app: AppHarness) -> None:
+    imported = await ImportedGuild.open(app)
+    await imported.write(EVE)
+    await imported.steer("assign", BOB)
+    await say(app, BOB, "not imported", imported.channel_id)
+    assert await imported.writers() == ["bob", "bob"]
+    await dispatch(app.entry, OPERATIONS["withdraw_claimed"], SYSTEM, {"user_id": BOB, "purge": 1})
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delattr(MemoryLog, "page")
+        await app.run_job(sweep_all)
+    assert [message["content"] for message in await imported.read()] == ["not imported"]
+
+
+async def test_a_failed_ban_sweep_is_retried(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    message_id, failures = await say(app, CAT, "spam"), [ApiError(SHUTTING_DOWN)] * 2
+    page = app.leader.log.page
+
+    async def failing_page(*arguments: Any, **options: Any) -> list[bytes]:
+        if failures:
+            raise failures.pop()
+        return await page(*arguments, **options)
+
+    monkeypatch.setattr(scheduler, "MIN_RETRY_DELAY_S", 0.0)
+    monkeypatch.setattr(app.leader.log, "page", failing_page)
+    (job,) = (job for job in LOG_JOBS if job.name == "ban-sweeps")
+    start_job(app.leader, replace(job, recover=None))
+    body = {"delete_message_seconds": 3600}
+    await app.call("ban_user_from_guild", ANN, body, guild_id=GUILD, user_id=CAT)
+    await wait_until(lambda: app.log.get(TEXT, message_id) is None)
+    assert not failures
+
+
 # Search
+
+
+async def test_an_unchanged_aggregate_is_written_only_at_checkpoints(app: AppHarness) -> None:
+    index, neighbor = app.leader.search.index, GUILD + PARTITIONS
+    assert index is not None
+    assert await lazy_search.prepare(app.leader, index, neighbor)
+    before = await index.aggregates()
+    await say(app, ANN, "word")
+    assert await lazy_search.prepare(app.leader, index, neighbor)
+    await search.catch_up(app.leader)
+    assert await index.aggregates() == before
+    app.clock.seconds += lazy_search.CHECKPOINT_INTERVAL_S + 1
+    await search.catch_up(app.leader)
+    (entry,) = await index.aggregates()
+    assert entry.progress.cursor == app.leader.log.last_row(partition=PARTITION) > 0
 
 
 async def test_only_searched_aggregates_are_indexed(app: AppHarness) -> None:

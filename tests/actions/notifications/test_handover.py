@@ -2,11 +2,15 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from unittest.mock import AsyncMock
 
 import pytest
 
+from hearth.actions.notifications.audiences import AudienceCache
 from hearth.actions.notifications.push import outbox
 from hearth.actions.users.email_queue import enqueue_email, send_due_emails
+from hearth.core.cluster.partitions import partition_of
+from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.runtime.runtime import Runtime
 from tests.actions.notifications import test_delivery, test_email_digests
@@ -107,3 +111,57 @@ async def test_only_the_users_leader_sends_a_queued_email(app: AppHarness, post:
     sent = await asyncio.gather(*map(send_due_emails, app.leaders))
     assert sent == [int(leader.leads(CAT)) for leader in app.leaders]
     assert len(post.box.letters) == 1
+
+
+async def test_waiting_users_are_indexed_by_partition(app: AppHarness, phones: DeviceEnv) -> None:
+    waiting, partition = app.leader.metadata.list_waiting_users, partition_of(GUILD)
+    await app.call("update_notification_preferences", CAT, {"delay_s": 600})
+    await say(app, ANN, f"<@{BOB}>")
+    await phones.new()
+    await phones.notifier.save()
+    assert (await waiting({partition}), await waiting({partition + 1})) == ([CAT], [])
+    await phones.new(601)
+    await phones.notifier.save()
+    assert await waiting(None) == []
+
+
+async def test_only_changed_members_are_looked_up_again(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    devices, cache, metadata = DeviceEnv(app), AudienceCache(app.leader), app.leader.metadata
+    lookup = AsyncMock(wraps=metadata.get_reachable_users)
+    monkeypatch.setattr(metadata, "get_reachable_users", lookup)
+
+    async def load() -> tuple[set[int], set[int]]:
+        """Return the users with a device, and those who were looked up."""
+        app.clock.seconds += 60
+        lookup.reset_mock()
+        await cache.refresh()
+        snapshot = (await app.leader.load_aggregate(GUILD)).snapshot
+        assert snapshot is not None
+        audience = (await cache.load({GUILD: snapshot.members}))[GUILD]
+        return audience.push_users, {id for call in lookup.call_args_list for id in call.args[0]}
+
+    await devices.add(BOB)
+    assert await load() == ({BOB}, {ANN, BOB, CAT})
+    assert await load() == ({BOB}, set())
+    await devices.add(CAT)
+    assert await load() == ({BOB, CAT}, {CAT})
+    await app.call("unregister_device", CAT, {"provider": "gcm", "token": f"phone {CAT}"})
+    assert await load() == ({BOB}, {CAT})
+    await app.call("leave_guild", BOB, guild_id=GUILD)
+    assert await load() == (set(), {BOB})
+    app.leader.clear_caches()
+    assert await load() == (set(), {ANN, CAT})
+
+
+async def test_a_push_survives_a_failed_device_lookup(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    results = [ApiError(SHUTTING_DOWN), await outbox.load_devices(app.leader, BOB)]
+    monkeypatch.setattr(outbox, "load_devices", AsyncMock(side_effect=results))
+    monkeypatch.setattr(outbox, "INITIAL_BACKOFF_S", 0.0)
+    await say(app, ANN, f"<@{BOB}>")
+    await phones.queue_due()
+    await phones.more.wait()
+    assert await phones.new() == [(BOB, "ann: @bob")]

@@ -893,6 +893,12 @@ CREATE TABLE relationships (
     PRIMARY KEY (user_id, other_id)
 ) STRICT;
 INSERT INTO "relationships" VALUES(100,101,1,1420070400000,'Bo');
+CREATE TABLE report_authors (
+    report_id INTEGER NOT NULL REFERENCES reports (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    author_id INTEGER NOT NULL,
+    PRIMARY KEY (report_id, author_id)
+) STRICT;
+INSERT INTO "report_authors" VALUES(932,101);
 CREATE TABLE reports (
     id INTEGER PRIMARY KEY,
     guild_id INTEGER REFERENCES guilds (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1125,6 +1131,11 @@ CREATE TABLE visits (
     day INTEGER NOT NULL
 ) STRICT;
 INSERT INTO "visits" VALUES(101,20000);
+CREATE TABLE waiting_users (
+    user_id INTEGER NOT NULL REFERENCES users (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
+    partition_id INTEGER NOT NULL,
+    PRIMARY KEY (user_id, partition_id)
+) STRICT;
 CREATE TABLE webhook_uses (
     webhook_id INTEGER PRIMARY KEY
         REFERENCES webhooks (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
@@ -1241,7 +1252,6 @@ CREATE INDEX arrivals_user ON arrivals (user_id);
 CREATE INDEX former_names_user ON former_names (user_id);
 CREATE INDEX member_flags_user ON member_flags (user_id);
 CREATE INDEX moderator_notes_user ON moderator_notes (user_id, guild_id);
-CREATE INDEX audit_log_target ON audit_log (guild_id, target_id, id);
 CREATE INDEX automod_rules_guild ON automod_rules (guild_id);
 CREATE INDEX appeals_guild ON appeals (guild_id, id);
 CREATE INDEX appeals_user ON appeals (user_id);
@@ -1289,4 +1299,16 @@ CREATE INDEX kept_titles_action ON kept_titles (action_id);
 CREATE INDEX kept_titles_user ON kept_titles (user_id);
 CREATE INDEX reports_guild ON reports (guild_id, id);
 CREATE INDEX reports_reporter ON reports (reporter_id);
+CREATE INDEX channels_owner ON channels (owner_id, guild_id) WHERE owner_id IS NOT NULL;
+CREATE INDEX reports_user ON reports (user_id);
+CREATE INDEX reports_channel ON reports (channel_id);
+CREATE INDEX audit_log_user ON audit_log (user_id, action_type);
+CREATE INDEX audit_log_target ON audit_log (target_id, guild_id, id);
+CREATE INDEX moderator_actions_target ON moderator_actions (target_id);
+CREATE INDEX moderator_notes_author ON moderator_notes (author_id);
+CREATE INDEX operator_log_person ON operator_log (person_id, id);
+CREATE INDEX invites_inviter ON invites (inviter_id);
+CREATE INDEX webhooks_user ON webhooks (user_id);
+CREATE INDEX report_authors_author ON report_authors (author_id);
+CREATE INDEX waiting_users_partition ON waiting_users (partition_id, user_id);
 COMMIT;

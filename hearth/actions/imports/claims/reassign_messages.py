@@ -1,7 +1,8 @@
 """Applies claims to stored messages: rewrites authors and mentions, or deletes messages.
 
-The log has no author index, so a sweep scans the whole guild once for all pending changes. Sweeps
-are idempotent, and their rows are kept until they finish.
+Mentions have no index, so a sweep scans the whole guild once for all pending changes. One that only
+erases uses the log's author index, if there is one. Sweeps are idempotent, and their rows are kept
+until they finish.
 """
 
 import asyncio
@@ -20,7 +21,7 @@ from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.imports.authors import original_author_id, reattribute, referenced_user_ids
 from hearth.core.imports.claims.models import AuthorSweep
 from hearth.core.messages.events import MessagesRestore
-from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry, MessageLookup
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
@@ -70,15 +71,41 @@ async def sweep_authors(scope: GuildScope) -> None:
         for claim in await metadata.get_claims(guild_id, ids):
             plan.claimers[claim.author_id] = claim.user_id
         await runtime.load_users(claimer for claimer in plan.claimers.values() if claimer)
-        deleted = [item.id for _, item in await metadata.list_deleted_channels(guild_id)]
-        channel_ids = [*(scope.aggregate.snapshot or scope.snapshot).channels, *deleted]
-        for channel_id in dict.fromkeys([*channel_ids, *await metadata.thread_ids(guild_id)]):
-            await _sweep_channel(scope, channel_id, plan)
+        if runtime.log.lookup is not None and _only_erases(sweeps, plan):
+            await _erase_by_index(scope, runtime.log.lookup, plan)
+        else:
+            await _sweep_guild(scope, plan)
         await _sweep_retained(scope, sweeps, plan)
         await sweep_threads(runtime, guild_id, [*map(ThreadSweep, plan.erased)])
         for author_id in plan.erased:
             await redact(metadata.redact_user(author_id, purge=True))
         await runtime.write([], sweeps)
+
+
+def _only_erases(sweeps: Sequence[AuthorSweep], plan: ReassignmentPlan) -> bool:
+    """Return whether no claim has changed. An erasure adds one row, with the current claimant."""
+    return len(sweeps) == len(plan.erased) and all(
+        sweep.user_id == plan.claimers[sweep.author_id] for sweep in sweeps
+    )
+
+
+async def _erase_by_index(scope: GuildScope, lookup: MessageLookup, plan: ReassignmentPlan) -> None:
+    runtime = scope.runtime
+    for user_id in {*plan.erased, *filter(None, plan.claimers.values())}:
+        async for channel_id, ids in lookup.ids_by_user(user_id, PAGE_SIZE):
+            scope.aggregate.used_at = runtime.clock.now()
+            if await runtime.aggregate_id_of(channel_id) == scope.guild.id:
+                page = decode_messages(await runtime.log.fetch([(channel_id, id) for id in ids]))
+                if erased := [item for item in page if original_author_id(item) in plan.erased]:
+                    await delete_with_undo(scope, channel_id, erased, lambda message: None)
+
+
+async def _sweep_guild(scope: GuildScope, plan: ReassignmentPlan) -> None:
+    metadata, guild_id = scope.runtime.metadata, scope.guild.id
+    deleted = [item.id for _, item in await metadata.list_deleted_channels(guild_id)]
+    channel_ids = [*(scope.aggregate.snapshot or scope.snapshot).channels, *deleted]
+    for channel_id in dict.fromkeys([*channel_ids, *await metadata.thread_ids(guild_id)]):
+        await _sweep_channel(scope, channel_id, plan)
 
 
 async def _sweep_channel(scope: GuildScope, channel_id: int, plan: ReassignmentPlan) -> None:

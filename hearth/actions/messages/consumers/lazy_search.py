@@ -1,11 +1,10 @@
 """Indexes only the guilds and DMs that someone searches, for a partitioned message log.
 
-Each indexed aggregate has its own cursor in its partition's journal, and a search catches up before
+The indexed aggregates of a partition follow its journal together, and a search catches up before
 it answers. An aggregate that cannot follow its journal is evicted, so deleted text never stays: its
 partition has moved, or the rows were trimmed while this process was down.
 """
 
-from collections import defaultdict
 from collections.abc import Sequence
 
 from msgspec.structs import replace
@@ -19,6 +18,7 @@ from hearth.actions.messages.consumers.search_documents import (
 from hearth.core.messages.log import JournalRow
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchIndex
 from hearth.runtime.runtime import Runtime
+from hearth.runtime.state.search import IndexCatalog
 
 PAGE_SIZE = 1_000
 """Messages that one step indexes or evicts."""
@@ -32,6 +32,9 @@ MIN_IDLE_MS = 600_000
 USE_PRECISION_MS = 60_000
 """How often an aggregate's last use is stored."""
 
+CHECKPOINT_INTERVAL_S = 600.0
+"""How often unchanged aggregates store their cursor. Journals keep rows for an hour."""
+
 STARTUP_GRACE_S = 60.0
 """How long a restarted leader keeps its index while it waits for its partitions to return."""
 
@@ -42,10 +45,12 @@ async def prepare(runtime: Runtime, index: SearchIndex, aggregate_id: int) -> bo
     until = _last_row(runtime, aggregate_id)
 
     def is_ready() -> bool:
-        entry = (state.aggregates or {}).get(aggregate_id)
+        if (catalog := state.aggregates) is None:
+            return False
+        entry = catalog.entries.get(aggregate_id)
         if entry is None or entry.is_evicting or now_ms - entry.used_at_ms > USE_PRECISION_MS:
             return False
-        return entry.progress.built and entry.progress.cursor >= until
+        return entry.progress.built and catalog.cursor_of(entry) >= until
 
     if is_ready():
         return True
@@ -62,8 +67,8 @@ async def prepare(runtime: Runtime, index: SearchIndex, aggregate_id: int) -> bo
 
 async def _advance(runtime: Runtime, index: SearchIndex, aggregate_id: int) -> None:
     """Do the next step for an aggregate that is being searched."""
-    entries, now_ms = await _load_entries(runtime, index), runtime.wall_ms()
-    entry = entries.get(aggregate_id)
+    catalog, now_ms = await _load_catalog(runtime, index), runtime.wall_ms()
+    entry = catalog.entries.get(aggregate_id)
     if entry is None:
         # The build sees the current log. Later changes come after this row.
         entry = IndexedAggregate(aggregate_id, IndexProgress(_last_row(runtime, aggregate_id)))
@@ -71,7 +76,9 @@ async def _advance(runtime: Runtime, index: SearchIndex, aggregate_id: int) -> N
     if entry.is_evicting:
         await _evict(runtime, index, entry)
     elif entry.progress.built:
-        await _follow(runtime, index, [entry])
+        if now_ms - catalog.entries[aggregate_id].used_at_ms > USE_PRECISION_MS:
+            await _store(runtime, index, [entry], IndexChanges())
+        await _follow(runtime, index, [runtime.log.journal_of(aggregate_id)])
     else:
         await _build(runtime, index, entry)
 
@@ -80,28 +87,23 @@ async def step(runtime: Runtime, index: SearchIndex) -> tuple[int, bool]:
     """Follow, evict and build a little. Return the number of tasks, and whether there are more."""
     state, covers = runtime.search, runtime.jobs.covers
     async with state.lock, runtime.jobs.step():
-        entries = await _load_entries(runtime, index)
+        catalog, now = await _load_catalog(runtime, index), runtime.clock.now()
         since, state.behind_since = state.behind_since, None
         lagging = [
-            entry
-            for id, entry in entries.items()
-            if not entry.is_evicting
-            and covers(id)
-            and entry.progress.cursor != _last_row(runtime, id)
+            number
+            for number, journal in catalog.journals.items()
+            if covers(journal.any_id)
+            and (journal.cursor != runtime.log.last_row(partition=number) or journal.is_due(now))
         ]
         has_more = bool(lagging) and await _follow(runtime, index, lagging)
         if has_more:
             state.behind_since = since
-        if (victim := await _next_victim(runtime, index, [*entries.values()])) is not None:
+        if (victim := await _next_victim(runtime, index, catalog)) is not None:
             await _evict(runtime, index, victim)
-        unbuilt = [
-            entry
-            for id, entry in entries.items()
-            if not (entry.is_evicting or entry.progress.built) and covers(id)
-        ]
-        if unbuilt:
-            await _build(runtime, index, unbuilt[0])
-    unfinished = len(unbuilt) + (victim is not None)
+        unbuilt = next((entry for id, entry in catalog.unbuilt.items() if covers(id)), None)
+        if unbuilt is not None:
+            await _build(runtime, index, unbuilt)
+    unfinished = (unbuilt is not None) + (victim is not None)
     return len(lagging) + unfinished, has_more or bool(unfinished)
 
 
@@ -109,61 +111,78 @@ def _last_row(runtime: Runtime, aggregate_id: int) -> int:
     return runtime.log.last_row(partition=runtime.log.journal_of(aggregate_id))
 
 
-async def _load_entries(runtime: Runtime, index: SearchIndex) -> dict[int, IndexedAggregate]:
+async def _load_catalog(runtime: Runtime, index: SearchIndex) -> IndexCatalog:
     state = runtime.search
     if state.aggregates is None:
         if await index.progress() != IndexProgress():
             await index.clear()  # It followed an unpartitioned log.
-        state.aggregates = {entry.id: entry for entry in await index.aggregates()}
+        state.aggregates = IndexCatalog(runtime.log.journal_of, await index.aggregates())
     return state.aggregates
 
 
 async def _store(
     runtime: Runtime, index: SearchIndex, changed: Sequence[IndexedAggregate], changes: IndexChanges
 ) -> None:
-    entries = await _load_entries(runtime, index)
+    catalog = await _load_catalog(runtime, index)
     try:
         await index.put_aggregates(changed, [*changes.documents.values()], changes.deleted_ids)
     except BaseException:
         runtime.search.aggregates = None  # An interrupted write may still commit.
         raise
     for entry in changed:
-        entries.pop(entry.id, None)  # It goes to the end, so that the others take turns.
-        entries[entry.id] = entry
+        catalog.put(entry)
 
 
-async def _follow(runtime: Runtime, index: SearchIndex, entries: list[IndexedAggregate]) -> bool:
-    """Apply the next journal rows in one transaction. Return whether there are more."""
-    groups = defaultdict[tuple[int, int], list[IndexedAggregate]](list)
-    for entry in entries:
-        groups[runtime.log.journal_of(entry.id), entry.progress.cursor].append(entry)
-    changes, changed = IndexChanges(), list[IndexedAggregate]()
-    for (journal, cursor), group in groups.items():
-        if len(changes.documents) > MAX_BATCH_ENTRIES:
+async def _follow(runtime: Runtime, index: SearchIndex, numbers: list[int]) -> bool:
+    """Apply the next rows of these journals in one transaction. Return whether there are more."""
+    catalog, now = await _load_catalog(runtime, index), runtime.clock.now()
+    changes, changed, cursors = IndexChanges(), list[IndexedAggregate](), dict[int, int]()
+    for number in numbers:
+        if len(changes.documents) + len(changed) > MAX_BATCH_ENTRIES:
             changes.has_more = True
             break
-        if cursor == runtime.log.last_row(partition=journal):
-            changed += group
-            continue
-        rows, has_more = await read_journal_batch(runtime, cursor, lambda _: True, journal=journal)
-        changes.has_more |= has_more
-        if not rows or rows[0].n != cursor + 1:
-            changed += [replace(entry, is_evicting=True) for entry in group]
-            continue
-        await collect_changes(runtime, changes, [await _select_entries(runtime, rows, group)])
-        changed += [replace(e, progress=replace(e.progress, cursor=rows[-1].n)) for e in group]
-    await _store(runtime, index, changed, changes)
+        journal, last_row = catalog.journals[number], runtime.log.last_row(partition=number)
+        if journal.cursor is None:
+            stored = [catalog.entries[id].progress.cursor for id in journal.ids]
+            # A cursor beyond the end belongs to another history, and counts as a gap.
+            cursor = max(stored) if max(stored) > last_row else min(stored)
+        else:
+            cursor = journal.cursor
+        touched = set[int]()
+        if cursor != last_row:
+            rows, more = await read_journal_batch(runtime, cursor, lambda _: True, journal=number)
+            changes.has_more |= more
+            if not rows or rows[0].n != cursor + 1:
+                changed += [replace(catalog.entries[id], is_evicting=True) for id in journal.ids]
+                continue
+            row, touched = await _select_entries(runtime, rows, journal.ids)
+            await collect_changes(runtime, changes, [row])
+            cursor = row.n
+        cursors[number] = cursor
+        for id in journal.ids if journal.is_due(now) else touched:
+            if (entry := catalog.entries[id]).progress.cursor < cursor:
+                changed.append(replace(entry, progress=replace(entry.progress, cursor=cursor)))
+    if changed or changes.documents or changes.deleted_ids:
+        await _store(runtime, index, changed, changes)
+    for number, cursor in cursors.items():
+        # It goes to the end, so that the others take turns.
+        journal = catalog.journals[number] = catalog.journals.pop(number)
+        if journal.is_due(now):
+            journal.checkpoint_at = None
+        elif journal.checkpoint_at is None and journal.cursor != cursor:
+            journal.checkpoint_at = now + CHECKPOINT_INTERVAL_S
+        journal.cursor = cursor
     return changes.has_more
 
 
 async def _select_entries(
-    runtime: Runtime, rows: list[JournalRow], aggregates: list[IndexedAggregate]
-) -> JournalRow:
-    """Merge rows into one that has only the changes of these aggregates."""
-    ids = {aggregate.id for aggregate in aggregates}
+    runtime: Runtime, rows: list[JournalRow], ids: set[int]
+) -> tuple[JournalRow, set[int]]:
+    """Merge rows into one with only these aggregates' changes. Also return those that have any."""
     entries = [entry for row in rows for entry in row.entries]
-    channels = {id for id in {e[1] for e in entries} if await runtime.aggregate_id_of(id) in ids}
-    return JournalRow(rows[-1].n, tuple(entry for entry in entries if entry[1] in channels))
+    aggregates = {id: await runtime.aggregate_id_of(id) or 0 for id in {e[1] for e in entries}}
+    selected = tuple(entry for entry in entries if aggregates[entry[1]] in ids)
+    return JournalRow(rows[-1].n, selected), ids & {*aggregates.values()}
 
 
 async def _build(runtime: Runtime, index: SearchIndex, entry: IndexedAggregate) -> None:
@@ -177,14 +196,16 @@ async def _build(runtime: Runtime, index: SearchIndex, entry: IndexedAggregate) 
 
 
 async def _next_victim(
-    runtime: Runtime, index: SearchIndex, entries: list[IndexedAggregate]
+    runtime: Runtime, index: SearchIndex, catalog: IndexCatalog
 ) -> IndexedAggregate | None:
     """Return an aggregate that is stale, or else the least recently searched one over budget."""
-    keeps_foreign = runtime.clock.now() < runtime.search.keep_foreign_until
-    for entry in entries:
-        if entry.is_evicting or not (keeps_foreign or runtime.leads(entry.id)):
-            return entry
-    oldest = min(entries, key=lambda entry: entry.used_at_ms, default=None)
+    if catalog.evicting:
+        return next(iter(catalog.evicting.values()))
+    if runtime.clock.now() >= runtime.search.keep_foreign_until:
+        for journal in catalog.journals.values():
+            if not runtime.leads(journal.any_id):
+                return catalog.entries[journal.any_id]
+    oldest = next(iter(catalog.entries.values()), None)
     if oldest is None or runtime.wall_ms() - oldest.used_at_ms < MIN_IDLE_MS:
         return None
     return oldest if await index.used_bytes() > runtime.settings.search_bytes else None
@@ -195,4 +216,5 @@ async def _evict(runtime: Runtime, index: SearchIndex, entry: IndexedAggregate) 
     if not entry.is_evicting:
         await _store(runtime, index, [replace(entry, is_evicting=True)], IndexChanges())
     if await index.evict(entry.id, PAGE_SIZE):
-        del (await _load_entries(runtime, index))[entry.id]
+        catalog = await _load_catalog(runtime, index)
+        del catalog.entries[entry.id], catalog.evicting[entry.id]

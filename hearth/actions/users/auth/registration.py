@@ -160,12 +160,11 @@ async def links_created_by(runtime: Runtime, user_id: int) -> list[OneTimeLink]:
 
     An intruder may have created them, so revoking the user's other sessions also revokes these.
     """
-    links = runtime.metadata.one_time_links
-    created = [
-        link for link in await links("claim") + await links(CREATOR_KIND) if link.user_id == user_id
-    ]
+    links = await runtime.metadata.list_links_by_user(user_id)
+    created = [link for link in links if link.kind in ("claim", CREATOR_KIND)]
     hashes = {link.hash for link in created}
-    return created + [link for link in await links("reset") if _creator_hash(link) in hashes]
+    resets = await runtime.metadata.one_time_links("reset") if hashes else []
+    return created + [link for link in resets if _creator_hash(link) in hashes]
 
 
 def _creator_hash(link: OneTimeLink) -> bytes:

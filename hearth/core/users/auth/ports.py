@@ -52,6 +52,10 @@ class AccountStore(Protocol):
         """Return the single-use link whose SHA-256 is `hash`, even if it has expired."""
         ...
 
+    async def list_links_by_user(self, user_id: int) -> list[OneTimeLink]:
+        """Return a user's one-time links of all kinds."""
+        ...
+
     async def one_time_links(self, kind: str) -> list[OneTimeLink]:
         """Return every single-use link of a kind, expired ones included, by expiry."""
         ...

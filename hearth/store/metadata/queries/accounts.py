@@ -86,6 +86,9 @@ class AccountQueries(BaseQueries):
     async def one_time_link(self, hash: bytes) -> OneTimeLink | None:
         return await self._one(LINKS, "hash = ?", hash)
 
+    async def list_links_by_user(self, user_id: int) -> list[OneTimeLink]:
+        return await self._few(LINKS, "WHERE user_id = ? ORDER BY hash", user_id)
+
     async def one_time_links(self, kind: str) -> list[OneTimeLink]:
         return await self._few(LINKS, "WHERE kind = ? ORDER BY expires_at_ms, hash", kind)
 

@@ -30,9 +30,6 @@ ERASURES = Table(Erasure, "erasures", ["user_id"], monotonic="state")
 
 ERASURE_TABLES = (COPIES, KEPT_TITLES, ERASURES)
 
-_ANY_GUILD = "guild_id IN (SELECT id FROM guilds)"
-"""Always true. It lets a query use an index that begins with the guild."""
-
 _ABOUT_THREAD = f"action_type BETWEEN {A.THREAD_CREATE} AND {A.THREAD_DELETE}"
 _ABOUT_VOICE = (
     f"(action_type BETWEEN {A.STAGE_INSTANCE_CREATE} AND {A.STAGE_INSTANCE_DELETE}"
@@ -98,12 +95,15 @@ class ErasureQueries(BaseQueries):
 
     async def redact_user(self, user_id: int, *, purge: bool) -> None:
         def write(connection: SqlConnection) -> None:
-            about = f"{_ANY_GUILD} AND target_id = ? AND action_type = {A.MEMBER_UPDATE}"
+            about = f"target_id = ? AND action_type = {A.MEMBER_UPDATE}"
             _redact_entries(connection, {"nick"}, about, [user_id])
             _rewrite(connection, ACTIONS, redact_action, about, [user_id])
             redacted = partial(redact_report, user_id=user_id, purge=purge)
-            quoted = "user_id = ? OR context LIKE ?"
-            _rewrite(connection, REPORTS, redacted, quoted, [user_id, f"%{user_id}%"])
+            quoted = (
+                "id IN (SELECT id FROM reports WHERE user_id = ?"
+                " UNION SELECT report_id FROM report_authors WHERE author_id = ?)"
+            )
+            _rewrite(connection, REPORTS, redacted, quoted, [user_id, user_id])
             connection.execute(
                 "UPDATE copies SET source_channel_id = NULL WHERE source_id = ?", [user_id]
             )
@@ -143,7 +143,7 @@ class ErasureQueries(BaseQueries):
 
 def _redact_titles(connection: SqlConnection, thread_ids: Collection[int]) -> None:
     about, ids = connection.in_condition("target_id", thread_ids)
-    _redact_entries(connection, {"name"}, f"{_ANY_GUILD} AND {about} AND {_ABOUT_THREAD}", [ids])
+    _redact_entries(connection, {"name"}, f"{about} AND {_ABOUT_THREAD}", [ids])
     inside, ids = connection.in_condition("channel_id", thread_ids)
     connection.execute(
         f"UPDATE reports SET channel_name = ? WHERE {inside} AND parent_id IS NOT NULL",  # noqa: S608

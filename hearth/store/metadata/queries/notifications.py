@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 import msgspec
 
+from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter, partition_of
 from hearth.core.notifications.models import (
     PREFERENCES_SETTING_KIND,
     Decision,
@@ -21,6 +22,21 @@ from hearth.store.sql.database import SqlConnection
 DECISIONS = Table(
     StoredDecisions, "notification_decisions", ["user_id"], parents=[("users", "user_id")]
 )
+
+
+class _WaitingUser(msgspec.Struct):
+    """Indexes `DECISIONS`, so that a takeover reads only what waits in its partitions."""
+
+    user_id: int
+    partition_id: int
+
+
+_WAITING_USERS = Table(
+    _WaitingUser, "waiting_users", ["user_id", "partition_id"], parents=[("users", "user_id")]
+)
+
+_ANY_PARTITION = -1
+"""Marks the decisions that were waiting before the index existed."""
 
 
 class _ClientSettings(msgspec.Struct):
@@ -95,16 +111,22 @@ class NotificationQueries(BaseQueries):
         row = await self._one(DECISIONS, "user_id = ?", user_id)
         return [] if row is None else _decode_decisions(row.data)
 
-    async def scan_waiting_decisions(
-        self, after: int, limit: int
-    ) -> list[tuple[int, list[Decision]]]:
-        def read(connection: SqlConnection) -> list[tuple[int, list[Decision]]]:
-            waiting = f"lower({connection.to_hex('data')}) LIKE '%{b'waiting'.hex()}%'"
-            clause = f"WHERE user_id > ? AND {waiting} ORDER BY user_id LIMIT ?"
-            return [
-                (row.user_id, [d for d in _decode_decisions(row.data) if d.result == "waiting"])
-                for row in DECISIONS.few(connection, clause, (after, limit))
-            ]
+    async def list_waiting_users(self, partitions: PartitionFilter) -> list[int]:
+        def read(connection: SqlConnection) -> list[int]:
+            numbers = range(PARTITIONS) if partitions is None else partitions
+            led, parameter = connection.in_condition("partition_id", [_ANY_PARTITION, *numbers])
+            rows = connection.bulk(["user_id"], f"FROM waiting_users WHERE {led}", (parameter,))
+            return sorted({row[0] for row in rows})
+
+        return await self._database.read(read)
+
+    async def get_waiting_decisions(self, user_ids: Collection[int]) -> dict[int, list[Decision]]:
+        def read(connection: SqlConnection) -> dict[int, list[Decision]]:
+            condition, parameter = connection.in_condition("user_id", user_ids)
+            return {
+                row.user_id: [d for d in _decode_decisions(row.data) if d.result == "waiting"]
+                for row in DECISIONS.few(connection, f"WHERE {condition}", (parameter,))
+            }
 
         return await self._database.read(read)
 
@@ -124,16 +146,34 @@ class NotificationQueries(BaseQueries):
                 )
             rows = DECISIONS.few(connection, f"WHERE {condition}", (parameter,))
             old = {row.user_id: _decode_decisions(row.data) for row in rows}
+            merged = {id: merge_decisions(old.get(id, ()), new) for id, new in fresh.items()}
             saved = [
-                StoredDecisions(
-                    user_id=user_id,
-                    data=_encode_decisions(merge_decisions(old.get(user_id, ()), new)),
-                )
-                for user_id, new in fresh.items()
+                StoredDecisions(user_id=user_id, data=_encode_decisions(decisions))
+                for user_id, decisions in merged.items()
             ]
             DECISIONS.save(connection, saved)
+            _index_waiting(connection, old, merged)
 
         await self._database.write(write)
+
+
+def _index_waiting(
+    connection: SqlConnection, old: Mapping[int, list[Decision]], new: Mapping[int, list[Decision]]
+) -> None:
+    changed = {
+        user_id: partitions
+        for user_id, decisions in new.items()
+        if (partitions := _waiting_in(decisions)) != _waiting_in(old.get(user_id, ()))
+    }
+    if changed:
+        condition, parameter = connection.in_condition("user_id", changed)
+        connection.execute(f"DELETE FROM waiting_users WHERE {condition}", (parameter,))  # noqa: S608
+        rows = [_WaitingUser(id, n) for id, partitions in changed.items() for n in partitions]
+        _WAITING_USERS.save(connection, rows)
+
+
+def _waiting_in(decisions: Iterable[Decision]) -> set[int]:
+    return {partition_of(d.guild_id or d.channel_id) for d in decisions if d.result == "waiting"}
 
 
 def _load_recipient_settings(

@@ -1,5 +1,9 @@
 """SQL storage for reports and appeals."""
 
+from collections.abc import Sequence
+
+from msgspec import Struct
+
 from hearth.core.guilds.bans import Ban
 from hearth.core.moderation.reports.models import Appeal, Report
 from hearth.core.moderation.reports.visibility import ReportSubject
@@ -8,7 +12,25 @@ from hearth.store.metadata.queries.bans import BANS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
-REPORTS = Table(Report, "reports", ids=["id"])
+
+class _ReportAuthor(Struct):
+    report_id: int
+    author_id: int
+
+
+class _ReportTable(Table[Report]):
+    """Also indexes whom each report quotes, for erasure."""
+
+    _authors = Table(_ReportAuthor, "report_authors", ["report_id", "author_id"])
+
+    def save(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        super().save(connection, structs)
+        reports = (report for report in structs if isinstance(report, Report))
+        rows = [_ReportAuthor(r.id, quote.author_id) for r in reports for quote in r.context]
+        self._authors.save(connection, rows)
+
+
+REPORTS = _ReportTable(Report, "reports", ids=["id"])
 APPEALS = Table(Appeal, "appeals", ids=["id"])
 
 _DECIDED, _OPEN = "decided_at_ms IS NOT NULL", "decided_at_ms IS NULL"

@@ -1,0 +1,103 @@
+"""An export or a purge reaches every SQL row through an index."""
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from hearth.actions.imports.claims.reassign_messages import sweep_all
+from hearth.actions.operator.export_contents import write_export
+from hearth.core.moderation.reports.models import QuotedMessage, Report
+from hearth.core.notifications.models import Decision
+from hearth.store.sql.database import SqlConnection, Value
+from hearth.store.sql.migrate import load_migrations, split_statements
+from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
+from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine
+from tests.actions.messages.test_erasure import Scene
+from tests.actions.notifications.test_delivery import DeviceEnv
+from tests.actions.operator.test_account_deletion import operate
+from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.actions.support.imported_guild import EVE, ImportedGuild
+
+QUEUES = {"author_sweeps"}
+"""Tables that hold only unfinished work."""
+
+
+def scanned_tables(connection: SqlConnection, sql: str, parameters: Sequence[Value]) -> set[str]:
+    if isinstance(connection, SqliteConnection):  # Its plans include cascading deletes.
+        plan = "\n".join(row[3] for row in connection.all(f"EXPLAIN QUERY PLAN {sql}", parameters))
+        subqueries = {"json_each", "v", *re.findall(r"(?:CO-ROUTINE|MATERIALIZE) (\w+)", plan)}
+        return {*re.findall(r"SCAN ([a-z_]+)", plan)} - subqueries
+    connection.execute("SET LOCAL enable_seqscan = off")
+    return {*re.findall(r"Seq Scan on (\w+)", str(connection.all(f"EXPLAIN {sql}", parameters)))}
+
+
+async def test_exports_and_purges_scan_no_table(app: AppHarness, tmp_path: Path) -> None:
+    await Scene(app).write()
+    await DeviceEnv(app).add(BOB)
+    await app.call("create_application", BOB, {"name": "helper"})
+    imported = await ImportedGuild.open(app)
+    await imported.write(EVE)
+    await imported.steer("assign", BOB)
+    await app.run_job(sweep_all)
+    statements: dict[str, Sequence[Value]] = {}
+
+    def recording(method: Any) -> Any:
+        def run(connection: Any, sql: str, parameters: Sequence[Value] = ()) -> Any:
+            if sql.startswith(("SELECT", "UPDATE", "DELETE", "WITH")):
+                statements[sql] = parameters
+            return method(connection, sql, parameters)
+
+        return run
+
+    def recording_bulk(method: Any) -> Any:
+        def run(connection: Any, columns: Any, source: str, parameters: Any = ()) -> Any:
+            statements[f"SELECT {', '.join(columns)} {source}"] = parameters
+            return method(connection, columns, source, parameters)
+
+        return run
+
+    with pytest.MonkeyPatch.context() as patch:
+        for kind in (SqliteConnection, PostgresConnection):
+            patch.setattr(kind, "bulk", recording_bulk(kind.bulk))
+            for name in ("execute", "one", "all"):
+                patch.setattr(kind, name, recording(getattr(kind, name)))
+        await write_export(app.leader_of(BOB), BOB, tmp_path / "export.zip")
+        await operate(app, "delete_user", user=str(BOB), purge=True)
+        if app.leader.log.lookup is not None:  # Otherwise, it reads the whole guild.
+            await app.run_job(sweep_all)
+    assert any("report_authors" in sql for sql in statements)
+    metadata: Any = app.leader.metadata
+    scans = await metadata._database.write(
+        lambda c: {sql: scanned_tables(c, sql, values) for sql, values in statements.items()}
+    )
+    found = [f"{tables}: {sql}" for sql, tables in scans.items() if tables - QUEUES]
+    assert not found, "\n".join(found)
+
+
+async def test_the_migration_indexes_existing_rows(app: AppHarness) -> None:
+    metadata: Any = app.leader.metadata
+    quotes = tuple(
+        QuotedMessage(id=1, author_id=id, author_name="🌱", content=',"author_id":7,')
+        for id in (BOB, 1 << 62, BOB)
+    )
+    report = Report(id=1, guild_id=GUILD, reporter_id=ANN, user_id=BOB, category="spam")
+    await metadata.commit([report, replace(report, id=2, context=quotes)], [])
+    sent = Decision(message_id=1, channel_id=TEXT, guild_id=0, at_ms=0, result="sent", rule="dm")
+    await metadata.add_decisions({ANN: [sent], BOB: [replace(sent, result="waiting")]})
+    (migration,) = (item for item in load_migrations() if item.name == "0055_partitions")
+
+    def backfill(connection: SqlConnection) -> list[Any]:
+        engine = SqliteEngine if isinstance(connection, SqliteConnection) else PostgresEngine
+        connection.execute("DELETE FROM report_authors")
+        connection.execute("DELETE FROM waiting_users")
+        for statement in split_statements(migration.sql, engine.keywords):
+            if statement.startswith("INSERT"):
+                connection.execute(statement)
+        return connection.all("SELECT * FROM report_authors ORDER BY author_id")
+
+    assert await metadata._database.write(backfill) == [(2, BOB), (2, 1 << 62)]
+    assert await metadata.list_waiting_users({5}) == [BOB]
