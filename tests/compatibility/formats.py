@@ -5,6 +5,7 @@ The keys identify them in the golden lists, so a key stays when its class is ren
 
 from hearth.actions.bots.interactions.http_endpoints import _Pong
 from hearth.actions.bots.interactions.payloads import ResolvedData
+from hearth.actions.imports import remote_source
 from hearth.actions.messages.scheduled_nonces import NonceRecord
 from hearth.actions.users.auth.sso import SsoFlowTicket, SsoSignupTicket
 from hearth.commands.doctor.findings import Finding
@@ -17,6 +18,7 @@ from hearth.core.cluster.nodes import GossipPacket
 from hearth.core.cluster.presence.gossip import PresenceMessage
 from hearth.core.cluster.presence.records import PresenceRecord
 from hearth.core.cluster.status import ClusterStatus
+from hearth.core.counters import CounterValue
 from hearth.core.guilds.channels import ChannelType, OverwriteType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import CommitMembers
@@ -215,6 +217,8 @@ FORMATS: dict[str, object] = {
     "p2p_candidates": CandidatesSignal,
     "p2p_description": DescriptionSignal,
     "p2p_flows": FlowsSignal,
+    "counter_value": CounterValue,
+    "import_source_reply": remote_source._Reply,
     "partial_replica_members": CommitMembers,
     "presence_gossip": PresenceMessage,
     "presence_notice": RelayNotice,

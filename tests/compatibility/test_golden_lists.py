@@ -53,7 +53,7 @@ def test_every_decoded_type_is_listed() -> None:
     }
     listed = {base for cls in find_serialized_types().values() for base in cls.__mro__}
     assert decoded
-    assert not decoded - listed, "add these types to FORMATS"
+    assert not decoded - listed, f"add these types to FORMATS: {decoded - listed}"
 
 
 def find_leaf_classes(cls: type) -> set[type]:

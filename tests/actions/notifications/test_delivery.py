@@ -21,7 +21,7 @@ from hearth.core.notifications.push.ports import DeliveryResult, Device, Notific
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import Token
-from hearth.core.users.presence import PresencePut
+from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.core.users.settings import UserSetting
 from hearth.runtime.dispatch import dispatch
 from tests.actions.community.test_scheduled_events import advance_to, plan
@@ -709,17 +709,26 @@ async def test_a_device_gets_nothing_after_a_log_out(app: AppHarness, phones: De
 
 
 async def test_closing_the_last_tab_is_no_reload(app: AppHarness, phones: DeviceEnv):
-    channel, activity = await dm(app, ANN, BOB), app.leader.activity
+    def set_connected(connected: bool) -> None:
+        activity, presence = app.leader.activity, app.leader.presence
+        if presence.is_gossiped:
+            session = SessionPresence(BOB, "s", "desktop", PresencePut())
+            presence.report(session)
+            presence.report(session, connected=connected)
+        else:
+            (activity.on_connect if connected else activity.on_disconnect)(BOB)
+
+    channel = await dm(app, ANN, BOB)
     await show(app, BOB)
     # The browser was closed without a goodbye, so the client is still shown as online.
-    activity.on_disconnect(BOB)
+    set_connected(False)
     await say(app, ANN, "one", channel)
     assert await phones.new(3) == []
     assert await phones.new(1) == [(BOB, "one")]
-    activity.on_disconnect(BOB)
+    set_connected(False)
     await say(app, ANN, "two", channel)
     assert await phones.new(1) == []
-    activity.on_connect(BOB)
+    set_connected(True)
     assert await phones.new(10) == []
     assert (await phones.why(BOB))[0] == "never active"
 

@@ -1264,6 +1264,8 @@ INTERNAL = {
     "create_author_link",
     "fetch_member_ids",
     "fetch_members",
+    "find_activity",
+    "record_activity",
     "find_live_stages",
     "list_leader_rooms",
     "list_loaded_guilds",
