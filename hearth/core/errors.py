@@ -700,7 +700,7 @@ UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
     0,
     404,
     "Unknown Import Upload",
-    "Restart the upload. It was deleted, or the cluster has a new leader.",
+    "Restart the upload. It was deleted, or the cluster has a new coordinator.",
 )
 NO_ROOM_FOR_UPLOAD = ErrorSpec(
     990101,
