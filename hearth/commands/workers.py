@@ -93,7 +93,7 @@ def serve_with_workers(
 async def _serve_in_cluster(
     config: Config, worker: Worker, ready: Callable[[str], None], claim: Callable[[str], None]
 ) -> None:
-    """Run one process of a node. It prints directly, since an election can take a long time."""
+    """Run one process of a node. It prints directly, since joining can take a long time."""
     from hearth.server.cluster.node import serve_node
     from hearth.server.cluster.worker import serve_node_worker
 

@@ -1,1 +1,1 @@
-"""Cluster membership and leader election as pure state machines."""
+"""Cluster membership, partition assignment and presence as pure state machines."""

@@ -36,7 +36,7 @@ def partitions_to_release(table: LeaseTable, holder_id: int, lease_s: float) -> 
     if own is None or own not in ready or not own.generation.has_broker:
         return []
     surplus = min(holders.count(holder_id) - _quota(own, ready), MAX_RELEASE_BATCH)
-    # A released partition is unavailable until it is taken, so the takers must be keeping up.
+    # A released partition is unavailable until it is taken, so other leaders must keep up.
     if surplus <= 0 or 0 in holders or any(lease.age_s > lease_s / 3 for lease in ready):
         return []
     return _by_affinity(table.assignment.held_by(holder_id), own, ready)[-surplus:]
@@ -57,11 +57,11 @@ def _by_affinity(partitions: Iterable[int], own: Lease, ready: Sequence[Lease]) 
     This is rendezvous hashing by name, so a restarted node gets back most of the partitions that
     its search index already covers.
     """
-    rivals = [lease for lease in ready if lease is not own]
+    peers = [lease for lease in ready if lease is not own]
 
     def rank(partition: int) -> tuple[bool, int]:
-        best_rival = max((_score(lease, partition) for lease in rivals), default=0)
-        return partition != COORDINATOR_PARTITION, best_rival - _score(own, partition)
+        best_peer = max((_score(lease, partition) for lease in peers), default=0)
+        return partition != COORDINATOR_PARTITION, best_peer - _score(own, partition)
 
     return sorted(partitions, key=rank)
 

@@ -21,7 +21,7 @@ class NodeLoad(Struct, frozen=True):
     rules: tuple[str, str] | None = None
     """Checksums of the node's settings for previews and for notifications, if it leads."""
     leader_cpu: float = 0.0
-    """The cores that the leader process has used lately. It is saturated near 1."""
+    """The cores that the leader process has used recently. It is saturated near 1."""
     writes_per_s: float = 0.0
     """The leader's recent rate of messages, edits, deletions and reactions."""
     messages: int = 0

@@ -81,7 +81,7 @@ class VoiceNodeHeartbeat:
             return None
 
     def check(self) -> None:
-        """Mute the rooms that no leader has confirmed lately."""
+        """Mute the rooms that no leader has confirmed recently."""
         now = self._runtime.clock.now()
         # The leader of a new room has just accepted its first participant's token.
         self._valid_until = {

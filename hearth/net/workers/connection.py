@@ -62,7 +62,7 @@ class FrameKind(IntEnum):
     HEADS = 20
     """Return the newest messages and the pins of some channels."""
     VIEW = 23
-    """The node agent tells its workers where the leader is."""
+    """The node agent sends its workers the partition map."""
     LOAD = 24
     """A worker reports its status to the node agent."""
     READ = 26

@@ -120,15 +120,13 @@ class LeaderClient:
         """The connection to the last leader that announced its shutdown."""
         self.has_crashed = False
         """Whether the previous leader exited without notice."""
-        self.has_announced = True
-        """Whether all of this worker's sessions were announced to the current leader."""
         self._damaged: list[tuple[int, int]] = []
         self.metrics: Callable[[], str] = str
         """Returns the metrics of this process."""
         self.revoke: Callable[[Commit], None] = lambda commit: None
         """Evicts revoked tokens immediately, even while commits are held back."""
-        self.on_join: Callable[[], frozenset[int]] = frozenset
-        """Called before sending HELLO. Returns the IDs of all replicas."""
+        self.on_join: Callable[[], None] = lambda: None
+        """Called before sending HELLO."""
         self.info = LeaderInfo("", has_voice=False, complete=False)
         """The latest leader's startup info."""
         self.transfers: SessionTransfers | None = None
@@ -159,15 +157,14 @@ class LeaderClient:
 
     async def _handshake(self) -> LeaderInfo:
         """Try once to open the connection. Raises OSError."""
-        self._connection = await self._connect_local()
+        loop = asyncio.get_running_loop()
+        _, self._connection = await loop.create_unix_connection(
+            self._new_connection, str(self._path)
+        )
         self.on_join()
         prefix = SUPPORTS_BATCHES if self.heads is None else READS_REMOTELY
         hello = prefix + self.number.to_bytes(2)
         return _decode(await self._connection.request(FrameKind.HELLO, hello), type=LeaderInfo)
-
-    async def _connect_local(self) -> RpcConnection:
-        loop = asyncio.get_running_loop()
-        return (await loop.create_unix_connection(self._new_connection, str(self._path)))[1]
 
     def _new_connection(self) -> RpcConnection:
         return RpcConnection(self._on_frame, self._on_close)
@@ -555,7 +552,6 @@ class LeaderClient:
         """Continue with the next leader."""
         self._synced.clear()
         while not self._connection.is_open:
-            self.has_announced = False
             self._connected.clear()
             self._start_buffering()
             await self.connect()

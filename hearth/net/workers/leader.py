@@ -103,7 +103,7 @@ class LeaderInfo(Struct, array_like=True):
     form: bytes = b""
     """The leader's fingerprint format, if it sends fingerprints."""
     row: int = NO_ROW
-    """On one machine: the journal row after which the worker gets every batch."""
+    """The journal row after which the worker gets every batch."""
     rows: dict[int, int] | None = None
     """Replaces `row` if each partition has a journal. Empty journals are omitted."""
 
@@ -160,7 +160,7 @@ class LeaderBus(MemoryBus):
 
     def publish(self, commit: Commit) -> None:
         """Deliver `commit` to all subscribers."""
-        if self._has_followers():
+        if self.connections:
             if commit.save and self._partitioned_log is not None:
                 # A restored channel or an archived thread already has messages.
                 saved = (entity.id for entity in commit.save if isinstance(entity, Channel))
@@ -183,7 +183,7 @@ class LeaderBus(MemoryBus):
     def publish_loaded(self, aggregate: Aggregate) -> None:
         """Send a freshly loaded aggregate's fingerprint, so workers can verify their replicas."""
         snapshot = aggregate.snapshot
-        if snapshot is not None and self._has_followers():
+        if snapshot is not None and self.connections:
             counts = [thread.count for thread in snapshot.threads.values()]
             loaded = AggregateLoaded(aggregate.id, aggregate.version, fingerprint(snapshot), counts)
             self._send(Commit(0, 0, 0, [loaded]), PRESENCE_LINGER_S)
@@ -214,9 +214,6 @@ class LeaderBus(MemoryBus):
                 connection.send(
                     FrameKind.LOGGED, data, linger_s=PRESENCE_LINGER_S
                 )  # Only frames without commits may linger.
-
-    def _has_followers(self) -> bool:
-        return bool(self.connections)
 
     def _send(self, commit: Commit, linger_s: float) -> None:
         data, logged = encode_commit(commit), self._logged
@@ -374,11 +371,8 @@ class Leader:
 
     async def collect_metrics(self) -> str:
         """Return the merged metrics of all workers."""
-        return await self._collect_metrics(self._connections, own=True)
-
-    async def _collect_metrics(self, connections: Iterable[RpcConnection], *, own: bool) -> str:
-        texts = [self._metrics()] if own else []
-        for future in _request_all(connections, FrameKind.METRICS, b""):
+        texts = [self._metrics()]
+        for future in _request_all(self._connections, FrameKind.METRICS, b""):
             with suppress(PeerClosedError, RemoteError):
                 texts.append((await future).decode())
         return merge_metrics(texts)
@@ -448,15 +442,11 @@ class Leader:
         complete: bool,
     ) -> None:
         await self._serving.wait()
-        info = self._info(row, complete=complete)
-        info.rows = rows
-        connection.send(FrameKind.ANSWER, _encode(info), number)
-
-    def _info(self, row: int = NO_ROW, *, complete: bool) -> LeaderInfo:
-        origin = self._runtime.settings.origin
-        return LeaderInfo(
-            origin, self._gateway.has_voice, complete, self._migrations, fingerprint_format(), row
+        origin, has_voice = self._runtime.settings.origin, self._gateway.has_voice
+        info = LeaderInfo(
+            origin, has_voice, complete, self._migrations, fingerprint_format(), row, rows
         )
+        connection.send(FrameKind.ANSWER, _encode(info), number)
 
     def _follow(self, connection: RpcConnection, aggregate_id: int, snapshot: Snapshot) -> None:
         self._bus.follow(aggregate_id, connection)

@@ -66,9 +66,8 @@ class ReplicaSync:
         runtime.bus.subscribe(self._receive)
         runtime.bus.subscribe(self._handle_unknown_types)
 
-    def _on_join(self) -> frozenset[int]:
+    def _on_join(self) -> None:
         self._finished.clear()
-        self._leader.has_announced = False
         if self._finishing is not None:
             self._finishing.cancel()
         self._joins.mark_all_unverified()
@@ -78,7 +77,6 @@ class ReplicaSync:
             for aggregate_id, aggregate in aggregates
             if aggregate.snapshot is not None
         }
-        return frozenset(self._former)
 
     async def resync(self) -> None:
         """Keep the replicas whose stored state matches. Sessions of the others re-identify.
@@ -250,7 +248,6 @@ class ReplicaSync:
         started_at, gateway = time.monotonic(), self._gateway
         await self._leader.wait_for_backlog()
         await announce_sessions(gateway, [*gateway.sessions])
-        self._leader.has_announced = True
         for user_ids in batches([*gateway.hub.unverified.users], BATCH_SIZE):
             await retry_until_available(partial(self._joins.find, user_ids))
         for guilds in batches(

@@ -27,7 +27,7 @@ SWEEP_INTERVAL_S = 15.0
 def start_leader_presence(runtime: Runtime, data: Path, discovery: Discovery) -> None:
     """Connect a leader to its node's table. Call this before it acquires partitions."""
     directory = GossipDirectory(runtime, PresenceTable(PresenceStore(data)))
-    _start(runtime, data, discovery, directory, equip_leader(runtime, directory))
+    _start(runtime, data, discovery, directory, configure_leader(runtime, directory))
 
 
 def start_worker_presence(
@@ -37,17 +37,17 @@ def start_worker_presence(
     runtime, table = gateway.runtime, PresenceTable(PresenceStore(data))
     directory = GossipDirectory(runtime, table)
     runtime.tasks.start(run_relay(data, table, address, discovery), name="presence-relay")
-    _start(runtime, data, discovery, directory, equip_worker(gateway, directory))
+    _start(runtime, data, discovery, directory, configure_worker(gateway, directory))
 
 
-def equip_leader(runtime: Runtime, directory: GossipDirectory) -> Callable[[], None]:
+def configure_leader(runtime: Runtime, directory: GossipDirectory) -> Callable[[], None]:
     """Create a leader's services, and return their periodic sweep."""
     directory.on_user_gone = partial(on_user_gone, runtime)
     CommitAnnotator(runtime)
     return MemberListServer(runtime, directory).sweep
 
 
-def equip_worker(gateway: Gateway, directory: GossipDirectory) -> Callable[[], None]:
+def configure_worker(gateway: Gateway, directory: GossipDirectory) -> Callable[[], None]:
     """Create a worker's services, and return their periodic sweep."""
     GossipedSessions(gateway, directory)
     MemberListClient(gateway.hub, directory)

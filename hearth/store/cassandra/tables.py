@@ -259,10 +259,3 @@ def decode_block(stored: bytes) -> dict[int, int]:
 def decode_ids(stored: bytes) -> list[int]:
     """Return the ascending message IDs of a block."""
     return [word for word in struct.unpack(f">{len(stored) // 8}q", stored) if word >= 0]
-
-
-def token_ranges(count: int) -> Iterable[tuple[int, int]]:
-    """Split the token ring into ranges of (exclusive start, inclusive end)."""
-    step = (1 << 64) // count
-    edges = [number * step - (1 << 63) for number in range(count)]
-    return zip(edges, [*edges[1:], (1 << 63) - 1], strict=True)

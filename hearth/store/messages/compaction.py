@@ -67,18 +67,6 @@ async def compact(
         await asyncio.to_thread(swap.remove_stage, old.path)
 
 
-def compact_idle(old: LogTables, reserve_bytes: int, before_batch: Callable[[], None]) -> None:
-    """Compact a log that nobody writes to. Afterward, close it and open it again."""
-    try:
-        with rewrite.open_target(_prepare(old, reserve_bytes), old.map_size_bytes) as new:
-            rewrite.copy_tables(old.env, new, rewrite.table_names(old.env), before_batch)
-            _require_complete(old.env, new)
-        swap.swap(old.path)
-        swap.flush_swap(old.path)
-    finally:
-        swap.remove_stage(old.path)
-
-
 def _prepare(old: LogTables, reserve_bytes: int) -> Path:
     with old.env.begin() as txn:
         stats = [txn.stat(table) for table in old.by_name().values()]

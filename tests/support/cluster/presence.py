@@ -11,7 +11,7 @@ from hearth.net.cluster.presence.sessions import GossipedSessions
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.runtime.runtime import Runtime
-from hearth.server.cluster.presence import equip_leader, equip_worker
+from hearth.server.cluster.presence import configure_leader, configure_worker
 
 
 class MemoryOrderedStore:
@@ -59,9 +59,9 @@ class SharedPresenceTable:
         self._directories.append(directory)
         self._sweeps.append(directory.sweep)
         if runtime.is_leader:
-            self._sweeps.append(equip_leader(runtime, directory))
+            self._sweeps.append(configure_leader(runtime, directory))
         elif gateway is not None and is_partial:
-            self._sweeps.append(equip_worker(gateway, directory))
+            self._sweeps.append(configure_worker(gateway, directory))
         elif gateway is not None:
             GossipedSessions(gateway, directory)
 

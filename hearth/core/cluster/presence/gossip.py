@@ -32,7 +32,7 @@ ORIGIN_TIMEOUT_S = 17.0
 QUARANTINE_S = 600.0
 """How long a removed origin's last heartbeat is kept, so that slower peers cannot revive it."""
 
-SOLITUDE_S = 5.0
+PEER_DISCOVERY_TIMEOUT_S = 5.0
 """A node that hears from nobody for this long after its start assumes that it is alone."""
 
 MAX_UPDATES = 1000
@@ -206,7 +206,7 @@ class PresenceGossip(Generic[Peer]):
 
     def _has_caught_up(self) -> bool:
         if self._first_digest is None:
-            return self._uptime_s >= SOLITUDE_S
+            return self._uptime_s >= PEER_DISCOVERY_TIMEOUT_S
         versions = {origin: state.version for origin, state in self._live.items()}
         return all(
             versions.get(origin, inf) >= n for origin, (n, _, _) in self._first_digest.items()

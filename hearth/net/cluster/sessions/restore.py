@@ -181,7 +181,7 @@ class SessionRestorer:
         start = await find_join(self._client.broker, topic, end, arrival.session.user_id)
         if cut.snapshots[topic].guild is not None:
             return start or end  # GUILD_CREATE is complete at any position.
-        start = start or Position(end.generation, 0)  # A DM's founders have no join.
+        start = start or Position(end.generation, 0)  # A DM's first members have no join.
         if (arrival.checkpoint.worker_positions.get(topic.id) or start) > start:
             raise GapError("a new DM may have been delivered in part")
         return start
