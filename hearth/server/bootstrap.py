@@ -150,6 +150,8 @@ async def open_runtime(
         runtime.operator.settings = live = await LiveSettings.open(config, runtime)
         if agent is None and live.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(live.config, runtime)
+        if runtime.has_peers:
+            runtime.alerts.node = str(config.cluster.address)
         compacted: dict[str, CompactFile] = {}
         if isinstance(log, LmdbLog):
             compacted[MESSAGES_FILE] = log.compact

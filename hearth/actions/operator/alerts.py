@@ -32,6 +32,8 @@ class AlertForm(AlertSelector):
     """The new state of an alert. A `problem` of None clears it."""
 
     problem: AlertText | None
+    node: str = ""
+    """The node that this state applies to. Empty for the whole server."""
 
 
 class AlertDeleteResult(Struct):
@@ -46,12 +48,15 @@ class AlertList(Struct):
     alerts: list[AlertObject]
 
 
-async def raise_alert(runtime: Runtime, key: str, text: str, remedy: str) -> None:
+async def raise_alert(
+    runtime: Runtime, key: str, text: str, remedy: str, *, node: str = ""
+) -> None:
     """Alert the operators until `clear_alert` is called with the same key.
 
     `key` identifies the problem, such as "certificate". `text` says what happened and `remedy` what
     to do, in English and without secrets. The call is idempotent, but a changed text shows the
-    alert again, so give a date rather than the time remaining.
+    alert again, so give a date rather than the time remaining. Pass `runtime.alerts.node` for a
+    problem that each leader checks for itself.
 
     Any process may call this, even on a full disk. If the leader does not respond, the alert
     appears only in the log until the next call.
@@ -60,14 +65,14 @@ async def raise_alert(runtime: Runtime, key: str, text: str, remedy: str) -> Non
         truncate_line(text, MAX_ALERT_LENGTH), truncate_line(remedy, MAX_ALERT_LENGTH)
     )
     log_alert(runtime, key, problem)
-    await _send(runtime, AlertForm(key, problem))
+    await _send(runtime, AlertForm(key, problem, node))
 
 
-async def clear_alert(runtime: Runtime, key: str) -> None:
-    """Clear the alert with this key, if any."""
+async def clear_alert(runtime: Runtime, key: str, *, node: str = "") -> None:
+    """Clear the alert with this key, if any. With a `node`, withdraw only that node's report."""
     if key in runtime.alerts.logged:
         log_alert(runtime, key, None)
-    await _send(runtime, AlertForm(key, None))
+    await _send(runtime, AlertForm(key, None, node))
 
 
 def log_alert(runtime: Runtime, key: str, problem: AlertText | None) -> None:
@@ -90,7 +95,7 @@ async def _send(runtime: Runtime, form: AlertForm) -> None:
 @operation(name="put_alert")
 async def put_alert(scope: SystemScope, body: AlertForm) -> None:
     """Raise, change or clear an alert."""
-    scope.runtime.alerts.pending[body.key] = body.problem
+    scope.runtime.alerts.report(body.key, body.problem, body.node, scope.runtime.clock.now())
     await flush_alerts(scope.runtime)
 
 

@@ -4,11 +4,18 @@ import asyncio
 
 from hearth.core.operator.models import Alert, AlertText
 
+REPORT_TTL_S = 3 * 3600.0
+"""How long a node's failure outweighs other nodes' successes. The node may have been removed."""
+
 
 class AlertState:
     """All alerts by key. The coordinator's memory is authoritative: SQL may be full or down."""
 
     def __init__(self) -> None:
+        self.node = ""
+        """This node's address, if the process is a leader in a cluster."""
+        self._reports: dict[str, dict[str, tuple[AlertText, float]]] = {}
+        """Each failing node's problem and its expiry, by alert key and node."""
         self.logged: dict[str, AlertText | None] = {}
         """The problems that this process has logged. None marks a resolved one."""
         self.pending: dict[str, AlertText | None] = {}
@@ -29,6 +36,20 @@ class AlertState:
         """Return the active alerts, newest first."""
         alerts = [alert for alert in self.by_key.values() if alert.raised_at_ms is not None]
         return sorted(alerts, key=lambda alert: (-(alert.raised_at_ms or 0), alert.key))
+
+    def report(self, key: str, problem: AlertText | None, node: str, now: float) -> None:
+        """Queue a change. With a `node`, the alert stays while another node has the problem."""
+        previous = self._reports.pop(key, {})
+        if node:
+            reports = {name: report for name, report in previous.items() if report[1] > now}
+            if problem is None:
+                reports.pop(node, None)
+            else:
+                reports[node] = problem, now + REPORT_TTL_S
+            self._reports[key] = reports
+            # The first node's text wins, because each new text shows a hidden alert again.
+            problem = next((text for text, _ in reports.values()), None)
+        self.pending[key] = problem
 
     def put(self, alert: Alert) -> None:
         """Keep a new or changed alert until it can be stored."""

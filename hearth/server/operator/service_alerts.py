@@ -27,14 +27,14 @@ POLL_INTERVAL_S = 5.0
 def alert_reporter(runtime: Runtime, key: str) -> AlertReporter:
     """Return a function that raises or clears an alert without waiting. Any thread may call it."""
     assert key in ALERT_KEYS
-    loop = asyncio.get_running_loop()
+    loop, node = asyncio.get_running_loop(), runtime.alerts.node
 
     def start(problem: AlertText | None) -> None:
         with suppress(RuntimeError):  # The server is stopping.
             runtime.tasks.start(
-                clear_alert(runtime, key)
+                clear_alert(runtime, key, node=node)
                 if problem is None
-                else raise_alert(runtime, key, problem.text, problem.remedy),
+                else raise_alert(runtime, key, problem.text, problem.remedy, node=node),
                 name="service-alert",
             )
 

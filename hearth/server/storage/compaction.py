@@ -79,12 +79,11 @@ class DataCompactor:
         )
         if failures:
             text = f"Deleted text is still in the data files. {failures[0]}"
-            await raise_alert(
-                runtime, ALERT_KEY, text, "Fix the cause, then run `hearth admin compact`."
-            )
+            remedy = "Fix the cause, then run `hearth admin compact`."
+            await raise_alert(runtime, ALERT_KEY, text, remedy, node=runtime.alerts.node)
         else:
             mark_done(self._data)
-            await clear_alert(runtime, ALERT_KEY)
+            await clear_alert(runtime, ALERT_KEY, node=runtime.alerts.node)
             seconds = time.monotonic() - started
             logger.info("data compacted bytes=%d seconds=%.2f", result.after_bytes, seconds)
         return result

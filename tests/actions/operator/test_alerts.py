@@ -17,7 +17,7 @@ from hearth.core.operator.events import ServerAlertsUpdate
 from hearth.core.ports.errors import StorageOpenError
 from hearth.core.users.models import User
 from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
-from hearth.runtime.state.alerts import AlertState
+from hearth.runtime.state.alerts import REPORT_TTL_S, AlertState
 from hearth.server.notifications.push import configure_push
 from hearth.server.operator.alerts import check_disk_space
 from hearth.server.operator.service_alerts import check_services
@@ -246,3 +246,19 @@ async def test_a_repaired_firebase_account_ends_its_alert(app: AppHarness, tmp_p
     file.write_text(json.dumps(FakeFcm(set()).account("http://127.0.0.1")))
     await configure_push(config, app.coordinator).close()
     await wait_until(lambda: not keys(app))
+
+
+async def test_an_alert_stays_while_any_node_has_the_problem(app: AppHarness) -> None:
+    async def after_success_of(node: str) -> list[str]:
+        await clear_alert(app.leader, "oven", node=node)
+        return [alert.text for alert in app.coordinator.alerts.active()]
+
+    for node in "ab":
+        await raise_alert(app.leader, "oven", node, "Light it.", node=node)
+    assert [await after_success_of(node) for node in "cab"] == [["a"], ["b"], []]
+    await raise_alert(app.leader, *OVEN, node="a")
+    await operate(app, "delete_alert", key="oven")
+    assert not await after_success_of("b")
+    await raise_alert(app.leader, *OVEN, node="removed")
+    app.clock.seconds += REPORT_TTL_S + 1
+    assert not await after_success_of("b")
