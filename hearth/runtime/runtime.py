@@ -33,7 +33,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.guilds.partial import borrow_members
 from hearth.core.ids import SnowflakeGenerator
-from hearth.core.messages.events import MessageAck
+from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.messages.files.attachments import (
     Attachment,
     AttachmentObject,
@@ -51,6 +51,7 @@ from hearth.core.messages.log import (
     LogEntry,
     MessageLog,
 )
+from hearth.core.messages.models import message_user_ids
 from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
 from hearth.core.notifications.push.models import StoredDevice
@@ -162,6 +163,8 @@ class Runtime:
         """Whether this process writes to the stores. Otherwise it is a worker."""
         self.has_peers = partitions is not None
         """Whether this process is a leader in a cluster, where there can be others."""
+        self.has_workers = self.has_peers
+        """Whether other processes render this leader's events."""
         self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
         self.leads = self.partitions.leads
         self.clock = clock
@@ -660,7 +663,8 @@ class Runtime:
                 pending = entry.context
                 assert isinstance(pending, PendingAppend)
                 if error is None and pending.events:
-                    self._publish(pending.aggregate, pending.epoch, (), (), pending.events)
+                    users = self._non_members(pending) if self.has_workers else ()
+                    self._publish(pending.aggregate, pending.epoch, users, (), pending.events)
                 elif pending.collect and (events := pending.collect(entry, error)):
                     self._publish(pending.aggregate, pending.epoch, (), (), events)
             if not respond_first:
@@ -668,6 +672,19 @@ class Runtime:
         finally:  # Workers receive no commits until these hooks have ended the batch.
             for after_batch in self.after_batch_hooks:
                 after_batch()
+
+    def _non_members(self, pending: PendingAppend) -> list[User]:
+        """Return the users whom an entry's messages show, but whom a replica doesn't include."""
+        snapshot, user_ids = pending.aggregate.snapshot, set[int]()
+        if snapshot is None:
+            return []
+        for event in pending.events:
+            if isinstance(event, MessageCreate):
+                user_ids.update(message_user_ids(event.message))
+                if event.referenced is not None:
+                    user_ids.update(message_user_ids(event.referenced))
+        users = self.users.loaded
+        return [users[i] for i in user_ids if i not in snapshot.members and i in users]
 
     # Read states
 

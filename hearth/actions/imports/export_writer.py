@@ -20,7 +20,6 @@ from hearth.core.imports.export_serializers import (
     MessageExporter,
     guild_image_paths,
     message_image_paths,
-    message_user_ids,
     serialize_guild,
     serialize_thread,
 )
@@ -28,7 +27,7 @@ from hearth.core.imports.foreign import ForeignBan, ForeignMember, ForeignUser
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.log import MessageMarks
-from hearth.core.messages.models import Message
+from hearth.core.messages.models import Message, message_user_ids
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.operator.exports import ExportProgress
 from hearth.core.serialization import decode_query, encode, timestamp

@@ -132,13 +132,6 @@ def _optional_timestamp(wall_ms: int | None) -> str | None:
     return None if wall_ms is None else timestamp(wall_ms)
 
 
-def message_user_ids(message: Message) -> list[int]:
-    """Return the user IDs needed to serialize a message, excluding reactors and voters."""
-    interaction_user_ids = () if message.interaction is None else message.interaction.user_ids
-    author_ids = [] if message.by_webhook else [message.author_id]
-    return [*author_ids, *(message.forward or message).mentions, *interaction_user_ids]
-
-
 def message_emojis(message: Message, marks: Marks) -> list[ForeignEmoji]:
     """Return the custom emojis in the texts and reactions of a message."""
     used = (

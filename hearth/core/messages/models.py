@@ -609,3 +609,10 @@ SYSTEM_REFERENCE: FormProblem = (
     "REPLIES_CANNOT_REFERENCE_SYSTEM_MESSAGE",
     "Cannot reply to a system message",
 )
+
+
+def message_user_ids(message: Message) -> list[int]:
+    """Return the user IDs needed to serialize a message, excluding reactors and voters."""
+    interaction_user_ids = () if message.interaction is None else message.interaction.user_ids
+    author_ids = [] if message.by_webhook else [message.author_id]
+    return [*author_ids, *(message.forward or message).mentions, *interaction_user_ids]

@@ -250,6 +250,7 @@ class Leader:
         self._runtime = runtime
         self._bus = runtime.bus
         self._connections = runtime.bus.connections
+        runtime.has_workers = True
         runtime.on_loaded = runtime.bus.publish_loaded
         runtime.bus.start_at(runtime.log)
         runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))

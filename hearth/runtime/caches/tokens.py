@@ -26,7 +26,7 @@ class TokenCache:
         self._users = users
         self._principals: dict[bytes, Principal] = {}
         self._reads = FreshReads()
-        self.revoked: dict[bytes, None] = {}
+        self.revoked: dict[bytes, Token] = {}
         """The most recently revoked tokens."""
         self.used: set[bytes] = set()
         """Tokens whose latest use has not been stored yet."""
@@ -107,10 +107,20 @@ class TokenCache:
             if isinstance(entity, Token):
                 self._principals.pop(entity.hash, None)
                 self.used.discard(entity.hash)
-                self.revoked[entity.hash] = None
+                self.revoked[entity.hash] = entity
                 if len(self.revoked) > MAX_REVOKED:
                     del self.revoked[next(iter(self.revoked))]
                 self._reads.invalidate(entity.hash)
+
+    async def reload_revoked(self) -> None:
+        """Accept paused tokens that are valid again, because that commit may have been missed."""
+        before = {**self.revoked}
+        if not before:
+            return
+        valid = await self._metadata.token_hashes({token.user_id for token in before.values()})
+        for digest in valid & before.keys():
+            if self.revoked.get(digest) is before[digest]:  # A commit during the read is newer.
+                del self.revoked[digest]
 
     def clear(self) -> None:
         """Clear the cache, because a commit may have been missed."""

@@ -298,3 +298,32 @@ async def test_a_worker_waits_for_leaders_that_have_its_migrations(
     for each in worker, newer:
         await each.say("one")
         assert each.client.leader_for(GUILD_ID).is_synced == (each is newer)
+
+
+async def test_a_leader_that_missed_a_broadcast_accepts_an_unpaused_token(
+    cluster: InProcessCluster, worker: ClusterWorker
+) -> None:
+    for user_id in (ANN, BOB):
+        await worker.call("logout", user_id)
+    await cluster.env.runtime.write([token_of(BOB)])
+    assert await status_of(worker.call("trigger_typing_indicator", BOB, channel_id=TEXT)) == 401
+    cluster.leader.network.broadcast.on_loss(BROADCAST)
+    await wait_until(lambda: [*cluster.leader.runtime.tokens.revoked] == [token_of(ANN).hash])
+    await worker.call("trigger_typing_indicator", BOB, channel_id=TEXT)
+
+
+async def test_a_new_worker_names_the_former_member_in_a_reply(
+    cluster: InProcessCluster, worker: ClusterWorker
+) -> None:
+    old = await worker.call("create_message", BOB, {"content": "bye"}, channel_id=TEXT)
+    await worker.call("leave_guild", BOB, guild_id=GUILD_ID)
+    other = await cluster.add_worker()
+    ann = await other.log_in(ANN)
+    other.runtime.users.loaded.pop(BOB, None)
+    reply = {"content": "wait", "message_reference": {"message_id": str(id_of(old))}}
+    await worker.call("create_message", ANN, reply, channel_id=TEXT)
+    await other.catch_up()
+    ann.take()
+    (event,) = (payload for _, name, payload in ann.told if name == "MESSAGE_CREATE")
+    name = cluster.leader.runtime.users.loaded[BOB].username
+    assert event["referenced_message"]["author"]["username"] == name
