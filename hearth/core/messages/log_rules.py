@@ -1,4 +1,4 @@
-"""What each log entry does to a channel, for logs that apply entries in memory."""
+"""The effect of each log entry on a channel, for logs that apply entries in memory."""
 
 from msgspec import Struct
 

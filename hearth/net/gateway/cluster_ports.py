@@ -1,4 +1,4 @@
-"""What the gateway does differently in a cluster. `net/cluster` has the implementations."""
+"""Ports for the gateway behavior that differs in a cluster. `net/cluster` has the implementations."""
 
 import asyncio
 from collections.abc import Collection

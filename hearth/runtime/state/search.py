@@ -29,7 +29,7 @@ class FollowedJournal(Struct):
 
 
 class IndexCatalog:
-    """What a lazy index contains, arranged so that finding work never walks all aggregates."""
+    """A lazy index's contents, arranged so that finding work never walks all aggregates."""
 
     def __init__(
         self, journal_of: Callable[[int], int], stored: Iterable[IndexedAggregate]
@@ -79,7 +79,7 @@ class SearchState:
         self.is_lazy = is_lazy
         """Whether an aggregate is indexed only once someone searches it."""
         self.aggregates: IndexCatalog | None = None
-        """What a lazy index contains, or None until that is loaded."""
+        """A lazy index's contents, or None until they are loaded."""
         self.keep_foreign_until = 0.0
         """The monotonic time until which a lazy index keeps other leaders' aggregates."""
         self.wakeup = asyncio.Event()

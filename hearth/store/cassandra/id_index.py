@@ -158,7 +158,7 @@ class IndexEdit:
         self._tail_floor = tail_floor
         self._decoded: dict[int, dict[int, int]] = {}
         self._prefixes: dict[int, bytes] = {}
-        """What precedes a block's decoded entries. Appending leaves the stored ones encoded."""
+        """The prefix of a block's decoded entries. Appending leaves the stored ones encoded."""
         self.growth = 0
 
     def __contains__(self, id: int) -> bool:

@@ -60,7 +60,7 @@ class _Load(Struct):
     entries: list[LogEntry]
     task: asyncio.Task[ChannelEdit | Exception]
     blocked: list[LogEntry | _Job] = []
-    """What must not overtake these entries while they are deferred."""
+    """The work that must not overtake these entries while they are deferred."""
 
 
 class CassandraWriter:

@@ -116,7 +116,7 @@ RefreshCallback = Callable[[PushJob], Awaitable[bool]]
 
 
 _OUTAGES = ApiError, StorageFullError
-"""What a call raises while storage is unavailable."""
+"""The errors that a call raises while storage is unavailable."""
 
 _DROPPED = DeliveryResult(result="refused")
 """The result for a device or a message that is gone."""

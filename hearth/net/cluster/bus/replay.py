@@ -38,7 +38,7 @@ _USUAL_OUTLINES: dict[int, tuple[EventOutline, ...]] = {
     EntryKind.UPDATE: (EventOutline(MessageUpdate.name),),
     EntryKind.DELETE: (EventOutline(MessageDelete.name),),
 }
-"""What can be replayed from a row that has no outlines."""
+"""The changes that can be replayed from a row that has no outlines."""
 
 _WITH_MESSAGE = {kind.name: kind for kind in (MessageCreate, MessageUpdate)}
 
