@@ -24,7 +24,7 @@ MAX_CHANGES = 50_000
 """Changed users that are remembered. An audience that is further behind is loaded again."""
 
 _CHANGES = StoredDevice, EmailAddress, Token, Member, Recipient, RecipientChange, StandingChange
-"""The changes that can add a user to an audience, or remove them. Devices end with their login's token."""
+"""The entities that can change an audience. Devices end with their login's token."""
 
 
 class Audience(Struct, frozen=True):

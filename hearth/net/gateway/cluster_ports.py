@@ -1,4 +1,4 @@
-"""Ports for the gateway behavior that differs in a cluster. `net/cluster` has the implementations."""
+"""Ports for cluster-specific gateway behavior. `net/cluster` has the implementations."""
 
 import asyncio
 from collections.abc import Collection
