@@ -15,11 +15,11 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from hearth.store.cassandra.log import CassandraLog
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.keyspace import create_tables
+from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.url import KeyspaceLocation, parse_cassandra_url
 from tests.conformance.tcp_proxy import TcpProxy
 from tests.integration.storage.test_cassandra_ring import Ring, ring  # noqa: F401
