@@ -335,7 +335,7 @@ METRICS = {
             ("spread", "6 nodes at full load: a message with a reader on each", _COSTS, "ms"),
             ("page", "3 nodes at full load: a page of 50 messages", _COSTS, "ms"),
             ("login", "3 nodes at full load: a first login", _COSTS, "ms"),
-            ("disk", "from 5,000 to 55,000 messages", "growth of a node's disk", "MB"),
+            ("disk", "50,000 more messages", "growth of a node's disk", "MB"),
             ("queries", "first read of a channel after a handover", "Cassandra", "queries"),
             ("dm", "a DM with a mention and a read state", "bus traffic to others", "bytes"),
             ("resumed", "a node with 1,000 sessions is killed", "exact resumes", "sessions"),

@@ -47,7 +47,7 @@ ACCOUNTS_PER_SESSION = 10
 CONCURRENCY = 300
 """Number of requests at the same time, over all servers."""
 
-TIMEOUT_S, LOGIN_S = 60, 0.03
+TIMEOUT_S, LOGIN_S = 600, 0.03
 """Timeout for a command of a load generator, and its increase for each login, in seconds."""
 
 
@@ -158,6 +158,7 @@ class Population:
             "size": 100,
             "sleeps": 1,
             "shared": 1,
+            "wait": self._wait_s,
         }
         responses = self._ask("run", {"requests": requests}, **pacing, **values)
         return sum(answer["acked"] for answer in responses)
