@@ -109,8 +109,7 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
             f"This node gets no answer from {item}.",
             "Start Hearth there, and allow UDP and TCP with this port between all nodes.",
         )
-        for item in dict.fromkeys((*expected, *status.lost_leaders))
-        if item not in names
+        for item in status.missing_nodes(expected)
     ]
     findings.append(_check_partitions(status))
     if status.database:
@@ -189,8 +188,10 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
     findings: list[Finding] = []
     for node in status.nodes:
         if node.work is None:
-            text = f"{node.name} at {node.address} accepts no connection from this node."
-            remedy = "Allow TCP with this port between all nodes, and update Hearth there."
+            text = f"{node.name} at {node.address} is running, but didn't report its status."
+            remedy = "It may be busy, so run `hearth doctor cluster` to check again."
+            if node.address != status.address:
+                remedy += " If this persists, open that TCP port to all nodes, and update Hearth."
         elif node.work.lag_s is None and status.owner is not None:
             text = f"{node.name} does not reach the leaders, so it serves nobody."
             remedy = (

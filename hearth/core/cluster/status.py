@@ -68,3 +68,9 @@ class ClusterStatus(Struct, frozen=True):
     """Why this node cannot lead, or an empty string."""
     leaderless: int = 0
     """The number of partitions that no running node leads."""
+
+    def missing_nodes(self, expected: tuple[str, ...]) -> list[str]:
+        """Return the addresses of the nodes that are expected or hold a lease, but are down."""
+        running = {node.address for node in self.nodes}
+        known = (*map(str, expected), *self.lost_leaders)  # msgspec can't encode `IpPort`.
+        return [address for address in dict.fromkeys(known) if address not in running]

@@ -198,7 +198,7 @@ class RecoveryState(Struct, kw_only=True):
 
 
 class NodeSummary(Struct):
-    """A running node of a cluster. `load` is None if it doesn't respond."""
+    """A cluster node. `load` is None if it doesn't respond. If it's down, `name` is its address."""
 
     name: str
     coordinator: bool

@@ -124,10 +124,12 @@ class MaintenanceService:
         if self._cluster_status is None:
             return []
         status = await self._cluster_status()
-        return [
+        running = [
             NodeSummary(node.name, node.address == status.owner, node.partitions, node.work)
             for node in status.nodes
         ]
+        missing = status.missing_nodes(self._live.config.cluster.nodes)
+        return running + [NodeSummary(address, False, 0, None) for address in missing]
 
     def _certificate_state(self) -> CertificateState:
         tls, https = self._live.config.tls, self.https

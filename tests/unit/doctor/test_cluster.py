@@ -44,6 +44,15 @@ def test_missing_and_single_roles_are_named() -> None:
     ]
 
 
+def test_missing_nodes_are_listed_once_as_plain_strings() -> None:
+    class Configured(str):
+        __slots__ = ()
+
+    status = replace(WELL, nodes=NODES[:2], lost_leaders=[ADDRESSES[2]])
+    [missing] = status.missing_nodes(tuple(map(Configured, ADDRESSES)))
+    assert (missing, type(missing)) == (ADDRESSES[2], str)
+
+
 def test_a_cluster_without_problems_needs_nothing() -> None:
     found = evaluate_cluster(WELL, ADDRESSES)
     assert {item.state for item in found} == {"ok"}
@@ -65,7 +74,8 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
             "warning",
             "add a node",
         ),
-        ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "Allow TCP"),
+        ({"nodes": [*NODES[:2], replace(NODES[2], work=None)]}, "links", "warning", "TCP port"),
+        ({"nodes": [replace(NODES[0], work=None), *NODES[1:]]}, "links", "warning", "busy"),
         ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
         ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
         ({"nodes": [replace(NODES[1], work=replace(WORK, lag_s=None))]}, "links", "trouble", "TCP"),
