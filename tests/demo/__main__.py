@@ -18,6 +18,7 @@ from tests.support.harness import PASSWORD, Server
 
 async def serve(server: Server, wait: Callable[[], Awaitable[object]]) -> None:
     """Fill the server, and keep some members online until the program is interrupted."""
+    click.echo("Creating the demo community...")
     demo = await create_demo(server)
     async with demo.online():
         click.echo(f"\nOpen {server.url} and log in with the password '{PASSWORD}':")
@@ -35,12 +36,12 @@ def main(port: int, cluster: bool) -> None:
     try:
         socket.create_server(("127.0.0.1", port)).close()
     except OSError as error:
+        target = "demo-cluster" if cluster else "demo"
         raise click.ClickException(
-            f"Port {port} is not available. Choose another one: make demo ARGS='--port 9000'"
+            f"Port {port} is not available. Choose another one: make {target} ARGS='--port 9000'"
         ) from error
-    for number in (signal.SIGINT, signal.SIGTERM):
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.default_int_handler)
-    click.echo("Creating the demo community...")
     with suppress(KeyboardInterrupt), ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hearth-demo-")))
         if cluster:

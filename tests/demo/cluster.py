@@ -18,7 +18,7 @@ from tests.support.services.s3 import S3Server
 
 def start_cluster(stack: ExitStack, folder: Path, port: int) -> list[Node]:
     """Start the engines and the nodes. `stack` stops them."""
-    click.echo("Starting PostgreSQL, Cassandra, Valkey, S3 and three nodes takes about a minute.")
+    click.echo("Starting PostgreSQL, Cassandra, Valkey, S3 and three nodes (a minute or two)...")
     s3 = S3Server(folder)
     stack.callback(s3.kill)
     try:
@@ -55,7 +55,12 @@ async def operate(nodes: Sequence[Node]) -> None:
         click.echo("Enter 2 or 3 to kill or restart that node, or nothing to refresh.")
         if (choice := await lines.get()) in ("2", "3"):
             node = nodes[int(choice) - 1]
-            await (asyncio.to_thread(kill, node) if node.process else start_all([node]))
+            if node.process:
+                click.echo(f"Killing node{choice}, and waiting for the others to take over...")
+                await asyncio.to_thread(kill, node)
+            else:
+                click.echo(f"Starting node{choice}, and waiting for it to take its partitions...")
+                await start_all([node])
 
 
 def _status(node: Node) -> str:
