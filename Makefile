@@ -75,9 +75,10 @@ test: $(DEV) $(WEB)
 	@packaging/test-deps.sh fast
 	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n 3)
 
+# Cluster tests mostly wait for timeouts, which leaves room for a fourth worker.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
-	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 3)
+	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 4)
 
 quick: $(DEV)
 	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
