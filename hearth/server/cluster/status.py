@@ -16,7 +16,7 @@ from hearth.net.cluster.services import NodeServices
 from hearth.server.cluster.join import measure_clock_skew
 from hearth.server.cluster.membership import Membership
 
-LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 2.0
+LOAD_SERVICE, LOAD_TIMEOUT_S = "work", 4.0
 """The service that reports a node's `NodeLoad`, and its timeout."""
 
 

@@ -68,7 +68,7 @@ export const consoleServer = texts("consoleServer", {
   },
   nodes: {
     title: "Cluster nodes",
-    intro: "Add a node when the leaders approach 100% CPU. The machine graphs below show only the coordinator.",
+    intro: "Add a node when the leaders approach 80% CPU. The machine graphs below show only the coordinator.",
     node: "Node",
     coordinator: "{name} (coordinator)",
     roles: "Roles",
