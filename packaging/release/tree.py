@@ -55,7 +55,9 @@ _UNUSED_IN_WHEELS = (
 _BYTECODE_ONLY = (
     *("PIL", "aiohttp", "aiortc", "cffi", "charset_normalizer", "click", "cryptography", "dns"),
     *("idna", "pyasn1", "pyasn1_modules", "pycparser", "redis", "requests", "sqlite_utils"),
-    *("urllib3", "webauthn"),
+    *("urllib3", "webauthn", "OpenSSL", "acsylla", "aioice", "attr", "dateutil", "joserfc", "lmdb"),
+    *("multidict", "nacl", "obstore", "pluggy", "regex", "segno", "tabulate", "tinytag", "yarl"),
+    "zstandard",
 )
 """Large packages that keep only bytecode, as Python's library does. Their licenses allow it."""
 
@@ -137,7 +139,7 @@ def _compile_bytecode(build: Build) -> None:
 
 
 def _remove_sources(tree: Path) -> None:
-    """Save 18 MB. Tracebacks still name file and line."""
+    """Save 20 MB. Tracebacks still name file and line."""
     packages = tree / SITE_PACKAGES
     for source in [*(tree / STDLIB_DIR).rglob("*.py")]:
         of_python = not source.is_relative_to(packages)
