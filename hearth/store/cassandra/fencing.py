@@ -24,7 +24,6 @@ from hearth.store.cassandra.mutations import in_lists, write_mutations
 from hearth.store.cassandra.session import CassandraSession, Rows
 from hearth.store.cassandra.tables import (
     EPOCH_BITS,
-    MAX_IN_VALUES,
     NO_WRITER,
     Checkpoint,
     Mutation,
@@ -40,6 +39,9 @@ _MAX_ATTEMPTS = 5
 
 _HISTORY_SIZE = 5
 """Startup IDs to keep. The latest may belong to a start that crashed."""
+
+_PARTITIONS_PER_REQUEST = 32
+"""Each one is a separate quorum operation. On a busy ring, hundreds at once keep timing out."""
 
 _PARTITIONS = "SELECT part, writer, WRITETIME(writer), checkpoint, last_batch FROM {}.partitions"
 _SET_WRITER = (
@@ -69,10 +71,12 @@ class PartitionRow(Struct):
 async def read_partitions(
     session: CassandraSession, partitions: Collection[int] = range(PARTITIONS)
 ) -> dict[int, PartitionRow]:
-    """Return the rows of partitions, in one query."""
-    if len(partitions) > MAX_IN_VALUES:
+    """Return the rows of partitions."""
+    if len(partitions) > PARTITIONS // 2:
         return _decode_rows(await session.select(_PARTITIONS), partitions)
-    rows = await session.select(_PARTITIONS + " WHERE part IN ?", [*partitions])
+    rows: Rows = []
+    for some in in_lists([*partitions], _PARTITIONS_PER_REQUEST):
+        rows += await session.select(_PARTITIONS + " WHERE part IN ?", some)
     return _decode_rows(rows, partitions)
 
 
@@ -141,13 +145,13 @@ async def set_writer(
     by_timestamp = defaultdict[int, list[int]](list)
     for partition, row in rows.items():
         by_timestamp[row.epoch << EPOCH_BITS | sequence].append(partition)
-    await asyncio.gather(
-        *(
-            session.write((_SET_WRITER, (timestamp, writer, some)))
-            for timestamp, partitions in by_timestamp.items()
-            for some in in_lists(partitions)
-        )
-    )
+    writes = [
+        (_SET_WRITER, (timestamp, writer, some))
+        for timestamp, partitions in by_timestamp.items()
+        for some in in_lists(partitions, _PARTITIONS_PER_REQUEST)
+    ]
+    for write in writes:
+        await session.write(write)
 
 
 async def _require_current(session: CassandraSession, writer: int) -> int:

@@ -495,7 +495,7 @@ async def test_a_cold_page_needs_at_most_four_queries(
 
 async def test_partitions_share_requests(open_log: Open) -> None:
     log = await open_log(*range(PARTITIONS))
-    assert log.session.queries.total() <= 16
+    assert log.session.queries.total() <= 44
     for id in (1, 2):
         log.session.queries.clear()
         await put_all(log, (entry(EntryKind.CREATE, id, "", n, aggregate_id=n) for n in range(100)))

@@ -23,7 +23,14 @@ from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.url import KeyspaceLocation, parse_cassandra_url
 from tests.conformance.tcp_proxy import TcpProxy
 from tests.integration.storage.test_cassandra_ring import Ring, ring  # noqa: F401
-from tests.support.cluster.bare_leaders import CHANNELS, LEASE_S, NODES, STORES, BareLeader
+from tests.support.cluster.bare_leaders import (
+    CHANNELS,
+    LEASE_S,
+    NODES,
+    POST_INTERVAL_S,
+    STORES,
+    BareLeader,
+)
 from tests.support.cluster.outages import log_progress
 from tests.support.harness import wait_until
 from tests.support.services import cassandra, postgres
@@ -48,6 +55,8 @@ class Leaders:
         self.folder, self.keyspace, self.url = folder, keyspace, postgres.server().create()
         self.proxies = [[TcpProxy(postgres.server().port) for _ in "12"] for _ in range(NODES)]
         self.acknowledged = defaultdict[Stream, list[Post]](list)
+        # Three replicas on one machine cannot keep up with the full rate.
+        self.post_interval_s = POST_INTERVAL_S * (1 if len(keyspace.hosts) == 1 else 6)
         self.victims: set[int] = set()
         self.replaced: set[int] = set()
         self.refusals = Counter[int]()
@@ -68,7 +77,9 @@ class Leaders:
                     await stack.enter_async_context(proxy)
                 urls = (self.url.replace(f":{proxy.far}/", f":{proxy.near}/") for proxy in proxies)
                 self._leaders.append(
-                    BareLeader(number, self.folder, *urls, self.keyspace, has_fences)
+                    BareLeader(
+                        number, self.folder, *urls, self.keyspace, has_fences, self.post_interval_s
+                    )
                 )
             self.processes = [leader.spawn() for leader in self._leaders]
             stack.callback(self._kill_all)

@@ -56,6 +56,7 @@ class BareLeader:
     database_url: str
     keyspace: KeyspaceLocation
     has_fences: bool
+    post_interval_s: float
 
     def spawn(self) -> multiprocessing.process.BaseProcess:
         process = _context.Process(target=self._main, daemon=True)
@@ -138,7 +139,7 @@ class BareLeader:
                 await self._post(store, channel, last + 1)
                 outcome = last = last + 1
             self._outcomes.write(f"{store} {channel} {outcome} {os.getpid()}\n".encode())
-            await asyncio.sleep(POST_INTERVAL_S * (4 if store == "sql" else 1))
+            await asyncio.sleep(self.post_interval_s * (4 if store == "sql" else 1))
 
     async def _read_last(self, store: str, channel: int) -> int:
         if store == "sql":
