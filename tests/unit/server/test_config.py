@@ -86,6 +86,7 @@ TEXTS = {
     "mode": "open",
     "map_size_bytes": "2097152",
     "reserve_bytes": "0",
+    "search_bytes": "1073741824",
     "compact_hours": "12",
     "files": "s3://hearth/files",
     "s3_endpoint": "https://s3.example.org",
