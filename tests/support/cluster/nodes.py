@@ -110,8 +110,16 @@ class Node(Server):
             with suppress(ProcessLookupError):  # A node that lost its lease ends with its helpers.
                 os.kill(pid, number)
         # A killed process keeps its sockets and locks until the scheduler lets it exit.
-        while number == signal.SIGKILL and any(map(is_running, pids)):
+        while number == signal.SIGKILL and any(map(_has_live_threads, pids)):
             time.sleep(0.01)
+
+
+def _has_live_threads(pid: int) -> bool:
+    """A process shows as a zombie while its other threads still hold its files."""
+    try:
+        return is_running(pid) or len([*Path(f"/proc/{pid}/task").iterdir()]) > 1
+    except (FileNotFoundError, ProcessLookupError):
+        return False
 
 
 def _descendants(pid: int) -> list[int]:
