@@ -29,6 +29,7 @@ from hearth.core.voice.events import (
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.core.voice.permissions import VoiceTicket, reconcile_state
 from hearth.core.voice.placement import room_node_id
+from hearth.core.voice.tokens import sign_token
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 
@@ -276,6 +277,9 @@ def issue_voice_token(runtime: Runtime, aggregate: Aggregate, state: VoiceState)
     snapshot = aggregate.snapshot
     assert snapshot is not None
     token = secrets.token_urlsafe(24)
+    if runtime.voice.nodes is not None:
+        epoch, expires_s = runtime.require_led(aggregate), int(runtime.clock.wall() + TOKEN_TTL_S)
+        token = sign_token(runtime.settings.key, state, token[:8], epoch, expires_s)
     aggregate.tickets[state.user_id] = VoiceTicket(
         token, state.session_id, state.channel_id, runtime.clock.now() + TOKEN_TTL_S
     )

@@ -2,6 +2,7 @@
 
 import hmac
 from collections.abc import Iterable
+from math import inf
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -18,7 +19,8 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import Principal, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.voice.models import SavedVoiceStates, VoiceState
-from hearth.core.voice.permissions import can_stay
+from hearth.core.voice.permissions import VoiceTicket, can_stay
+from hearth.core.voice.tokens import is_inherited
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import Params, Scope
 from hearth.runtime.voice import VoiceStateChange, apply_voice_changes, issue_voice_token
@@ -58,6 +60,17 @@ class VoiceToken(Struct, frozen=True):
     token: str
 
 
+def _find_ticket(scope: SystemAggregateScope, state: VoiceState, token: str) -> VoiceTicket | None:
+    """Return a user's ticket. Until one is used, a previous leader's token counts as one."""
+    runtime, tickets = scope.runtime, scope.aggregate.tickets
+    ticket, epoch = tickets.get(state.user_id), runtime.require_led(scope.aggregate)
+    is_open = ticket is None or not ticket.used
+    if is_open and is_inherited(runtime.settings.key, state, token, epoch, runtime.clock.wall()):
+        ticket = VoiceTicket(token, state.session_id, state.channel_id, inf)
+        tickets.setdefault(state.user_id, ticket)  # A newer token may be on its way to the client.
+    return ticket
+
+
 @operation(name="enter_voice", commits=True)
 async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
     """Redeem a voice token, and return the channel ID.
@@ -66,7 +79,7 @@ async def enter_voice(scope: SystemAggregateScope, body: VoiceToken) -> int:
     channel.
     """
     state = scope.snapshot.voice_states.get(body.user_id)
-    ticket = scope.aggregate.tickets.get(body.user_id)
+    ticket = state and _find_ticket(scope, state, body.token)
     if state is None or ticket is None or state.session_id != body.session_id:
         raise ApiError(UNKNOWN_VOICE_STATE)
     matches = hmac.compare_digest(ticket.token.encode(), body.token.encode())

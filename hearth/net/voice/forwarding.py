@@ -137,7 +137,7 @@ class ProxiedVoiceSocket(VoiceSocket):
         """Return the node that hosts a client's room. A new leader needs a moment to find out."""
         params = {"home_id": request.server_id, "session_id": request.session_id}
         node = await call_as_system(self._runtime, "find_voice_node", **params)
-        tries = int(STARTUP_GRACE_S / RETRY_DELAY_S) if isinstance(request, VoiceResume) else 0
+        tries = int(STARTUP_GRACE_S / RETRY_DELAY_S)
         while node is None and tries:
             await asyncio.sleep(RETRY_DELAY_S)
             node, tries = (

@@ -13,7 +13,7 @@ from contextlib import suppress
 from hearth.actions.voice.participants import VoiceToken
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
-from hearth.core.errors import ApiError
+from hearth.core.errors import UNKNOWN_VOICE_STATE, ApiError
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import OPERATIONS, SYSTEM
@@ -52,6 +52,9 @@ RESUME_TIMEOUT_S = 15.0
 
 CONNECT_TIMEOUT_S = 60.0
 """How long a user who joined may take to connect. The token is valid for as long."""
+
+ADOPTION_ATTEMPTS, ADOPTION_DELAY_S = 8, 0.25
+"""How often, and how far apart, a cluster node retries a token with an unknown voice state."""
 
 AFK_CHECK_INTERVAL_S = 5.0
 
@@ -134,10 +137,8 @@ class VoiceGateway:
     async def join(self, request: VoiceIdentify) -> Participant | None:
         """Return a new participant, or None if the token is not valid."""
         aggregate_id = request.server_id
-        params: dict[str, int | str] = {"home_id": aggregate_id}
-        token = VoiceToken(request.user_id, request.session_id, request.token)
         try:
-            result = await dispatch(self.runtime, OPERATIONS["enter_voice"], SYSTEM, params, token)
+            channel_id = await self._redeem(request)
         except ApiError as exc:
             logger.info(
                 "voice connection rejected user=%d code=%d", request.user_id, exc.error.code
@@ -155,7 +156,7 @@ class VoiceGateway:
             snapshot is None
             or state is None
             or state.node != self.node
-            or (state.session_id, state.channel_id) != (request.session_id, result.value)
+            or (state.session_id, state.channel_id) != (request.session_id, channel_id)
         ):
             return None
         old = self._participants.in_aggregate(aggregate_id).get(request.user_id)
@@ -172,6 +173,20 @@ class VoiceGateway:
         self._apply_permissions(participant)
         self.events.broadcast_join(participant)
         return participant
+
+    async def _redeem(self, request: VoiceIdentify) -> int:
+        """Return a token's channel. A new leader needs a moment to adopt the voice state."""
+        params: dict[str, int | str] = {"home_id": request.server_id}
+        token = VoiceToken(request.user_id, request.session_id, request.token)
+        operation, retries = OPERATIONS["enter_voice"], ADOPTION_ATTEMPTS if self.node else 0
+        while True:
+            try:
+                return (await dispatch(self.runtime, operation, SYSTEM, params, token)).value
+            except ApiError as exc:
+                if exc.error is not UNKNOWN_VOICE_STATE or not retries:
+                    raise
+            retries -= 1
+            await asyncio.sleep(ADOPTION_DELAY_S)
 
     async def _ensure_media(self) -> MediaBackend:
         """Return the media server. The first call starts it. Raises OSError."""

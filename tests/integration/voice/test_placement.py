@@ -67,6 +67,24 @@ async def test_the_token_comes_once_a_node_carries_voice(voice_env: VoiceEnv, ro
     await voice_env.enter(replace(wish, token=dict(bob.take())["VOICE_SERVER_UPDATE"]["token"]))
 
 
+@pytest.mark.parametrize("flaw", [None, "same leader", "forged", "expired"])
+async def test_the_next_leader_accepts_a_token_once(
+    voice_env: VoiceEnv, rooms: Rooms, monkeypatch: pytest.MonkeyPatch, flaw: str | None
+) -> None:
+    monkeypatch.setattr("hearth.net.voice.gateway.ADOPTION_DELAY_S", 0)
+    await rooms.run(TICK_INTERVAL_S)
+    request = await voice_env.join(await voice_env.gateway_env.connect(f"token{BOB}"))
+    rooms.runtime.aggregates[GUILD_ID].tickets.clear()
+    if flaw != "same leader":
+        monkeypatch.setattr(rooms.runtime, "require_led", lambda aggregate: 1)  # The next epoch.
+    if flaw == "forged":
+        request = replace(request, token=f"x{request.token}")
+    if flaw == "expired":
+        voice_env.gateway_env.clock.seconds += 61
+    assert (await voice_env.voice_gateway.join(request) is None) == (flaw is not None)
+    assert await voice_env.voice_gateway.join(request) is None
+
+
 async def test_a_node_cannot_end_a_stay_that_has_moved(voice_env: VoiceEnv, rooms: Rooms) -> None:
     await rooms.run(TICK_INTERVAL_S)
     participant, line = await voice_env.enter(
