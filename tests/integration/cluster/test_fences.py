@@ -36,7 +36,7 @@ from tests.support.harness import wait_until
 from tests.support.services import cassandra, postgres
 from tests.support.sizes import SOAK, seeds
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600 if SOAK else 300)]
 
 FAULTS = "kill", "freeze", "cut from PostgreSQL", "cut from its lease"
 """A leader that is cut off still reaches Cassandra, so only the fences can stop it."""

@@ -160,7 +160,8 @@ async def test_users_post_through_an_import_and_a_kill(
     server = Server(tmp_path / "data", **storage).start()
     ann, posted = server.create_user("ann"), 0
     try:
-        path = f"/channels/{server.guild('Den', 'ann')[1]}/messages"
+        guild, channel = server.guild("Den", "ann")
+        path = f"/channels/{channel}/messages"
         import_id = start_import(server, tmp_path / "export")
         for goal in (12_000, 20_000):
             while server.admin_call("show_import", {"id": import_id})["done"]["messages"] < goal:
@@ -172,7 +173,10 @@ async def test_users_post_through_an_import_and_a_kill(
             server.start()
         wait_for_import(server, import_id, "done")
         total = 20_000 + posted
-        await wait_until(lambda: server.admin_call("show_stats")["search"]["documents"] == total)
+        # With Cassandra, only searched guilds are indexed.
+        assert (await ann.get(f"/guilds/{guild}/messages/search?content=meanwhile")).status < 300
+        indexed = posted if "HEARTH_STORAGE_MESSAGES" in storage else total
+        await wait_until(lambda: server.admin_call("show_stats")["search"]["documents"] == indexed)
         assert server.admin_call("show_stats")["messages"] == total
         assert server.admin_call("check_storage")["faults"] == []
     finally:
