@@ -56,6 +56,9 @@ CONNECT_TIMEOUT_S = 60.0
 ADOPTION_ATTEMPTS, ADOPTION_DELAY_S = 8, 0.25
 """How often, and how far apart, a cluster node retries a token with an unknown voice state."""
 
+READMIT_DELAY_S = 3.0
+"""Time to use a previous leader's token. A second one would abort a library's handshake."""
+
 AFK_CHECK_INTERVAL_S = 5.0
 
 PRIORITY = 4
@@ -354,11 +357,17 @@ class VoiceGateway:
                 self._reconcile(participant, aggregate.snapshot)
         self.p2p.reconcile(aggregate_id)
 
-    def readmit(self, partitions: Set[int]) -> None:
-        """Reissue tokens for pending connections. A new leader doesn't know the old ones."""
-        for (aggregate_id, user_id), (session_id, _, _) in self._waiting.items():
-            if partition_of(aggregate_id) in partitions:
-                self._call("readmit_voice", aggregate_id, user_id, session_id)
+    async def readmit(self, partitions: Set[int]) -> None:
+        """Reissue the tokens that a previous leader may never have delivered."""
+        pending = {
+            key: waiting
+            for key, waiting in self._waiting.items()
+            if partition_of(key[0]) in partitions
+        }
+        await asyncio.sleep(READMIT_DELAY_S)
+        for key, waiting in pending.items():
+            if self._waiting.get(key) is waiting:
+                self._call("readmit_voice", *key, waiting[0])
 
     def set_stale(self, aggregate_ids: Set[int]) -> None:
         """Stop the media of aggregates whose permissions may be outdated, and resume all others."""

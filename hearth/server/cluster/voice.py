@@ -129,7 +129,7 @@ class NodeVoice:
         aggregate_ids = await self._client.sync_calls(partitions)
         await resubmit_voice_states(self._services.gateway, self._id, aggregate_ids)
         if self._gateway is not None:
-            self._gateway.readmit(partitions)
+            await self._gateway.readmit(partitions)
 
     def _reconnect_participants(self) -> None:
         """Make users in calls resume elsewhere if this node is losing contact with its peers.
