@@ -24,7 +24,7 @@ HEADLINES = {
     "crowd.message": "Time to deliver a message to 100,000 sessions",
     "room30.janus": "CPU per voice packet relative to Janus (30 speakers)",
     "start.cold": "Startup after a crash, with 10 million messages and a cold cache",
-    "outage.kill": "Chat downtime when a cluster's leader is killed",
+    "outage.kill": "Downtime of a killed cluster node's guilds",
 }
 
 CHART_BARS = {
