@@ -43,7 +43,6 @@ SOAK_TESTS = {
     "test_a_million_mutated_packets",
     "test_an_hour_of_upgrades",
     "test_broken_uploads_get_an_answer_and_leave_nothing",
-    "test_faults_on_a_cassandra_ring",
     "test_kills_at_random_times_lose_nothing",
     "test_many_rounds",
     "test_mutated_packets_cause_no_errors",

@@ -36,7 +36,7 @@ from tests.support.harness import wait_until
 from tests.support.services import cassandra, postgres
 from tests.support.sizes import SOAK, seeds
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600 if SOAK else 300)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600 if SOAK else 900)]
 
 FAULTS = "kill", "freeze", "cut from PostgreSQL", "cut from its lease"
 """A leader that is cut off still reaches Cassandra, so only the fences can stop it."""
@@ -218,7 +218,6 @@ async def test_both_stores_fail_the_check_without_their_fences(leaders: Leaders)
     assert {store for store, _ in await leaders.find_violations()} == {*STORES}
 
 
-@pytest.mark.soak
 async def test_faults_on_a_cassandra_ring(
     ring: Ring,  # noqa: F811
     tmp_path: Path,

@@ -46,7 +46,7 @@ from tests.integration.support.gateway import (
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.services import cassandra
 from tests.support.services.valkey import Valkey, address, three_shards
-from tests.support.sizes import SOAK, size
+from tests.support.sizes import size
 
 HIDE_ALL = {"body": {"permissions": "0"}, "guild_id": GUILD_ID, "role_id": GUILD_ID}
 
@@ -243,7 +243,7 @@ async def test_random_faults_lose_and_double_nothing(cluster: InProcessCluster, 
     await run_random_faults(cluster, seed)
 
 
-@pytest.mark.parametrize("loss", ["flush", "promotion", "shard"] if SOAK else ["flush"])
+@pytest.mark.parametrize("loss", ["flush", "promotion", "shard"])
 async def test_faults_and_a_loss_in_valkey(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, loss: str
 ) -> None:
