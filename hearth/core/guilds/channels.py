@@ -132,6 +132,8 @@ class Channel(Struct, frozen=True, gc=False, kw_only=True):
     name_words: str | None = None
     """A thread's name, normalized by `searchable_name`."""
     applied_tags: tuple[int, ...] = ()
+    voice_encryption: str | None = None
+    """Whether calls are end-to-end encrypted: `off`, `required`, or by default `preferred`."""
 
     @property
     def is_thread(self) -> bool:

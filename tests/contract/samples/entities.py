@@ -187,6 +187,7 @@ channel = Channel(
     user_limit=3,
     rtc_region="home",
     video_quality_mode=2,
+    voice_encryption="required",
     default_auto_archive_duration=60,
     default_thread_rate_limit_per_user=9,
     flags=1 << 15,

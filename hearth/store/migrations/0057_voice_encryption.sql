@@ -1,0 +1,2 @@
+-- 'off', 'preferred' or 'required'. NULL is the default, 'preferred'.
+ALTER TABLE channels ADD COLUMN voice_encryption TEXT;
