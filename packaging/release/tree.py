@@ -132,6 +132,7 @@ def _compile_bytecode(build: Build) -> None:
         *("-s", build.tree, build.tree / STDLIB_DIR),
         PYTHONHOME=str(tree),
         PYTHONHASHSEED="0",
+        PYTHONNODEBUGRANGES="1",  # Column positions take megabytes. Tracebacks keep their lines.
         PYTHONPATH="",
         PYTHONOPTIMIZE="",
         PYTHONPYCACHEPREFIX="",
