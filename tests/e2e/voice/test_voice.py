@@ -153,7 +153,7 @@ class Speaker(WebUser):
 
     async def hears(self, *wanted: float) -> None:
         """Wait until exactly these tones are heard."""
-        last: list[float] = []
+        last: list[float] = await self.page.evaluate("tones()")
         try:
             async with asyncio.timeout(WAIT_S):
                 while len(last) != len(wanted) or not all(
@@ -161,8 +161,6 @@ class Speaker(WebUser):
                 ):
                     await asyncio.sleep(0.1)
                     last = await self.page.evaluate("tones()")
-                    if not wanted and not last:
-                        return
         except TimeoutError:
             raise AssertionError(f"hears {last}, not {wanted}; {self.faults}") from None
 
