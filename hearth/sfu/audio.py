@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Protocol
 
 from hearth.core.voice.ports import MediaKind, MediaPermissions
+from hearth.sfu.frame_policy import AUDIO_TRAILERS, OPUS_SILENCE, PLAINTEXT_REPORT_PACKETS
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.rtp import AUDIO_TAIL, SEQUENCE_MODULUS, PacketLayout, pack_header
 from hearth.sfu.slot import FrameViewer, ReceiveSlot, Viewer
@@ -65,6 +66,10 @@ class TrackPublisher(Protocol):
         """Return the transports of all bots that may hear it."""
         ...
 
+    def report_plaintext(self) -> None:
+        """Report that its audio is dropped, because it is not encrypted."""
+        ...
+
     def started_speaking(self, track: AudioTrack, now: float) -> None:
         """Notify the room immediately that a silent track became active."""
         ...
@@ -92,6 +97,7 @@ class AudioTrack:
         self.active = False
         self.packets = 0
         self.octets = 0
+        self._plaintext_packets = 0
         self.rewriter = SequenceRewriter(OPUS_HZ)
         self._live: list[ReceiveSlot] = []
         self._fanouts: list[tuple[int, PacketLayout, Fanout]] = []
@@ -116,6 +122,15 @@ class AudioTrack:
         now: float,
     ) -> None:
         """Send one packet to everyone who may hear it."""
+        policy = self.publisher.permissions.frames
+        if payload[-3:] in AUDIO_TRAILERS:
+            if policy == "plain":
+                return  # A listener without DAVE would play it as noise.
+        elif policy == "encrypted" and payload != OPUS_SILENCE:
+            self._plaintext_packets += 1
+            if self._plaintext_packets % PLAINTEXT_REPORT_PACKETS == 0:
+                self.publisher.report_plaintext()
+            return
         audio_level = _UNKNOWN_LEVEL if level is None else level
         if audio_level < self.peak:
             self.peak = audio_level

@@ -225,7 +225,15 @@ class SendMedia(_Message, frozen=True, tag="SendMedia"):
     data: bytes
 
 
-ControlEvent = Answer | Spoke | Published | Mapped | Lost | Demand | Parted | Pulse | SendMedia
+class Plaintext(_Message, frozen=True, tag="Plaintext"):
+    """See `MediaListener.on_plaintext`."""
+
+    peer: int
+
+
+ControlEvent = (
+    Answer | Spoke | Published | Mapped | Lost | Demand | Parted | Pulse | SendMedia | Plaintext
+)
 
 _encoder = Encoder()
 REQUEST_DECODER: Decoder[ControlRequest] = Decoder(ControlRequest)

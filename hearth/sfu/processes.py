@@ -406,7 +406,8 @@ class MediaProcess:
         | control.Mapped
         | control.Lost
         | control.Demand
-        | control.SendMedia,
+        | control.SendMedia
+        | control.Plaintext,
     ) -> None:
         listener = self._listener
         if isinstance(event, control.SendMedia):
@@ -419,6 +420,8 @@ class MediaProcess:
                 listener.on_streams_changed(peer)
         elif isinstance(event, control.Mapped):
             listener.on_slot_mapped(peer, event.mid, event.user_id, event.ssrc, event.kind)
+        elif isinstance(event, control.Plaintext):
+            listener.on_plaintext(peer)
         elif isinstance(event, control.Lost):
             listener.on_lost(peer, event.why)
         else:

@@ -292,6 +292,10 @@ class Peer:
 
     def set_permissions(self, permissions: MediaPermissions) -> None:
         """Change its permissions, from the next packet on."""
+        if permissions.frames != self.permissions.frames:
+            for track in self.tracks():
+                for layer in track.layers if isinstance(track, VideoTrack) else ():
+                    layer.gate.close()
         self.permissions = permissions
         self.microphone.reset_receivers()
 
@@ -377,6 +381,10 @@ class Peer:
         """Notify the room immediately that the microphone became active."""
         if track is self.microphone and self.bot is None and self.voice.update(track.peak, now):
             self.notify_speaking()
+
+    def report_plaintext(self) -> None:
+        """See `TrackPublisher`."""
+        self.sfu.listener.on_plaintext(self)
 
     def notify_speaking(self) -> None:
         """Notify the room of the peer's speaking state."""

@@ -16,6 +16,7 @@ from hearth.sfu.codecs import (
     PayloadInfo,
     renumber_vp8,
 )
+from hearth.sfu.frame_policy import EncryptedVideoGate
 from hearth.sfu.frames import CachedPacket, FrameAssembler, VideoFrame
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
@@ -123,6 +124,7 @@ class VideoLayer:
         """0 is the lowest resolution."""
         self.ssrc = 0
         self.codec = ""
+        self.gate = EncryptedVideoGate()
         self.reception: ReceiveStats | None = None
         """Reception statistics; None until the source is known."""
         self.rewriter = SequenceRewriter(VIDEO_HZ, HISTORY_SIZE)
@@ -421,7 +423,13 @@ class VideoTrack:
 
     def forward(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:
         """Send a packet of a layer to everyone who sees it."""
-        if self.publisher.permissions.video_in:
+        permissions = self.publisher.permissions
+        if not permissions.video_in:
+            return
+        if permissions.frames == "encrypted":
+            for admitted, data in layer.gate.admit(packet, payload):
+                layer.forward(admitted, data, now)
+        else:
             layer.forward(packet, payload, now)
 
     def repair(self, layer: VideoLayer, packet: RtpPacket, payload: bytes, now: float) -> None:

@@ -137,6 +137,10 @@ class MediaWorker:
         if (number := self._numbers.get(peer)) is not None:
             self.send(control.Lost(number, reason))
 
+    def on_plaintext(self, peer: MediaPeer) -> None:
+        if (number := self._numbers.get(peer)) is not None:
+            self.send(control.Plaintext(number))
+
     def on_crashed(self, peer: MediaPeer) -> None:
         """Never called here: only the server can tell that a process crashed."""
 

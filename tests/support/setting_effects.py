@@ -51,6 +51,7 @@ SETTINGS = {
             "actions/messages/slow_mode.py": "rate_limit_per_user",
             "core/voice/permissions.py": "user_limit",
             "core/voice/placement.py": "rtc_region",
+            "core/voice/encryption.py": "voice_encryption",
             "actions/threads/start.py": "default_auto_archive_duration "
             "default_thread_rate_limit_per_user",
             "actions/threads/forum_tags.py": "available_tags applied_tags flags",
@@ -165,7 +166,8 @@ CONTROLS = {
     "update_guild_widget_settings": {"views/outside/Widget.tsx": "enabled channel_id"},
     "update_channel": {
         "parts/dialogs/EditChannel.tsx": "name topic type parent_id permission_overwrites nsfw "
-        "rate_limit_per_user user_limit bitrate video_quality_mode rtc_region link_previews",
+        "rate_limit_per_user user_limit bitrate video_quality_mode rtc_region link_previews "
+        "voice_encryption",
         "parts/ChannelTree.tsx": "position:moveStep",
         "parts/dialogs/EditGroup.tsx": "icon owner",
         "parts/forum/ThreadSettings.tsx": "available_tags flags default_auto_archive_duration "

@@ -85,6 +85,7 @@ class VoiceBot:
         self.crypt: PacketCipher | None = None
         self.sequence = 0
         self.nonce = 0
+        self.dave_version: int | None = None
         self.code: int | None = None
 
     async def join(self, channel: int | None, **more: Any) -> None:
@@ -136,7 +137,7 @@ class VoiceBot:
             1, {"protocol": "udp", "data": {"address": "9.9.9.9", "port": 9, "mode": mode}}
         )
         described = await self.next(4)
-        assert described["dave_protocol_version"] == 0
+        self.dave_version = described["dave_protocol_version"]
         self.crypt = PacketCipher(described["mode"], bytes(described["secret_key"]))
         return self
 

@@ -39,6 +39,7 @@ from hearth.core.guilds.channels import (
     OverwritePut,
     OverwriteType,
     channel_object,
+    encryption_problems,
     normalize_channel_name,
     topic_problems,
 )
@@ -70,6 +71,7 @@ AUDITED_FIELDS = (
     "user_limit",
     "rtc_region",
     "video_quality_mode",
+    "voice_encryption",
     "default_auto_archive_duration",
     "default_thread_rate_limit_per_user",
     "flags",
@@ -136,6 +138,8 @@ async def create_guild_channel(scope: GuildScope, body: ChannelCreateForm) -> Ch
 @operation("PATCH", "/channels/{channel_id}", commits=True, body_bytes=IMAGE_BODY_BYTES)
 async def update_channel(scope: ChannelScope, body: ChannelPatch) -> AnyChannel:
     """Update a channel with MANAGE_CHANNELS, or change a thread or a group DM."""
+    if problems := list(encryption_problems(scope.channel.type, body.voice_encryption)):
+        raise invalid_form(*problems)
     if scope.snapshot.guild is None:
         return await dms.update_group_dm(scope, body)
     if scope.channel.is_thread:

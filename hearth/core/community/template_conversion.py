@@ -100,6 +100,7 @@ def _serialize_channel(channel: Channel, numbers: Mapping[int, int]) -> Template
         default_auto_archive_duration=channel.default_auto_archive_duration,
         default_thread_rate_limit_per_user=channel.default_thread_rate_limit_per_user,
         link_previews=UNSET if channel.link_previews else False,
+        voice_encryption=channel.voice_encryption or UNSET,
     )
     if channel.type in FORUM_TYPES:
         rendered.flags = channel.flags or UNSET

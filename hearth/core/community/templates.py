@@ -73,6 +73,8 @@ class TemplateChannel(Struct, gc=False, kw_only=True):
     """False if links get no previews. A Hearth extension."""
     flags: int | UnsetType = UNSET
     """The flags of a forum that has some. A Hearth extension."""
+    voice_encryption: str | UnsetType = UNSET
+    """The encryption mode of a voice channel, if it was set. A Hearth extension."""
 
 
 class TemplateGuild(Struct, gc=False, kw_only=True):

@@ -191,6 +191,8 @@ class ChannelObject(Struct, gc=False, kw_only=True):
     """The `id` of its list in GUILD_MEMBER_LIST_UPDATE. Only events for channels have it."""
     link_previews: bool | UnsetType = UNSET
     """False if links in messages get no previews. Other channels lack the field."""
+    voice_encryption: str | UnsetType = UNSET
+    """`off` or `required`. Voice channels without the field encrypt calls when possible."""
 
 
 _VOICE_TYPES = frozenset({ChannelType.GUILD_VOICE, ChannelType.GUILD_STAGE_VOICE})
@@ -228,6 +230,8 @@ def channel_object(
         rendered.member_list_id = member_list_id(visibility_key(channel.overwrites))
     if kind != ChannelType.GUILD_VOICE:
         rendered.topic = channel.topic
+    elif channel.voice_encryption in ("off", "required"):
+        rendered.voice_encryption = channel.voice_encryption
     if kind in _VOICE_TYPES:
         rendered.bitrate = 64_000 if channel.bitrate is None else channel.bitrate
         rendered.user_limit = channel.user_limit or 0
@@ -270,6 +274,7 @@ ChannelName = Annotated[str, name_limits(1, 100)]
 SlowModeSeconds = Annotated[int, Meta(ge=0, le=21600)]
 ArchiveMinutes = Literal[60, 1440, 4320, 10080]
 RequestedType = Literal[0, 2, 4, 5, 13, 15, 16]
+VoiceEncryption = Literal["off", "preferred", "required"]
 
 
 MAX_TOPIC_LENGTH = 1024
@@ -304,6 +309,8 @@ class ChannelFields(Form, kw_only=True):
     default_tag_setting: TagSetting | UnsetType | None = UNSET
     link_previews: bool | UnsetType | None = UNSET
     """A Hearth extension."""
+    voice_encryption: VoiceEncryption | UnsetType | None = UNSET
+    """Whether a voice channel's calls are end-to-end encrypted. A Hearth extension."""
 
     def values(self) -> dict[str, Any]:
         """Return the requested fields of `Channel`.
@@ -342,6 +349,7 @@ _NULLABLE = (
     "parent_id",
     "rtc_region",
     "video_quality_mode",
+    "voice_encryption",
     "default_auto_archive_duration",
     "default_thread_rate_limit_per_user",
 )
@@ -358,6 +366,16 @@ def topic_problems(kind: int, topic: str | UnsetType | None) -> Iterable[FormPro
         yield ("topic",), "BASE_TYPE_MAX_LENGTH", f"Must be {MAX_TOPIC_LENGTH} or fewer in length."
 
 
+def encryption_problems(kind: int, mode: str | UnsetType | None) -> Iterable[FormProblem]:
+    """Yield an error if a channel type cannot keep the promise of encryption."""
+    if mode == "required" and kind != ChannelType.GUILD_VOICE:
+        yield (
+            ("voice_encryption",),
+            "BASE_TYPE_CHOICES",
+            "Only voice channels can require encryption.",
+        )
+
+
 @wire_name("ChannelCreate")
 class ChannelCreateForm(ChannelFields, kw_only=True):
     """Request body for create_guild_channel."""
@@ -372,8 +390,9 @@ class ChannelCreateForm(ChannelFields, kw_only=True):
         }
 
     def problems(self) -> Iterable[FormProblem]:
-        """Yield an error if the topic is too long for the type."""
-        return topic_problems(self.type or 0, self.topic)
+        """Yield errors for fields that don't suit the type."""
+        yield from topic_problems(self.type or 0, self.topic)
+        yield from encryption_problems(self.type or 0, self.voice_encryption)
 
 
 EMPTY_NAME_PROBLEM: FormProblem = (

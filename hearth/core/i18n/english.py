@@ -149,5 +149,16 @@ ENGLISH: Final = Translations(
         not_sent_text="Open Hearth to change it or send it again.",
         test="Notifications work",
         test_text="This device gets notifications from this server.",
+        bot_encryption="Automatic notice from this server: this bot can't be heard in {channel}, "
+        "which requires end-to-end encryption (DAVE).",
+        bot_encryption_problems={
+            "unsupported": "It connected without DAVE. Update its voice library, and install that "
+            "library's DAVE package.",
+            "malformed": "It sent an invalid key exchange message. Update its voice library.",
+            "timeout": "It didn't finish the key exchange in time. Check its connection, and "
+            "update its voice library.",
+            "plaintext": "It finished the key exchange, but sends unencrypted audio. With "
+            "discord.py or Pycord, install `davey==0.1.7`. Otherwise, update its voice library.",
+        },
     ),
 )

@@ -156,5 +156,17 @@ GERMAN: Final = Translations(
         not_sent_text="Öffne Hearth, um sie zu ändern oder noch einmal zu senden.",
         test="Benachrichtigungen funktionieren",
         test_text="Dieses Gerät bekommt Benachrichtigungen von diesem Server.",
+        bot_encryption="Automatischer Hinweis dieses Servers: Dieser Bot ist in {channel} nicht zu "
+        "hören, weil der Kanal Ende-zu-Ende-Verschlüsselung (DAVE) verlangt.",
+        bot_encryption_problems={
+            "unsupported": "Er hat sich ohne DAVE verbunden. Aktualisiere seine Voice-Bibliothek "
+            "und installiere ihr DAVE-Paket.",
+            "malformed": "Er hat beim Schlüsselaustausch eine ungültige Nachricht gesendet. "
+            "Aktualisiere seine Voice-Bibliothek.",
+            "timeout": "Er hat den Schlüsselaustausch nicht rechtzeitig abgeschlossen. Prüfe seine "
+            "Verbindung und aktualisiere seine Voice-Bibliothek.",
+            "plaintext": "Er sendet trotz Schlüsselaustausch unverschlüsselten Ton. Installiere "
+            "für discord.py oder Pycord `davey==0.1.7`. Aktualisiere sonst seine Voice-Bibliothek.",
+        },
     ),
 )

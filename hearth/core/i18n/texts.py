@@ -74,6 +74,8 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     not_sent_text: str
     test: str
     test_text: str
+    bot_encryption: str
+    bot_encryption_problems: dict[str, str]
 
 
 class Translations(Struct, frozen=True, gc=False, kw_only=True):

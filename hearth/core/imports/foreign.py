@@ -112,6 +112,7 @@ class ForeignChannel(Struct, kw_only=True, omit_defaults=True):
     bitrate: int | None = None
     user_limit: int = 0
     video_quality_mode: int | None = None
+    voice_encryption: str | None = None
     permission_overwrites: list[ForeignOverwrite] | None = None
     """None if the source does not know who could see the channel."""
     available_tags: list[ForeignTag] = []

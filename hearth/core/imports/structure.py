@@ -22,6 +22,7 @@ from hearth.core.guilds.channels import (
     Overwrite,
     OverwriteType,
     RequestedType,
+    VoiceEncryption,
     normalize_channel_name,
 )
 from hearth.core.guilds.forms import AfkTimeout, Locale, VerificationLevel
@@ -257,6 +258,9 @@ class StructureBuilder:
             ),
             default_thread_rate_limit_per_user=slow_s and clamp(slow_s, 0, _MAX_SLOWMODE_S),
         )
+        if kind == ChannelType.GUILD_VOICE:
+            mode = _valid_choice(channel.voice_encryption, VoiceEncryption, None)
+            result = replace(result, voice_encryption=mode)
         if kind in _VOICE_TYPES:
             bitrate = clamp(channel.bitrate or 64_000, 8000, 384_000)
             if channel.video_quality_mode in (1, 2):

@@ -13,8 +13,8 @@ KEYFRAME, H264 = 1, 2
 
 HEADER = struct.Struct(">BBHIII")
 
-MAX_AUDIO_BYTES = 1276
-"""The largest Opus packet with one frame (RFC 6716, section 3.2)."""
+MAX_AUDIO_BYTES = 1276 + 16
+"""The largest Opus packet with one frame (RFC 6716, section 3.2), plus DAVE's trailer."""
 
 MAX_FRAME_BYTES = 512 * 1024
 """The largest frame from a client."""

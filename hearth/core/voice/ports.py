@@ -13,6 +13,8 @@ from hearth.core.voice.media_messages import Lane, MediaMessage, TrackDeclaratio
 
 MediaKind = Literal["audio", "video", "screen"]
 
+FramePolicy = Literal["any", "encrypted", "plain"]
+
 PROBE_CREDENTIAL_TTL_S = 60
 """How long the username of a `MediaRoute` is valid, in seconds."""
 
@@ -36,6 +38,8 @@ class MediaPermissions(NamedTuple):
 
     Muting your own microphone, or not holding the push-to-talk key, does not silence it.
     """
+    frames: FramePolicy = "any"
+    """Whether its frames must be end-to-end encrypted, or its audio must not be."""
 
 
 class PublishedStream(NamedTuple):
@@ -208,6 +212,10 @@ class MediaListener(Protocol):
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:
         """`peer` was silent for too long or closed its media. It is still in its room."""
+        ...
+
+    def on_plaintext(self, peer: MediaPeer) -> None:
+        """About a second of audio from `peer` was dropped, because it was not encrypted."""
         ...
 
     def on_crashed(self, peer: MediaPeer) -> None:

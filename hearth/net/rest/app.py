@@ -402,7 +402,7 @@ class HttpApp:
         ip = normalize_ip(address) if self.same_address else ""
         media_ip = self.voice_ip(normalize_ip(address)) or self._local_ip(request)
         agent = request.headers.get("User-Agent", "").encode("ascii", "ignore").decode()
-        caller = VoiceClientInfo(ip, media_ip, agent)
+        caller = VoiceClientInfo(ip, media_ip, agent, relays_dave=True)
 
         def connect(transport: asyncio.Transport) -> asyncio.Protocol:
             key = self._limiter.acquire(address) or ""

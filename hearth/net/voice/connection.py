@@ -10,9 +10,11 @@ from hearth.core.voice.media_messages import Lane, parse_media_message
 from hearth.core.voice.ports import ENCRYPTION_MODES
 from hearth.net.gateway.websocket.frames import WebSocketMessage
 from hearth.net.voice import protocol
+from hearth.net.voice.dave.messages import DaveMessage
+from hearth.net.voice.dave.problems import EncryptionRequiredError
 from hearth.net.voice.gateway import VoiceGateway
 from hearth.net.voice.p2p_signals import P2pSignal
-from hearth.net.voice.participants import Participant
+from hearth.net.voice.participants import BinaryMessage, Participant
 from hearth.net.voice.protocol import (
     READY,
     RESUMED,
@@ -38,7 +40,7 @@ logger = logging.getLogger(__name__)
 _encode = msgspec.json.Encoder().encode
 
 HandshakeStep = VoiceIdentify | VoiceResume | SelectProtocol
-VoiceUpdate = Speaking | VideoUpdate | MediaSinkWants | P2pSignal | MediaData
+VoiceUpdate = Speaking | VideoUpdate | MediaSinkWants | P2pSignal | MediaData | DaveMessage
 
 
 class VoiceConnection(VoiceSocket):
@@ -132,6 +134,8 @@ class VoiceConnection(VoiceSocket):
             self.close(protocol.NOT_AUTHENTICATED)
         elif isinstance(output, MediaData):
             self._receive_media(participant, output.data)
+        elif isinstance(output, DaveMessage):
+            self._receive_dave(participant, output)
         elif isinstance(output, Speaking):
             self.gateway.set_speaking(participant, int(output.speaking))
         elif isinstance(output, VideoUpdate):
@@ -142,6 +146,14 @@ class VoiceConnection(VoiceSocket):
             self.gateway.p2p.handle_signal(participant, output)
         else:
             participant.peer.set_subscriptions(output.others, output.wanted, output.pixels)
+
+    def _receive_dave(self, participant: Participant, message: DaveMessage) -> None:
+        if participant.expected_responses:
+            participant.expected_responses -= 1
+        elif exceeded := self.protocol.count_message(self._clock.now()):
+            self.close(exceeded.code)
+            return
+        self.gateway.encryption(participant).receive(participant, message)
 
     # Media over WebSockets
 
@@ -188,7 +200,13 @@ class VoiceConnection(VoiceSocket):
             self._update(request)
 
     async def _identify(self, request: VoiceIdentify) -> None:
-        participant = await self.gateway.join(request)
+        if not self.client.relays_dave:
+            request = msgspec.structs.replace(request, max_dave_protocol_version=0)
+        try:
+            participant = await self.gateway.join(request)
+        except EncryptionRequiredError as error:
+            self.close(error.close_code)
+            return
         if self.transport.is_closing():
             return  # The participant times out like any other that has lost its socket.
         if participant is None:
@@ -225,6 +243,8 @@ class VoiceConnection(VoiceSocket):
                 ),
             )
         )
+        participant.is_ready = True
+        self.gateway.encryption(participant).announce(participant)
 
     def _attach(self, participant: Participant) -> None:
         if participant.connection is not None and participant.connection is not self:
@@ -240,11 +260,22 @@ class VoiceConnection(VoiceSocket):
         if participant is None:
             self.close(protocol.SESSION_INVALID)
             return
+        encryption = self.gateway.encryption(participant)
+        needs_dave = encryption.version or (participant.supports_dave and participant.dave_json)
+        if needs_dave and not self.client.relays_dave:
+            self.close(protocol.SESSION_INVALID)
+            return
         missed = participant.missed(request.seq_ack) or []
         self._attach(participant)
+        # discord.js drops binary messages until it has resumed.
+        has_binary = any(isinstance(payload, BinaryMessage) for payload in missed)
+        if has_binary:
+            self.send_control(RESUMED, b"null")
         for payload in missed:
-            self.write(payload)
-        self.send_control(RESUMED, b"null")
+            (self.write_binary if isinstance(payload, BinaryMessage) else self.write)(payload)
+        if not has_binary:
+            self.send_control(RESUMED, b"null")
+        encryption.resume(participant)
         participant.peer.set_lane_open("audio", True)
 
     async def _select_protocol(self, request: SelectProtocol) -> None:
@@ -265,7 +296,7 @@ class VoiceConnection(VoiceSocket):
                 "audio_codec": "opus",
                 "video_codec": "VP8",
                 "media_session_id": participant.session_id,
-                "dave_protocol_version": 0,
+                "dave_protocol_version": self.gateway.encryption(participant).version,
             }
             # Bots ask only once, so a resume must replay the key. Browsers repeat their offer.
             participant.send(SESSION_DESCRIPTION, d)
@@ -301,7 +332,7 @@ class VoiceConnection(VoiceSocket):
             "audio_codec": "opus",
             "video_codec": "VP8",
             "media_session_id": participant.session_id,
-            "dave_protocol_version": 0,
+            "dave_protocol_version": self.gateway.encryption(participant).version,
         }
         self.send_control(SESSION_DESCRIPTION, _encode(d))
         if first:

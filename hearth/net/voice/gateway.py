@@ -19,6 +19,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.visibility import VisibilityIndex
+from hearth.core.voice.encryption import EncryptionProblem, encryption_mode
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.permissions import media_permissions
 from hearth.core.voice.ports import (
@@ -28,6 +29,8 @@ from hearth.core.voice.ports import (
     MediaPermissions,
     MediaRoute,
 )
+from hearth.net.voice.dave.problems import EncryptionRequiredError, ProblemReporter
+from hearth.net.voice.dave.room import RoomEncryption
 from hearth.net.voice.dispatch import call_in_background
 from hearth.net.voice.p2p import P2pSignaling
 from hearth.net.voice.participants import Participant, ParticipantConnection, ParticipantRegistry
@@ -104,9 +107,13 @@ class VoiceGateway:
             self._participants,
             runtime.clock.now,
             on_lost=self._on_media_lost,
-            on_crashed=self._on_media_crashed,
+            on_crashed=self.reconnect,
             on_streaming=self._set_streaming,
+            on_plaintext=self._on_plaintext,
         )
+        self._encryption: dict[int, RoomEncryption] = {}
+        """By channel ID, for each room with participants."""
+        self._problems = ProblemReporter(runtime)
         self.p2p = P2pSignaling(runtime, self._participants.in_aggregate, enabled=p2p, stun=stun)
         self._waiting: dict[tuple[int, int], tuple[str, int, float]] = {}
         """Pending connections: (aggregate, user) → (session, channel, deadline)."""
@@ -138,7 +145,10 @@ class VoiceGateway:
     # Joining and leaving
 
     async def join(self, request: VoiceIdentify) -> Participant | None:
-        """Return a new participant, or None if the token is not valid."""
+        """Return a new participant, or None if the token is not valid.
+
+        Raises `EncryptionRequiredError`.
+        """
         aggregate_id = request.server_id
         try:
             channel_id = await self._redeem(request)
@@ -160,20 +170,32 @@ class VoiceGateway:
             or state is None
             or state.node != self.node
             or (state.session_id, state.channel_id) != (request.session_id, channel_id)
+            or channel_id not in snapshot.channels
         ):
             return None
         old = self._participants.in_aggregate(aggregate_id).get(request.user_id)
         if old is not None:
             self._disconnect(old, SESSION_INVALID)
+        channel, is_bot = snapshot.channels[channel_id], self.runtime.user(request.user_id).bot
+        if encryption_mode(channel) == "required" and request.max_dave_protocol_version < 1:
+            self._leave(aggregate_id, request.user_id, request.session_id)
+            self._problems.report(request.user_id, channel_id, "unsupported")
+            raise EncryptionRequiredError(
+                self._problems.close_code(request.user_id, "unsupported", is_bot=is_bot)
+            )
         permissions, vad = self._resolve_permissions(snapshot, state)
         peer = media.join(state.channel_id, request.user_id, permissions)
         participant = Participant(
             aggregate_id, request, state.channel_id, peer, self.runtime.clock.now()
         )
         participant.permissions, participant.vad = permissions, vad
+        participant.is_bot = is_bot
         self._participants.add(participant)
+        if channel_id not in self._encryption:
+            self._encryption[channel_id] = RoomEncryption(self, channel, self.runtime.clock.now)
+        self.encryption(participant).add(participant)
         self._waiting.pop((aggregate_id, participant.user_id), None)
-        self._apply_permissions(participant)
+        self.apply_permissions(participant)
         self.events.broadcast_join(participant)
         return participant
 
@@ -205,6 +227,7 @@ class VoiceGateway:
     def introduce(self, participant: Participant) -> None:
         """Introduce a client and its room to each other once it can receive media."""
         self.events.introduce(participant)
+        self.encryption(participant).introduce(participant)
         self.p2p.reconcile(participant.aggregate_id)
 
     def authenticate(self, request: VoiceResume) -> Participant | None:
@@ -242,8 +265,8 @@ class VoiceGateway:
         logger.info("media lost user=%d why=%s", participant.user_id, reason)
         self._leave(participant.aggregate_id, participant.user_id, participant.session_id)
 
-    def _on_media_crashed(self, participant: Participant) -> None:
-        """Let a user reconnect whose voice process crashed.
+    def reconnect(self, participant: Participant) -> None:
+        """Make a client reconnect, for example after its voice process has crashed.
 
         The voice state stays, and the client gets a new token.
         """
@@ -291,6 +314,10 @@ class VoiceGateway:
         if participant.video_connection is not None:
             participant.video_connection.close(SESSION_INVALID)
         self.events.broadcast_leave(participant)
+        encryption = self.encryption(participant)
+        encryption.remove(participant)
+        if not encryption.participants:
+            del self._encryption[participant.channel_id]
         self.p2p.reconcile(participant.aggregate_id)
         if participant.is_sharing_screen:
             self._set_streaming(participant, False)
@@ -304,6 +331,27 @@ class VoiceGateway:
         """Call an operation on a voice state. No-op if the connection is outdated."""
         params = {"home_id": aggregate_id, "user_id": user_id, "session_id": session_id}
         call_in_background(self.runtime, name, **params, node=self.node, **extra)
+
+    # End-to-end encryption
+
+    def encryption(self, participant: Participant) -> RoomEncryption:
+        """Return the encryption state of a participant's room."""
+        return self._encryption[participant.channel_id]
+
+    def expel(self, participant: Participant, problem: EncryptionProblem) -> None:
+        """Remove a participant that cannot encrypt. After a timeout, its client may try again."""
+        user_id = participant.user_id
+        self._problems.report(user_id, participant.channel_id, problem)
+        self.hang_up(participant)
+        self._disconnect(
+            participant, self._problems.close_code(user_id, problem, is_bot=participant.is_bot)
+        )
+        if problem != "timeout":
+            self._leave(participant.aggregate_id, user_id, participant.session_id)
+
+    def _on_plaintext(self, participant: Participant) -> None:
+        if self.encryption(participant).can_encrypt(participant):
+            self._problems.report(participant.user_id, participant.channel_id, "plaintext")
 
     # Permissions
 
@@ -343,7 +391,7 @@ class VoiceGateway:
             return
         for participant in self._participants.in_aggregate(aggregate_id).values():
             participant.permissions = NO_PERMISSIONS
-            self._apply_permissions(participant)
+            self.apply_permissions(participant)
 
         async def load() -> None:
             await self._follow(aggregate_id)
@@ -383,7 +431,7 @@ class VoiceGateway:
         changed, self._stale = self._stale ^ aggregate_ids, aggregate_ids
         for aggregate_id in changed:
             for participant in self._participants.in_aggregate(aggregate_id).values():
-                self._apply_permissions(participant)
+                self.apply_permissions(participant)
 
     def _expect_connection(self, state: VoiceState) -> None:
         """Expect the connection of a user who joined a channel."""
@@ -401,6 +449,8 @@ class VoiceGateway:
         """Update the permissions of a participant, or end it if its voice state has ended or
         moved.
         """
+        if self.participants.get(participant.session_id) is not participant:
+            return  # A new encryption mode has removed it.
         state = snapshot.voice_states.get(participant.user_id)
         if state is None or state.session_id != participant.session_id:
             self._disconnect(
@@ -410,9 +460,11 @@ class VoiceGateway:
             self._dismiss(participant)
         else:
             participant.permissions, participant.vad = self._resolve_permissions(snapshot, state)
-            self._apply_permissions(participant)
+            self.apply_permissions(participant)
             if participant.speaking and not participant.permissions.audio_in:
                 self.events.broadcast_speaking(participant, 0)
+            if channel := snapshot.channels.get(participant.channel_id):
+                self.encryption(participant).set_channel(channel)
 
     def _resolve_permissions(
         self, snapshot: Snapshot, state: VoiceState
@@ -426,13 +478,14 @@ class VoiceGateway:
             vad = bool(resolve_permissions(snapshot, member, channel, wall_ms) & P.USE_VAD)
         return MediaPermissions(*media_permissions(snapshot, state, wall_ms)), vad
 
-    def _apply_permissions(self, participant: Participant) -> None:
+    def apply_permissions(self, participant: Participant) -> None:
         """Apply permissions. Push-to-talk users are heard only while flagged as speaking."""
         is_stale = participant.aggregate_id in self._stale
         permissions = NO_PERMISSIONS if is_stale else participant.permissions
         if not participant.vad and not participant.claims_speaking:
             permissions = permissions._replace(audio_in=False)
-        participant.peer.set_permissions(permissions)
+        frames = self.encryption(participant).status.frames
+        participant.peer.set_permissions(permissions._replace(frames=frames))
 
     def _state(self, participant: Participant) -> VoiceState | None:
         aggregate = self.runtime.aggregates.get(participant.aggregate_id)
@@ -454,7 +507,7 @@ class VoiceGateway:
         if not participant.is_browser or not speaking:
             self.events.broadcast_speaking(participant, speaking)
         if not participant.vad:
-            self._apply_permissions(participant)
+            self.apply_permissions(participant)
 
     def label_streams(self, participant: Participant, kinds: Mapping[str, str]) -> None:
         """Record which sections of a browser's offer are screens (opcode 12)."""

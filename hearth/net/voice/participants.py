@@ -15,6 +15,8 @@ from hearth.net.voice.protocol import VoiceIdentify
 
 _encode = msgspec.json.Encoder().encode
 
+_BINARY_SEQ_MODULUS = 1 << 16
+
 
 class ParticipantConnection(Protocol):
     """A client's socket."""
@@ -36,6 +38,12 @@ class ParticipantConnection(Protocol):
         ...
 
 
+class BinaryMessage(bytes):
+    """A buffered message that must be replayed in a binary frame."""
+
+    __slots__ = ()
+
+
 class ReplayBuffer:
     """Buffers a voice session's unacknowledged messages for replay on resume."""
 
@@ -51,7 +59,20 @@ class ReplayBuffer:
 
     def append(self, op: int, d: bytes) -> bytes:
         """Return the message with the next sequence number, starting at 1."""
-        message = b'{"op":%d,"d":%b,"seq":%d}' % (op, d, self.last + 1)
+        return self._keep(b'{"op":%d,"d":%b,"seq":%d}' % (op, d, self.last + 1))
+
+    def append_binary(self, op: int, data: bytes) -> bytes:
+        """Return a binary message with the low 16 bits of the next sequence number."""
+        seq = (self.last + 1) % _BINARY_SEQ_MODULUS
+        return self._keep(BinaryMessage(seq.to_bytes(2) + op.to_bytes(1) + data))
+
+    def _unwrap(self, seq: int) -> int:
+        """Restore the high bits of a sequence number that came from a binary message."""
+        if 0 <= seq < _BINARY_SEQ_MODULUS <= self.last:
+            return self.last - (self.last - seq) % _BINARY_SEQ_MODULUS
+        return seq
+
+    def _keep(self, message: bytes) -> bytes:
         self._messages.append(message)
         if len(self._messages) > self.MAX_MESSAGES:
             self._base += 1
@@ -65,13 +86,14 @@ class ReplayBuffer:
 
     def acknowledge(self, seq: int) -> None:
         """Discard acknowledged messages up to `seq`."""
+        seq = self._unwrap(seq)
         if self._base < seq <= self.last:
             del self._messages[: seq - self._base]
             self._base = seq
 
     def after(self, seq: int) -> list[bytes] | None:
         """Return the messages after `seq`, or None if some are lost. -1 returns all."""
-        seq = max(seq, 0)
+        seq = max(self._unwrap(seq), 0)
         if not self._base <= seq <= self.last:
             return None
         return self._messages[seq - self._base :]
@@ -123,6 +145,14 @@ class Participant:
         self.permissions = MediaPermissions(False, False, False, False)
         self.vad = True
         """Whether the user may use voice activity instead of push-to-talk."""
+        self.is_bot = False
+        """Whether the account is a bot's."""
+        self.is_ready = False
+        """Whether opcode 2 was sent."""
+        self.supports_dave = identify.max_dave_protocol_version > 0
+        self.dave_json = identify.dave_json
+        self.expected_responses = 0
+        """How many DAVE messages the server has requested and not yet received."""
 
     def missed(self, seq_ack: int | None) -> list[bytes] | None:
         """Return the messages to replay on a resume, or None if some are no longer kept."""
@@ -135,6 +165,12 @@ class Participant:
         message = self.replay.append(op, _encode(d))
         if self.connection is not None:
             self.connection.write(message)
+
+    def send_binary(self, op: int, data: bytes) -> None:
+        """Send a binary message that the client gets even if its socket is lost."""
+        message = self.replay.append_binary(op, data)
+        if self.connection is not None:
+            self.connection.write_binary(message)
 
 
 class ParticipantRegistry:

@@ -12,6 +12,12 @@ from msgspec import Struct
 
 from hearth.core.serialization import Snowflake
 from hearth.core.voice.media_messages import MAX_TRACKS, TrackDeclaration
+from hearth.net.voice.dave.messages import (
+    BINARY_CLIENT_OPCODES,
+    CLIENT_OPCODES,
+    DaveMessage,
+    DavePayload,
+)
 from hearth.net.voice.p2p_signals import P2P_OPCODE, P2pSignal
 
 HEARTBEAT_INTERVAL_S = 13.75
@@ -40,12 +46,12 @@ HEARTBEAT_ACK, RESUME, HELLO, RESUMED, CLIENTS_CONNECT, VIDEO, CLIENT_DISCONNECT
 MEDIA_SINK_WANTS = 15
 OPEN_VIDEO_LANE = 101
 IGNORED_OPCODES = frozenset({14, 16, 17, 18, 19, 20, *range(21, 32)})
-"""Opcodes for features that Hearth lacks, such as DAVE. They are ignored."""
+"""Opcodes for features that Hearth lacks, and DAVE's from clients that don't use it."""
 
 UNKNOWN_OPCODE, DECODE_ERROR, NOT_AUTHENTICATED, AUTHENTICATION_FAILED = 4001, 4002, 4003, 4004
 ALREADY_AUTHENTICATED, SESSION_INVALID, TIMED_OUT, SERVER_NOT_FOUND = 4005, 4006, 4009, 4011
 UNKNOWN_PROTOCOL, DISCONNECTED, UNKNOWN_MODE, BAD_REQUEST = 4012, 4014, 4016, 4020
-RATE_LIMITED, CALL_TERMINATED = 4021, 4022
+ENCRYPTION_REQUIRED, RATE_LIMITED, CALL_TERMINATED = 4017, 4021, 4022
 GOING_AWAY = 1001
 
 CLOSE_REASONS = {
@@ -60,6 +66,7 @@ CLOSE_REASONS = {
     UNKNOWN_PROTOCOL: "Unknown protocol.",
     DISCONNECTED: "Disconnected.",
     UNKNOWN_MODE: "Unknown encryption mode.",
+    ENCRYPTION_REQUIRED: "This channel requires end-to-end encryption (DAVE).",
     BAD_REQUEST: "Bad request.",
     RATE_LIMITED: "Disconnected, rate limited.",
     CALL_TERMINATED: "Disconnected, call terminated.",
@@ -75,6 +82,8 @@ class VoiceClientInfo(Struct, array_like=True):
     media_ip: str
     """The address that it should send media to."""
     user_agent: str = ""
+    relays_dave: bool = False
+    """False behind a node of an older version, which drops DAVE's messages."""
 
 
 class VoiceIdentify(Struct, frozen=True):
@@ -88,6 +97,8 @@ class VoiceIdentify(Struct, frozen=True):
     video: bool = False
     streams: list[Any] = []
     channel_id: Snowflake | None = None
+    dave_json: bool = False
+    """A Hearth extension: the client gets opcode 102, and DAVE's binary messages as JSON."""
 
 
 class VoiceResume(Struct, frozen=True):
@@ -195,6 +206,7 @@ VoiceAction = (
     | MediaSinkWants
     | P2pSignal
     | MediaData
+    | DaveMessage
     | CloseVoice
 )
 
@@ -225,6 +237,7 @@ class VoiceProtocol:
         "_message_count",
         "_started_at",
         "_window_start",
+        "accepts_dave",
         "is_identified",
         "rate_limit",
     )
@@ -233,6 +246,7 @@ class VoiceProtocol:
         self.is_identified = False
         """Whether the client has identified or resumed."""
         self.rate_limit = rate_limit
+        self.accepts_dave = False
         self._started_at = now
         self._heartbeat_at = now
         self._window_start = now
@@ -241,32 +255,45 @@ class VoiceProtocol:
         self._media_window_start, self._media_count, self._media_bytes = now, 0, 0
 
     def receive(self, text: bytes, now: float, *, binary: bool = False) -> VoiceAction | None:
-        """Return the action for a message, if any."""
-        if binary and self._accepts_media:
-            return self._receive_media(text, now)
-        if now - self._window_start >= RATE_WINDOW_S:
-            self._window_start, self._message_count = now, 0
-        self._message_count += 1
-        if self._message_count > self.rate_limit:
-            return CloseVoice(RATE_LIMITED)
+        """Return the action for a message, if any.
+
+        DAVE shares the limit for media. Only the room knows which of its messages were requested,
+        and calls `count_message` for the others.
+        """
         if binary:
-            return None  # It belongs to DAVE, which Hearth does not offer.
+            if self.accepts_dave and text and text[0] in BINARY_CLIENT_OPCODES:
+                return self._count_bulk(text, now) or DaveMessage(text[0], bytes(text[1:]))
+            if self._accepts_media:
+                return self._count_bulk(text, now) or MediaData(text)
+            return self.count_message(now)
         try:
             payload = _decode(_Payload, text)
-            if len(text) > MAX_MESSAGE_BYTES and payload.op not in _SDP_OPCODES:
+            op, d = payload.op, bytes(payload.d)
+            if self.accepts_dave and op in CLIENT_OPCODES:
+                fields = _decode(DavePayload, d)
+                message = DaveMessage(op, fields.data, fields.transition_id)
+                return self._count_bulk(text, now) or message
+            if len(text) > MAX_MESSAGE_BYTES + (MAX_SDP_BYTES if op in _SDP_OPCODES else 0):
                 return CloseVoice(DECODE_ERROR)
-            return self._handle_opcode(payload.op, bytes(payload.d), now)
+            return self.count_message(now) or self._handle_opcode(op, d, now)
         except (msgspec.DecodeError, RecursionError, ValueError):
             return CloseVoice(DECODE_ERROR)
 
-    def _receive_media(self, data: bytes, now: float) -> VoiceAction:
+    def count_message(self, now: float) -> CloseVoice | None:
+        """Count a message toward the rate limit, and close the connection if it is exceeded."""
+        if now - self._window_start >= RATE_WINDOW_S:
+            self._window_start, self._message_count = now, 0
+        self._message_count += 1
+        return CloseVoice(RATE_LIMITED) if self._message_count > self.rate_limit else None
+
+    def _count_bulk(self, data: bytes, now: float) -> CloseVoice | None:
         if now - self._media_window_start >= MEDIA_WINDOW_S:
             self._media_window_start, self._media_count, self._media_bytes = now, 0, 0
         self._media_count += 1
         self._media_bytes += len(data)
         if self._media_count > MAX_MEDIA_MESSAGES or self._media_bytes > MAX_MEDIA_BYTES:
             return CloseVoice(RATE_LIMITED)
-        return MediaData(data)
+        return None
 
     def _handle_opcode(self, op: int, d: bytes, now: float) -> VoiceAction | None:
         if op == HEARTBEAT:
@@ -280,6 +307,9 @@ class VoiceProtocol:
             if self.is_identified:
                 return CloseVoice(ALREADY_AUTHENTICATED)
             self.is_identified = True
+            self.accepts_dave = op == RESUME or (
+                op == IDENTIFY and request.max_dave_protocol_version > 0
+            )
             self._accepts_media = op != IDENTIFY  # The session may have selected it earlier.
             return request
         if op in IGNORED_OPCODES:

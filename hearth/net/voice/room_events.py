@@ -20,6 +20,7 @@ class RoomNotifier:
 
     It is the media server's listener. `on_lost` and `on_crashed` are called when the media of a
     participant ends, and `on_streaming` when a user starts or stops to share a screen.
+    `on_plaintext` is called while a participant's audio is dropped for lack of encryption.
     """
 
     def __init__(
@@ -30,12 +31,14 @@ class RoomNotifier:
         on_lost: Callable[[Participant, str], None],
         on_crashed: Callable[[Participant], None],
         on_streaming: Callable[[Participant, bool], None],
+        on_plaintext: Callable[[Participant], None],
     ) -> None:
         self._participants = participants
         self._now = now
         self._on_lost = on_lost
         self._on_crashed = on_crashed
         self._on_streaming = on_streaming
+        self._on_plaintext = on_plaintext
 
     # Users
 
@@ -191,6 +194,11 @@ class RoomNotifier:
         participant = self._participants.for_peer(peer)
         if participant is not None:
             self._on_lost(participant, reason)
+
+    def on_plaintext(self, peer: MediaPeer) -> None:
+        participant = self._participants.for_peer(peer)
+        if participant is not None:
+            self._on_plaintext(participant)
 
     def on_crashed(self, peer: MediaPeer) -> None:
         participant = self._participants.for_peer(peer)

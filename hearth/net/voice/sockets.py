@@ -12,6 +12,7 @@ from hearth.net.gateway.websocket.frames import (
     text_frame,
 )
 from hearth.net.voice import protocol
+from hearth.net.voice.dave.messages import MAX_HANDSHAKE_BYTES
 from hearth.net.voice.protocol import (
     HEARTBEAT_ACK,
     HELLO,
@@ -52,6 +53,8 @@ class VoiceSocket(WebSocketConnection):
         action = self.protocol.receive(message.data, self._clock.now(), binary=message.binary)
         if isinstance(action, OpenVideoLane):
             self.reader.limit_bytes = HEADER.size + MAX_FRAME_BYTES
+        elif self.protocol.accepts_dave:
+            self.reader.limit_bytes = MAX_HANDSHAKE_BYTES
         return action
 
     def connection_lost(self, exc: Exception | None) -> None:

@@ -11,6 +11,8 @@ from collections.abc import Coroutine, Sequence, Set
 from contextlib import AsyncExitStack, suppress
 from typing import Any
 
+from msgspec.structs import replace
+
 from hearth.config import Config
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.voice.events import DEFAULT_REGION
@@ -86,9 +88,7 @@ class NodeVoice:
 
         def accept(transport: asyncio.Transport, client: VoiceClientInfo) -> asyncio.Protocol:
             media_ip = select_bot_address(self._config, client.ip) or own_ip
-            return VoiceConnection(
-                voice_gateway, transport, VoiceClientInfo(client.ip, media_ip, client.user_agent)
-            )
+            return VoiceConnection(voice_gateway, transport, replace(client, media_ip=media_ip))
 
         data, identity = self._config.server.data, self._client.identity
         await self._lock()

@@ -18,6 +18,7 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
     own = [{"id": BOB, "type": 1, "deny": P.SPEAK}]
     await channel(app, name="Stage", type=13, parent_id=parent, permission_overwrites=own)
     await channel(app, name="news", type=5, topic="Read this", link_previews=False)
+    await channel(app, name="Vault", type=2, voice_encryption="required")
     tags = [{"name": "bug", "emoji_name": "🐛"}, {"name": "done", "moderated": True}]
     forum = {"available_tags": tags, "default_reaction_emoji": {"emoji_name": "👍"}}
     posts = await channel(app, name="pics", type=16, default_sort_order=1, **forum)
@@ -31,6 +32,7 @@ async def test_a_new_guild_equals_the_source_of_its_template(app: AppHarness) ->
         "0",
         "2",
     ]
+    assert channels["Vault"]["voice_encryption"] == "required"
     assert (channels["Stage"]["type"], channels["Stage"]["permission_overwrites"]) == (2, [])
     assert [tag["name"] for tag in channels["pics"]["available_tags"]] == ["bug", "done"]
     assert (channels["pics"]["exact_type"], channels["pics"]["flags"]) == (16, 16)

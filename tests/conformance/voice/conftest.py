@@ -132,7 +132,7 @@ class Room:
     def __init__(self, server: Server, ca: Path) -> None:
         self.server = server
         self.ca = ca
-        name = f"ann{next(_names)}"
+        self.owner = name = f"ann{next(_names)}"
         server.create_user(name)
         created = server.admin_call("create_guild", {"name": "Den", "owner": name})
         self.guild = int(created["id"])

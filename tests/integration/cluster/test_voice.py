@@ -11,11 +11,13 @@ import pytest
 
 from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S
 from tests.integration.conftest import GuildEnv
+from tests.integration.voice.test_dave import join
 from tests.integration.voice.test_gateway import connect_peer, open_voice_guild
 from tests.sfu.support.peer import TestPeer
 from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import retry_on_lease_loss, take_down, three_nodes
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
+from tests.support.dave.caller import wait_for_group
 from tests.support.harness import poll_until, wait_until
 from tests.support.services.s3 import S3Server
 from tests.support.voice_bot import VoiceBot
@@ -127,6 +129,26 @@ async def test_websocket_media_reaches_the_node_of_its_room(nodes: list[Node]) -
                 await wait_until(lambda: one.audio.payloads)
                 await one.reach(two, frame_bytes=200_000)
                 return True
+        return False
+
+    await in_call(nodes, lambda call: poll_until(lambda: works(call)))
+
+
+async def test_an_encrypted_call_is_forwarded_and_survives_a_move(nodes: list[Node]) -> None:
+    async def works(call: Call) -> bool:
+        near, far = (node.env["HEARTH_CLUSTER_REGION"] for node in (call.near, call.far))
+        # A busy machine can move the room meanwhile.
+        with suppress(AssertionError, ConnectionError, TimeoutError):
+            async with open_voice_guild(call.guild_env) as talk:
+                talk.channel = await talk.make(voice_encryption="required", rtc_region=far)
+                user, bot = await join(talk), await join(talk, bot=True)
+                await wait_for_group(user, bot)
+                await bot.tell(user, b"far")
+                await call.guild_env.ann.patch(f"/channels/{talk.channel}", {"rtc_region": near})
+                await asyncio.gather(user.reconnect(), bot.reconnect())
+                await wait_for_group(user, bot)
+                await user.tell(bot, b"near")
+                return user.ready["ip"] == call.near.host
         return False
 
     await in_call(nodes, lambda call: poll_until(lambda: works(call)))

@@ -170,11 +170,11 @@ async def test_permission_changes_apply_before_they_are_announced(
     participant, line = await voice_env.enter(await voice_env.join(bob))
     peer = participant.peer
     assert isinstance(peer, Peer)
-    assert tuple(peer.permissions) == (True, True, True, False, True)
+    assert peer.permissions[:5] == (True, True, True, False, True)
     received: list[tuple[bool, ...]] = []
     # The media server knows the change before later listeners get the commit.
     voice_env.gateway_env.runtimes[-1].receivers.append(
-        lambda *_: received.append((*peer.permissions, peer.closed))
+        lambda *_: received.append((*peer.permissions[:5], peer.closed))
     )
     member = {"guild_id": GUILD_ID, "user_id": BOB}
     if how == "role":

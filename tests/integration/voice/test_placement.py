@@ -52,7 +52,7 @@ async def test_rooms_are_silent_while_their_node_hears_no_leader(
     for seconds, allowed in ((LEADER_TIMEOUT_S - 1, True), (2, False)):
         voice_env.gateway_env.clock.seconds += seconds
         rooms.heartbeat.check()
-        assert any(participant.peer.permissions) is allowed
+        assert (True in participant.peer.permissions) is allowed
     await rooms.heartbeat.send()
     rooms.heartbeat.check()
     assert participant.peer.permissions.audio_in

@@ -16,6 +16,7 @@ class RecordingListener:
         self.published: list[int] = []
         self.maps: list[tuple[int, str, int | None, int, str]] = []
         self.gone: list[tuple[int, str]] = []
+        self.plaintext: list[int] = []
         self.crashes: list[MediaPeer] = []
         self.demands: list[tuple[int, dict[int, int]]] = []
         self.sockets: dict[MediaPeer, Callable[[Lane, bytes], None]] = {}
@@ -36,6 +37,9 @@ class RecordingListener:
 
     def on_lost(self, peer: MediaPeer, reason: str) -> None:
         self.gone.append((peer.user_id, reason))
+
+    def on_plaintext(self, peer: MediaPeer) -> None:
+        self.plaintext.append(peer.user_id)
 
     def on_crashed(self, peer: MediaPeer) -> None:
         self.crashes.append(peer)

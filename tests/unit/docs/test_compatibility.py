@@ -65,6 +65,7 @@ These differences are intentional:
 - Webhooks include `last_used_at` for their managers.
 - Applications are guild-installed only, so commands work in guilds and in DMs with the bot.
 - Privileged intents need no review.
+- Bots use DAVE only in channels whose `voice_encryption` is `required`.
 - Modals stay valid for an hour, and components on ephemeral messages for a day.
 - The audit log, invite lists and template lists omit channels that you can't see.
 - Without `READ_MESSAGE_HISTORY`, a session gets `MESSAGE_UPDATE` and `referenced_message` only \

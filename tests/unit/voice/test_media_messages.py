@@ -20,7 +20,7 @@ def test_the_header_matches_the_documentation() -> None:
     assert parse_media_message(data) == MediaMessage(VIDEO, 1, 3, 4, 5, 6, b"\xff")
 
 
-@pytest.mark.parametrize(("kind", "limit"), [(AUDIO, 1276), (VIDEO, 512 * 1024)])
+@pytest.mark.parametrize(("kind", "limit"), [(AUDIO, 1292), (VIDEO, 512 * 1024)])
 def test_payload_sizes_are_limited(kind: int, limit: int) -> None:
     for size in (0, 1, limit, limit + 1):
         message = MediaMessage(kind, payload=bytes(size))

@@ -7,6 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from hearth.net.voice.dave.messages import DaveMessage
 from hearth.net.voice.p2p_signals import (
     MAX_SDP_BYTES,
     AllowSignal,
@@ -24,6 +25,7 @@ from hearth.net.voice.protocol import (
     RATE_LIMIT,
     RATE_WINDOW_S,
     CloseVoice,
+    MediaData,
     MediaSinkWants,
     SelectProtocol,
     Speaking,
@@ -181,3 +183,22 @@ def test_random_bytes_cause_no_errors(data: bytes) -> None:
             | VoiceResume
             | P2pSignal,
         )
+
+
+def test_binary_sequence_numbers_wrap_around() -> None:
+    sent = ReplayBuffer()
+    messages = [sent.append_binary(27, b"data") for _ in range(65_538)]
+    assert messages[-1] == b"\0\2\x1bdata"
+    assert sent.after(1) == sent.after(65_537) == messages[-1:]
+    assert sent.after(65_535) == messages[-3:]
+
+
+def test_dave_shares_a_socket_with_media() -> None:
+    talk = VoiceProtocol(0.0)
+    say(talk, 0, IDENTITY | {"max_dave_protocol_version": 1})
+    say(talk, 1, {"protocol": "websocket"})
+    assert talk.receive(b"\1audio", 0.0, binary=True) == MediaData(b"\1audio")
+    for _ in range(RATE_LIMIT):
+        assert talk.receive(b"\x1aabc", 0.0, binary=True) == DaveMessage(26, b"abc")
+        assert say(talk, 26, {"data": "YWJj"}) == DaveMessage(26, b"abc")
+    assert say(talk, 28, {"data": "?"}) == say(talk, 23, {"transition_id": -1}) == CloseVoice(4002)

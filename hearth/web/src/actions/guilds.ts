@@ -84,6 +84,7 @@ export interface ChannelForm {
   bitrate?: number;
   user_limit?: number;
   video_quality_mode?: number;
+  voice_encryption?: string;
   rtc_region?: string | null;
   link_previews?: boolean;
   /** The new owner of a group. */

@@ -102,6 +102,8 @@ export interface Channel extends ThreadFields {
   user_limit?: number;
   bitrate?: number;
   video_quality_mode?: number;
+  /** Absent for "preferred". */
+  voice_encryption?: "off" | "preferred" | "required";
   /** IDs of the other people in a DM or group. */
   recipient_ids?: Id[];
   owner_id?: Id;

@@ -217,6 +217,7 @@ export const audit = texts("audit", {
     default_forum_layout: "Default layout",
     default_tag_setting: "Default tag filter",
     rtc_region: "Region",
+    voice_encryption: "End-to-end encryption",
     link_previews: "Link previews",
     communication_disabled_until: "Timed out until",
     $add: "Roles added",

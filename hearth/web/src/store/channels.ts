@@ -249,8 +249,8 @@ export const reducers: Reducers = {
     if (d.newly_created && isForum(channels[d.parent_id ?? ""])) noteLast(d.parent_id as Id, d.id);
   },
   CHANNEL_UPDATE(d: Told) {
-    // The store merges, and a channel with previews lacks the field.
-    setChannels(d.id, (was) => ({ link_previews: undefined, ...shown(d), last_message_id: newer(d.last_message_id, was?.last_message_id) }));
+    // The store merges, and these fields are absent while they have their default.
+    setChannels(d.id, (was) => ({ link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: newer(d.last_message_id, was?.last_message_id) }));
   },
   THREAD_UPDATE: (d: Channel) => noteThreads([d]),
   THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {

@@ -13,6 +13,7 @@ const COPIED_SETTINGS = [
   "user_limit",
   "rtc_region",
   "video_quality_mode",
+  "voice_encryption",
   "link_previews",
   "available_tags",
   "default_auto_archive_duration",

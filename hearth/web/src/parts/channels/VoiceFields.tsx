@@ -1,13 +1,18 @@
 // The settings that only voice and stage channels have.
-import type { JSX } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { callEncryption } from "../../i18n/callEncryption.ts";
 import { channelSettings as text } from "../../i18n/channelSettings.ts";
 import { SelectField, Slider, TextField } from "../../ui/Field.tsx";
 import type { Draft } from "../drafts.ts";
+
+const ENCRYPTION_MODES = ["off", "preferred", "required"] as const;
 
 export function VoiceFields(props: {
   bitrate: Draft;
   videoQuality: Draft;
   userLimit: Draft;
+  /** Stages have none. */
+  encryption?: Draft;
   disabled: boolean;
 }): JSX.Element {
   const kbps = () => text.kbps({ count: Math.round(Number(props.bitrate()) / 1000) });
@@ -47,6 +52,18 @@ export function VoiceFields(props: {
         value={props.userLimit()}
         onInput={(event) => props.userLimit.set(event.currentTarget.value)}
       />
+      <Show when={props.encryption} keyed>
+        {(mode) => (
+          <SelectField
+            label={callEncryption.setting.label}
+            hint={callEncryption.setting.hint[mode() as (typeof ENCRYPTION_MODES)[number]]}
+            options={ENCRYPTION_MODES.map((name) => [name, callEncryption.setting[name]])}
+            disabled={props.disabled}
+            value={mode()}
+            onChange={(event) => mode.set(event.currentTarget.value)}
+          />
+        )}
+      </Show>
     </>
   );
 }

@@ -47,6 +47,7 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const parent = draftOf(`${props.channelId}.parent`, () => channel()?.parent_id ?? "");
   const bitrate = draftOf(`${props.channelId}.bitrate`, () => String(channel()?.bitrate ?? 64_000));
   const videoQuality = draftOf(`${props.channelId}.video`, () => String(channel()?.video_quality_mode ?? 1));
+  const encryption = draftOf(`${props.channelId}.encryption`, () => channel()?.voice_encryption ?? "preferred");
   const userLimit = draftOf(`${props.channelId}.limit`, () => String(channel()?.user_limit || ""));
   const guildId = channel()?.guild_id ?? "";
   const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
@@ -88,11 +89,12 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
       ...(parent.changed() && { parent_id: parent() || null }),
       ...(bitrate.changed() && { bitrate: Number(bitrate()) }),
       ...(videoQuality.changed() && { video_quality_mode: Number(videoQuality()) }),
+      ...(encryption.changed() && { voice_encryption: encryption() }),
       ...(userLimit.changed() && { user_limit: Number(userLimit()) }),
       ...(privacy.changed() && { permission_overwrites: privacy.overwrites() }),
     };
     if (Object.keys(change).length) await changeChannel(props.channelId, change);
-    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, userLimit]) field.clear();
+    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, userLimit]) field.clear();
     props.onClose();
     const movedTo = !change.permission_overwrites && channels[change.parent_id ?? ""];
     if (edited && movedTo && may(edited, "MANAGE_ROLES")) void attempt(() => offerSync(edited, movedTo));
@@ -158,7 +160,7 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
                 onChange={(event) => slow.set(event.currentTarget.value)}
               />
               <Show when={isVoice(one())}>
-                <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} disabled={!manage()} />
+                <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} encryption={one().type === ChannelType.STAGE ? undefined : encryption} disabled={!manage()} />
               </Show>
               <Show when={regions().length > 1}>
                 <SelectField

@@ -1,0 +1,1 @@
+"""The server side of DAVE, the protocol for end-to-end encrypted calls."""
