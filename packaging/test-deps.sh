@@ -82,13 +82,17 @@ find_missing() {
     want miniupnpd-nftables miniupnpd # Only the program: the package miniupnpd has the service.
     want nftables nft
     want nginx-light nginx
+    want openbox openbox
     want passwd useradd
     want pebble pebble
     want pgbouncer pgbouncer
     want skopeo skopeo
     want systemd systemd-analyze
     want webkit2gtk-driver WebKitWebDriver
+    want x11-utils xev
+    want x11-xkb-utils setxkbmap
     want xauth xauth
+    want xdotool xdotool
     want xvfb xvfb-run
     # The packages for the other architecture are built too, and started in an emulator.
     want qemu-user-static qemu-aarch64-static
@@ -145,11 +149,15 @@ jars() { mvn -q -B -f "$root/$1" dependency:copy-dependencies -DoutputDirectory=
 conda() { cd .. && rmdir "$folder" && micromamba create -q -y -p "$folder" -c conda-forge "$1"; }
 
 # Debian's Pebble lacks profiles and renewal windows.
-pebble() { GOBIN=$folder go install github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3; }
+# With the companion's build options, Go compiles its standard library once for both.
+pebble() {
+    CGO_ENABLED=0 GOBIN=$folder go install -trimpath github.com/letsencrypt/pebble/v2/cmd/pebble@v2.10.3
+}
 
 provide cassandra-5.0.5 jars packaging/cassandra.xml
 [ "$tier" = slow ] || exit 0
 provide pebble-2.10.3 pebble
+attempt "the companion's Go modules" go -C "$root/packaging/companion" mod download
 provide seaweedfs-4.18 conda seaweedfs=4.18
 provide traefik-3.7.1 conda traefik=3.7.1
 . tests/conformance/examples/install.sh

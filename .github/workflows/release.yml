@@ -27,6 +27,11 @@ jobs:
             echo "::error::The tag is $GITHUB_REF_NAME, but hearth/__init__.py says $version."
             exit 1
           fi
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
       - name: Install the build tools
         run: |
           sudo apt-get update

@@ -91,12 +91,19 @@ from hearth.core.threads.snapshots import (
 )
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
-from hearth.core.users.events import AuthSessionChange, FriendPresence, UserGuildSettingsUpdate
+from hearth.core.users.events import (
+    AuthSessionChange,
+    FriendPresence,
+    UserGuildSettingsUpdate,
+    UserSettingsUpdate,
+    VoiceRemoteSignal,
+)
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.presence import Presence, intern_presence
 from hearth.core.users.relationships import Relationship, UserNote
 from hearth.core.users.settings import DismissedMention, NotificationSettings, PinAck, UserSetting
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
+from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.core.wire_names import WIRE_NAMES, get_wire_name, wire_name
@@ -210,6 +217,7 @@ Entity = (
     | DismissedMention
     | StoredDevice
     | DeviceUse
+    | VoiceRemote
     | SavedMessage
     | ScheduledMessage
     | ScheduledLogin
@@ -457,8 +465,12 @@ _decode_members = msgspec.msgpack.Decoder(CommitMembers).decode
 
 def encode_commit(commit: Commit) -> bytes:
     """Encode a commit for other processes."""
-    save, delete = commit.save, commit.delete
-    parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *commit.events)]
+    save, delete, events = commit.save, commit.delete, commit.events
+    if len(events) == 1 and type(signal := events[0]) is VoiceRemoteSignal:
+        # An unknown type makes older workers reload their caches, and a held key would send two per
+        # second. They see an empty settings update instead.
+        events = [UserSettingsUpdate(signal.user, {}, signal)]
+    parts = [(get_wire_name(type(x)), _encode(x)) for x in (*save, *delete, *events)]
     fields = commit.aggregate_id, commit.epoch, commit.version, len(save), len(delete), parts
     # Older workers on the same machine expect six fields. Only clusters have the seventh.
     return _encode(fields if commit.members is None else (*fields, _encode(commit.members)))
@@ -473,13 +485,16 @@ def decode_commit(data: bytes) -> Commit:
     """Decode the output of `encode_commit`."""
     aggregate_id, epoch, version, saved, deleted, parts, *extra = _decode(data)
     events_start = saved + deleted
+    events = _decode_parts(parts[events_start:])
+    if events and type(first := events[0]) is UserSettingsUpdate and first.wrapped is not None:
+        events[0] = first.wrapped
     return Commit(
         aggregate_id,
         epoch,
         version,
         _decode_parts(parts[:saved]) if saved else [],
         _decode_parts(parts[saved:events_start]) if deleted else [],
-        _decode_parts(parts[events_start:]),
+        events,
         unknown_types=[name for name, _ in parts if name not in _TYPES],
         members=_decode_members(extra[0]) if extra else None,
     )

@@ -702,6 +702,18 @@ UNKNOWN_IMPORT_UPLOAD = ErrorSpec(
     "Unknown Import Upload",
     "Restart the upload. It was deleted, or the cluster has a new coordinator.",
 )
+UNKNOWN_VOICE_REMOTE = ErrorSpec(
+    990050, 404, "Unknown voice remote", "Pair the remote again in the voice settings."
+)
+INVALID_PAIRING_CODE = ErrorSpec(
+    990051,
+    400,
+    "The pairing code is wrong, has expired or was already used",
+    "Create a new code in the voice settings.",
+)
+TOO_MANY_VOICE_REMOTES = ErrorSpec(
+    990052, 400, "Maximum number of voice remotes reached (10)", "Remove a remote first."
+)
 NO_ROOM_FOR_UPLOAD = ErrorSpec(
     990101,
     400,

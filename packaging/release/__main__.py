@@ -11,7 +11,7 @@ from pathlib import Path
 import click
 
 from hearth import __version__
-from release import deb, debian, executable, image, sbom, signing, targets, tree, wheels
+from release import companion, deb, debian, executable, image, sbom, signing, targets, tree, wheels
 from release.base import (
     ARCHITECTURES,
     ROOT,
@@ -51,6 +51,15 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
     _fetch([ARCHITECTURES[name] for name in names] or [native_architecture()], or_newest)
 
 
+@main.command("companion")
+@click.argument("out", type=click.Path(file_okay=False, resolve_path=True, path_type=Path))
+@click.option("--platform", multiple=True, type=click.Choice(companion.PLATFORMS))
+def build_companion(out: Path, platform: tuple[str, ...]) -> None:
+    """Build only the push-to-talk companion, by default for all platforms."""
+    out.mkdir(parents=True, exist_ok=True)
+    companion.write(__version__, out, platform or companion.PLATFORMS)
+
+
 @main.command()
 @click.option(
     "--arch", multiple=True, type=click.Choice([*ARCHITECTURES]), help="Default: all possible."
@@ -62,6 +71,7 @@ def fetch(names: tuple[str, ...], or_newest: bool) -> None:
 @click.option("--fast", is_flag=True, help="Compress quickly. The files become larger.")
 @click.option("--offline", is_flag=True, help="Use the downloads that are here, pinned or not.")
 @click.option("--or-newest", is_flag=True, help="Replace versions that Debian no longer offers.")
+@click.option("--no-companion", is_flag=True, help="Leave out the push-to-talk companion.")
 def build(
     arch: tuple[str, ...],
     form: tuple[str, ...],
@@ -71,6 +81,7 @@ def build(
     fast: bool,
     offline: bool,
     or_newest: bool,
+    no_companion: bool,
 ) -> None:
     """Build the packages, the wheel and the source archive."""
     architectures, skipped = targets.select(arch, offline=offline)
@@ -92,6 +103,10 @@ def build(
             )
     for reason in _unreproducible_inputs(architectures):
         print(f"dist: NOT REPEATABLE, these differ from {reason}")
+    with_companion = not (form or no_companion)
+    if with_companion and shutil.which("go") is None:
+        with_companion = False
+        print("dist: SKIPPED the push-to-talk companion. Install Go 1.26 or later.")
     wall = _commit_timestamp()
     out.mkdir(parents=True, exist_ok=True)
     # The files of the previous build stay until the new ones are complete.
@@ -107,11 +122,15 @@ def build(
             HEARTH_SKIP_WEB="1",
             SOURCE_DATE_EPOCH=str(wall),
         )
+        if with_companion:
+            companion.write(__version__, new)
         for architecture in architectures:
             print(f"dist: building for {architecture.name}", flush=True)
             this = Build(architecture, __version__, wall, Path(name, architecture.name), fast)
             this.work.mkdir()
             tree.assemble(this, next(new.glob("*.whl")), public_key, release_url)
+            if with_companion:
+                companion.link_downloads(this, release_url)
             sbom.write(this)
             shutil.copy(this.tree / "share/sbom.cdx.json", new / f"{this.stem}.cdx.json")
             shutil.copy(this.tree / "share/licenses.txt", new / f"{this.stem}.licenses.txt")
@@ -168,7 +187,7 @@ def _commit_timestamp() -> int:
 
 def _publish(new: Path, out: Path) -> None:
     """Replace the previous build, so that no old file or signature lies beside the new ones."""
-    remove(out, f"hearth-{__version__}[-.]*", "SHA256SUMS*", "release.pub")
+    remove(out, f"hearth-{__version__}[-.]*", "hearth-companion*", "SHA256SUMS*", "release.pub")
     for file in sorted(new.iterdir()):
         if file.suffix != ".minisig":
             print(f"{file.stat().st_size / 1e6:7.1f} MB  {os.path.relpath(out / file.name)}")

@@ -49,6 +49,7 @@ class Release:
             pytest.skip("the parts of a release are not downloaded: packaging/test-deps.sh")
         reported = output(
             *(sys.executable, "-m", "release", "build", "--offline", "--out", folder, *options),
+            "--no-companion",  # Cross-compiling takes minutes. See test_companion.py.
             cwd=source,
             env=os.environ | {"PYTHONPATH": f"{source}/packaging"},
         )

@@ -23,6 +23,7 @@ from hearth.actions.moderation.member_records import export_moderation_data
 from hearth.actions.oauth.authorizations import list_user_authorizations
 from hearth.actions.users.auth.login_methods import load_login_methods
 from hearth.actions.users.users import render_own_user
+from hearth.actions.users.voice_remotes import load_voice_remotes
 from hearth.core.bots.commands.models import command_object
 from hearth.core.bots.models import application_object
 from hearth.core.community.join_requests import join_request_object
@@ -138,6 +139,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
             "devices": [
                 device_object(row, sent.get(row.id)) for row in await metadata.list_devices(user_id)
             ],
+            "voice_remotes": await load_voice_remotes(runtime, user_id),
             "applications": [
                 await _collect_application(runtime, row)
                 for row in await metadata.owned_applications(user_id)

@@ -33,6 +33,7 @@ from hearth.core.operator.ports import ConsoleStore, MaintenanceStore, OperatorS
 from hearth.core.threads.ports import ThreadStore
 from hearth.core.users.auth.ports import AccountStore, LoginMethodStore
 from hearth.core.users.ports import UserStore
+from hearth.core.voice.remotes import VoiceRemoteStore
 from hearth.core.webhooks.ports import WebhookStore
 
 
@@ -62,6 +63,7 @@ class MetadataStore(
     SavedMessageStore,
     ScheduledMessageStore,
     LoginMethodStore,
+    VoiceRemoteStore,
     MaintenanceStore,
     ThreadStore,
     UndoStore,

@@ -208,12 +208,33 @@ class UserGifsUpdate(UserEvent):
         return {}
 
 
+@event("VOICE_REMOTE_SIGNAL", intent=USERS_ONLY_INTENT, to="user")
+@wire_name("VoiceRemoteSignal")
+class VoiceRemoteSignal(UserEvent):
+    """A paired remote asks one login session to talk, mute or deafen."""
+
+    remote_id: int
+    session: str
+    action: str
+    sent_at_ms: int
+
+    def data(self, context: EventContext) -> Any:
+        return {
+            "remote_id": str(self.remote_id),
+            "auth_session_id_hash": self.session,
+            "action": self.action,
+            "sent_at_ms": self.sent_at_ms,
+        }
+
+
 @event("USER_SETTINGS_UPDATE", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("UserSettingsUpdate")
 class UserSettingsUpdate(UserEvent):
     """Settings that clients share changed. `d` has the changed settings."""
 
     changed: dict[str, Any]
+    wrapped: VoiceRemoteSignal | None = None
+    """Set only between processes. See `encode_commit`."""
 
     def data(self, context: EventContext) -> Any:
         return self.changed

@@ -40,7 +40,7 @@ from hearth.core.serialization import encode
 from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
 from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
-from hearth.net.rest import oauth, qr, unsubscribe
+from hearth.net.rest import companion, oauth, qr, unsubscribe
 from hearth.net.rest.api import API_PATH, RestApi, Route, header_text
 from hearth.net.rest.bodies import Request
 from hearth.net.rest.fast_connection import PendingResponse
@@ -223,6 +223,9 @@ class HttpApp:
                 return await self._files.respond(request, path.split("/", 2)[2]), "file"
             if path.startswith(unsubscribe.PREFIX) and request.method in ("GET", "HEAD", "POST"):
                 return await unsubscribe.respond(self.runtime, request), "unsubscribe"
+            if path.startswith(companion.PREFIX) and request.method in ("GET", "HEAD"):
+                data = self.runtime.settings.data
+                return await asyncio.to_thread(companion.respond, path, data), "file"
             if path == SETUP_PATH and request.method == "POST" and self.setup is not None:
                 return await self.setup(request), "setup"
             if path == SHARE_PATH and request.method == "POST":

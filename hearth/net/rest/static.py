@@ -20,7 +20,7 @@ DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 CLIENT_ROUTES = re.compile(
     r"^/(?:$|(?:channels|claim|console|invite|move|reset|settings|friends|events|template|login/sso)(?:/|$)|(?:login|register|forgot|voice-check)$"
     r"|oauth2/authorize/?$"
-    r"|(?:setup|trust|welcome|discover)$)"
+    r"|(?:setup|trust|welcome|discover|remote)$)"
 )
 """Client-side routes. All of them serve the single-page app."""
 

@@ -77,6 +77,7 @@ from hearth.store.metadata.queries.templates import TEMPLATES
 from hearth.store.metadata.queries.threads import THREAD_COUNTS, THREAD_MEMBERS
 from hearth.store.metadata.queries.undo import UNDO_TABLES
 from hearth.store.metadata.queries.users import USERS
+from hearth.store.metadata.queries.voice_remotes import VOICE_REMOTES
 from hearth.store.metadata.queries.webhooks import CROSSPOSTS, WEBHOOK_USES, WEBHOOKS
 from hearth.store.metadata.queries.welcome import WELCOME_TABLES
 from hearth.store.metadata.tables import Table
@@ -168,6 +169,7 @@ TABLES: tuple[Table[Any], ...] = (
     KNOWN_DEVICES,
     DEVICES,
     DEVICE_USES,
+    VOICE_REMOTES,
 )
 
 _TABLE_BY_TYPE: dict[type[Struct], Table[Any]] = {table.struct: table for table in TABLES}

@@ -53,6 +53,7 @@ from hearth.store.metadata.queries.templates import TemplateQueries
 from hearth.store.metadata.queries.threads import ThreadQueries
 from hearth.store.metadata.queries.undo import UndoQueries
 from hearth.store.metadata.queries.users import UserQueries
+from hearth.store.metadata.queries.voice_remotes import VoiceRemoteQueries
 from hearth.store.metadata.queries.webhooks import WebhookQueries
 from hearth.store.metadata.queries.welcome import WelcomeQueries
 from hearth.store.sql.database import Database, SqlConnection, SqlEngine, SqlSnapshot
@@ -78,6 +79,7 @@ class SqlMetadataStore(
     CursorQueries,
     MemberRecordQueries,
     DeviceQueries,
+    VoiceRemoteQueries,
     EmojiQueries,
     ReadyQueries,
     ErasureQueries,

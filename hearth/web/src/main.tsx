@@ -9,7 +9,7 @@ import { duration } from "./core/duration.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/update.ts";
-import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited } from "./store/awaited.ts";
 import { applyPrefs, places } from "./store/prefs.ts";
 import { session } from "./store/session.ts";
@@ -74,6 +74,9 @@ function App(): JSX.Element {
         <Switch fallback={<Splash />}>
           <Match when={path() === "/setup"}>
             <Setup />
+          </Match>
+          <Match when={path() === "/remote"}>
+            <TalkButton />
           </Match>
           <Match when={path() === "/trust"}>
             <Trust />

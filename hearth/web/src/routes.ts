@@ -13,6 +13,7 @@ export const Move = lazy(() => import("./views/imports/Move.tsx"));
 export const Authorize = lazy(() => import("./views/Authorize.tsx"));
 export const Shell = lazy(() => import("./views/Shell.tsx"));
 export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
+export const TalkButton = lazy(() => import("./views/remotes/TalkButton.tsx"));
 export const Setup = lazy(() => import("./views/Setup.tsx"));
 export const Trust = lazy(() => import("./views/Trust.tsx"));
 export const Welcome = lazy(() => import("./views/Welcome.tsx"));
@@ -22,7 +23,7 @@ export const Settings = lazy(() => import("./views/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */
 export function isOpen(path: string): boolean {
-  return /^\/(voice-check|setup|trust|move\/[\w-]+)\/?$/.test(path);
+  return /^\/(voice-check|remote|setup|trust|move\/[\w-]+)\/?$/.test(path);
 }
 
 /**

@@ -153,6 +153,7 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.identity, subject="a-2"),
         replace(entities.device, name="Phone"),
         replace(entities.device_use, fault=None),
+        replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
     ]
     await populated.commit(changed, [])
     kinds = {type(entity) for entity in changed}
@@ -230,6 +231,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     ]
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
+    left.append(entities.voice_remote)
     assert has_same_items(await stored_entities(populated), left)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
@@ -243,6 +245,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
+        "voice_remotes",
     }  # fmt: skip
 
 

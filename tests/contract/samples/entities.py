@@ -53,6 +53,7 @@ from hearth.core.users.settings import (
     PinAck,
     UserSetting,
 )
+from hearth.core.voice.remotes import VoiceRemote
 from hearth.core.webhooks.models import Webhook, WebhookUse
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.schema import TABLES
@@ -526,6 +527,15 @@ device = StoredDevice(
     name="Firefox",
     created_at_ms=1_760_000_000_011,
 )
+voice_remote = VoiceRemote(
+    id=997,
+    user_id=ANN,
+    login=token.hash,
+    hash=b"\x05\xfb",
+    name="Gaming PC",
+    created_at_ms=12,
+    expires_at_ms=13,
+)
 device_use = DeviceUse(device_id=998, sent_at_ms=1_760_000_000_012, fault="The key is wrong.")
 
 command = ApplicationCommand(
@@ -563,6 +573,7 @@ ENTITIES: list[Struct] = [
     decisions,
     device_use,
     device,
+    voice_remote,
     harvest,
     guild_export,
     ban_sweep,
@@ -721,6 +732,7 @@ async def stored_entities(directory: MetadataStore) -> list[Struct]:
     found += await directory.list_authorization_codes(ANN, application.id)
     found += await directory.list_access_tokens(ANN, application.id)
     found += await directory.list_integrations(application.id)
+    found += await directory.voice_remotes(ANN)
     found += [*await directory.list_devices(ANN), *(await directory.get_device_uses(ANN)).values()]
     return [entity for entity in found if entity is not None]
 

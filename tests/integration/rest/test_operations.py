@@ -7,6 +7,7 @@ member.
 """
 
 import asyncio
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from itertools import count
 from pathlib import Path
@@ -21,6 +22,7 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
 from hearth.net.cluster.admin import COORDINATOR_DISK_OPERATIONS
 from hearth.net.rest.oauth import TOKEN_ROUTES
+from hearth.runtime.scopes import PublicScope
 from tests.conformance.facts import response_errors
 from tests.support.cluster.nodes import Node, assignment
 from tests.support.cluster.outages import three_nodes
@@ -334,6 +336,10 @@ async def a_recipient(app: RoleMatrixEnv) -> dict[str, Any]:
 
 async def somebody(app: RoleMatrixEnv) -> dict[str, Any]:
     return {"user_id": app.victim.id}
+
+
+async def an_unknown_remote(app: RoleMatrixEnv) -> dict[str, Any]:
+    return {"remote_id": 1}
 
 
 async def a_harvest(app: RoleMatrixEnv) -> dict[str, Any]:
@@ -702,6 +708,13 @@ REST: dict[str, Row] = {
     "update_notification_preferences": Row(people(200), body={"delay_s": 0}),
     "list_notification_decisions": Row(people(200)),
     "ack_bulk": Row(people(204), body={"read_states": []}),
+    "list_voice_remotes": Row(people(200)),
+    "create_voice_remote_code": Row(people(200), body={}),
+    "pair_voice_remote": Row(dict.fromkeys(ROLES, 990051), body={"code": "x", "name": "PC"}),
+    "delete_voice_remote": Row(people(990050), prepare=an_unknown_remote),
+    "send_voice_remote_signal": Row(
+        dict.fromkeys(ROLES, 990050), body={"token": "x", "action": "press"}
+    ),
     "list_auth_sessions": Row(people(200)),
     "check_ended_session": Row(dict.fromkeys(ROLES, 200), body={"token": "x"}),
     "logout_auth_sessions": Row(people(50035), body={"session_id_hashes": ["x"]}),
@@ -1475,6 +1488,29 @@ async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None
         if response.status in (200, 201) and response.headers["Content-Type"] != "image/png":
             assert response_errors(name, response.body) == [], role
     assert got == row.codes
+
+
+async def test_a_remote_token_only_sends_signals(app: RoleMatrixEnv) -> None:
+    player, nobody = app.server.create_user("player"), app.people["anonymous"]
+    app.clients.append(player)
+    gateway = await player.connect()
+    code = (await player.post("/voice/remote-codes", {})).body["code"]
+    token = (await nobody.post("/voice/remotes", {"code": code, "name": "PC"})).body["token"]
+    for action in ("press", "release"):
+        body = {"token": token, "action": action}
+        await nobody.post("/voice/remote-signals", body, headers={"Connection": "close"})
+        assert (await gateway.event("VOICE_REMOTE_SIGNAL"))["action"] == action
+    for operation in (OPERATIONS[name] for name in REST):
+        if issubclass(operation.scope, PublicScope):
+            continue
+        path = re.sub(r"{\w+}", str(app.guild), operation.path)
+        headers = {"Authorization": f"Bearer {token}" if operation.oauth else token}
+        response = await nobody.call(operation.method, path, headers=headers)
+        assert response.status == 401, operation.name
+    rejected = await Gateway.open(app.server)
+    await rejected.send(2, {"token": token, "properties": {}, "intents": 0})
+    assert await rejected.closed() == 4004
+    await rejected.close()
 
 
 async def test_operations_of_the_operator(app: RoleMatrixEnv, tmp_path: Path) -> None:

@@ -66,10 +66,11 @@ async def draw_totp_secret(scope: HumanScope, body: TotpQrForm) -> TotpQr:
     # Authenticators read a colon as the end of the server's name.
     server = quote(truncate_line(runtime.settings.name.replace(":", " "), 40), safe="")
     url = f"otpauth://totp/{server}:{quote(runtime.user(caller_id).username)}?secret={secret}&issuer={server}"
-    return TotpQr(url=url, image=await asyncio.to_thread(_qr_code, url))
+    return TotpQr(url=url, image=await asyncio.to_thread(qr_code_uri, url))
 
 
-def _qr_code(text: str) -> str:
+def qr_code_uri(text: str) -> str:
+    """Return a QR code as a data URI."""
     import segno  # Most servers never need this module.
 
     return segno.make_qr(text, error="m").svg_data_uri(light="#fff", omitsize=True)

@@ -23,7 +23,7 @@ const MOVE_MS = 4_000;
 /** Maximum tokens in a row that lead to no connection. */
 const MOST_RENEWALS = 4;
 
-const loadTalk = () => import("../voice/talk.ts");
+const loadTalk = async () => (await Promise.all([import("../voice/talk.ts"), import("./remotes/receiver.ts")]))[0];
 let asking: ReturnType<typeof setTimeout> | undefined;
 let renewals = 0;
 /** The voice session of the last connection. */

@@ -12,6 +12,8 @@ import { command } from "./session.ts";
 let talk: Talk | null = null;
 /** Whether the push-to-talk key is held. */
 let held = false;
+/** Separate from `held`, which ends when the window loses focus. */
+let remoteUntil = 0;
 
 export const currentTalk = (): Talk | null => talk;
 
@@ -31,6 +33,7 @@ export function wishes(): Wishes {
     deafened: own.selfDeaf,
     push,
     held,
+    remoteUntil,
     thresholdDb: device.threshold(),
     microphone: device.microphone(),
     speaker: device.speaker(),
@@ -40,6 +43,13 @@ export function wishes(): Wishes {
     encoders: encodersFor(channel, device.streamQuality()),
     direct: device.direct() && channel !== undefined && isPrivate(channel),
   };
+}
+
+/** Keep the microphone open until a time of `performance.now()`, unless it is muted. */
+export function holdRemotely(until: number): void {
+  if (until === remoteUntil) return;
+  remoteUntil = until;
+  talk?.wish(wishes());
 }
 
 export function playSound(which: Sound): void {

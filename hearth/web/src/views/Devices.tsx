@@ -1,8 +1,10 @@
 // Devices that are logged in to the own account. Logging one out takes the password or a proof.
 import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { listRemotes, removeRemote } from "../actions/remotes/manage.ts";
 import { endSessions, listSessions } from "../actions/session.ts";
 import { ago } from "../core/time.ts";
 import type { AuthSession } from "../core/types.ts";
+import { remotes as remoteText } from "../i18n/remotes.ts";
 import { settings } from "../i18n/settings.ts";
 import { createProof, ProofField } from "../parts/Proof.tsx";
 import { session } from "../store/session.ts";
@@ -11,6 +13,7 @@ import { Button } from "../ui/Button.tsx";
 import { deviceIcon, Icon } from "../ui/Icon.tsx";
 import { Rows } from "../ui/Rows.tsx";
 import { attempt } from "../ui/toast.tsx";
+import { RemoteList } from "./remotes/RemoteList.tsx";
 import styles from "./Settings.module.css";
 
 const text = settings.devices;
@@ -21,15 +24,22 @@ function nameOf({ client_info: { platform, os } }: AuthSession): string {
 
 export function Devices(): JSX.Element {
   const [list, { refetch }] = createResource(listSessions);
+  const [remotes, { refetch: refetchRemotes }] = createResource(listRemotes, { initialValue: [] });
   const [ending, setEnding] = createSignal<string[] | null>(null);
   const password = createProof();
   const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
   const end = () =>
-    attempt(() => endSessions(ending() ?? [], password())).then((done) => {
+    attempt(async () => {
+      const hashes = ending() ?? [];
+      await endSessions(hashes, password());
+      // "All other devices" includes this browser's remotes. The rest end with their logins.
+      if (hashes.length > 1) await Promise.all((await listRemotes()).map((remote) => removeRemote(remote.id)));
+    }).then((done) => {
       if (!done) return;
       setEnding(null);
       password.set("");
       void refetch();
+      void refetchRemotes();
     });
   return (
     <div class={styles.section}>
@@ -82,6 +92,10 @@ export function Devices(): JSX.Element {
             </div>
           </form>
         )}
+      </Show>
+      <Show when={remotes.error || remotes.latest.length}>
+        <h2>{remoteText.list}</h2>
+        <RemoteList found={remotes} onChange={() => void refetchRemotes()} />
       </Show>
     </div>
   );

@@ -11,6 +11,7 @@ import { Choice, SelectField, Slider, Switch } from "../ui/Field.tsx";
 import { follow } from "../ui/router.ts";
 import { attempt } from "../ui/toast.tsx";
 import { Preview } from "../parts/Preview.tsx";
+import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
 import page from "./Settings.module.css";
 import styles from "./VoiceSettings.module.css";
 
@@ -151,6 +152,7 @@ export default function VoiceSettings(): JSX.Element {
           <p class="soft small">{text.key.hint}</p>
         </Show>
       </div>
+      <RemoteSettings />
       <div class={page.part}>
         <Switch label={text.echo.label} hint={text.echo.hint} checked={echo()} onChange={setEcho} />
         <div class={styles.noise}>

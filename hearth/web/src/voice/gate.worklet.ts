@@ -17,6 +17,8 @@ export interface Rule {
   /** `auto` opens the gate for sound above the threshold. */
   gate: "auto" | "open" | "shut";
   thresholdDb: number;
+  /** A remote holds the gate open for this long. The audio thread counts it down, because hidden tabs delay timers. */
+  openMs?: number;
 }
 
 export interface Told {
@@ -30,13 +32,21 @@ class Gate extends AudioWorkletProcessor {
   private at = 0;
   private gain = 0;
   private held = 0;
+  private openSamples = 0;
+  /** Also ends a remote press, because no samples pass while audio is suspended. */
+  private openUntil = 0;
   private sum = 0;
   private counted = 0;
   private db = -100;
 
   constructor() {
     super();
-    this.port.onmessage = (event: MessageEvent<Rule>) => (this.rule = event.data);
+    this.port.onmessage = (event: MessageEvent<Rule>) => {
+      this.rule = event.data;
+      const { openMs = 0 } = this.rule;
+      this.openSamples = (openMs / 1000) * sampleRate;
+      this.openUntil = Date.now() + openMs;
+    };
   }
 
   process(inputs: Float32Array[][], outputs: Float32Array[][]): boolean {
@@ -48,7 +58,9 @@ class Gate extends AudioWorkletProcessor {
     const { gate, thresholdDb } = this.rule;
     if (10 * Math.log10(block / output.length + 1e-10) >= thresholdDb) this.held = HOLD_S * sampleRate;
     else this.held = Math.max(0, this.held - output.length);
-    const open = gate === "open" || (gate === "auto" && this.held > 0);
+    this.openSamples = Math.max(0, this.openSamples - output.length);
+    const remote = this.openSamples > 0 && Date.now() < this.openUntil;
+    const open = remote || gate === "open" || (gate === "auto" && this.held > 0);
     const step = 1 / (RAMP_S * sampleRate);
     for (let i = 0; i < output.length; i += 1) {
       this.gain = open ? Math.min(1, this.gain + step) : Math.max(0, this.gain - step);

@@ -14,6 +14,8 @@ export interface MicrophoneListener {
   plain(on: boolean): void;
 }
 
+const isShut = (rule: Rule | null) => rule?.gate === "shut" && !rule.openMs;
+
 export class Microphone {
   /** The track that is sent. It outlives the devices behind it. */
   readonly track: MediaStreamTrack;
@@ -79,7 +81,7 @@ export class Microphone {
   obey(rule: Rule): void {
     this.rule = rule;
     this.gate.port.postMessage(rule);
-    void this.suppressor?.then((node) => node?.port.postMessage({ rests: rule.gate === "shut" }));
+    void this.suppressor?.then((node) => node?.port.postMessage({ rests: isShut(rule) }));
   }
 
   close(): void {
@@ -97,7 +99,7 @@ export class Microphone {
     }).then(
       (node) => {
         node.connect(this.gate);
-        node.port.postMessage({ rests: this.rule?.gate === "shut" });
+        node.port.postMessage({ rests: isShut(this.rule) });
         return node;
       },
       () => null,

@@ -93,9 +93,10 @@ export class Speaking {
   }
 
   private obey(): void {
-    const { muted, deafened, push, held, thresholdDb } = this.wishes;
+    const { muted, deafened, push, held, remoteUntil, thresholdDb } = this.wishes;
     const gate = muted || deafened || (push && !held) ? "shut" : push || thresholdDb <= LOWEST_DB ? "open" : "auto";
-    this.mic?.obey({ gate, thresholdDb });
+    const openMs = muted || deafened ? 0 : Math.max(0, remoteUntil - performance.now());
+    this.mic?.obey({ gate, thresholdDb, openMs });
   }
 
   private opened(open: boolean): void {

@@ -55,6 +55,8 @@ export interface Wishes {
   /** Whether a key must be held to speak. Otherwise loud sound is sent. */
   push: boolean;
   held: boolean;
+  /** When the press of a remote's talk key expires, as `performance.now()`. */
+  remoteUntil: number;
   thresholdDb: number;
   microphone: string;
   speaker: string;

@@ -1,0 +1,156 @@
+"""Pairs voice remotes, and relays their signals to the user's browser.
+
+Remote tokens have their own table, so nothing that authenticates a login can accept one. A foreign
+key deletes a remote with the login that paired it, however that login ends.
+"""
+
+import secrets
+
+from msgspec.structs import replace
+
+from hearth.actions.users.auth.mfa import qr_code_uri
+from hearth.actions.users.auth.sessions import session_id_hash
+from hearth.actions.users.auth.tickets import require_active_session, require_unspent
+from hearth.core.encryption import keyed_hash
+from hearth.core.errors import (
+    INVALID_PAIRING_CODE,
+    TOO_MANY_VOICE_REMOTES,
+    UNKNOWN_VOICE_REMOTE,
+    ApiError,
+)
+from hearth.core.operations import Principal, operation
+from hearth.core.ports.errors import ConflictError
+from hearth.core.ports.preconditions import Insert
+from hearth.core.rate_limits import Rate
+from hearth.core.serialization import timestamp
+from hearth.core.users.events import VoiceRemoteSignal
+from hearth.core.voice.remotes import (
+    RemoteCodeForm,
+    RemoteCodeObject,
+    RemotePairForm,
+    RemoteReceiptObject,
+    RemoteSignalForm,
+    RemoteTokenObject,
+    VoiceRemote,
+    VoiceRemoteObject,
+)
+from hearth.runtime.rate_limits import count_call
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import HumanScope, PublicScope
+
+MAX_REMOTES = 10
+CODE_TTL_S = 300
+MAX_SIGNAL_AGE_MS = 1500
+
+SIGNAL_RATE = Rate(30, per=1)
+"""The limit per remote. The one per address is higher, because players may share a network."""
+
+_CODE_ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+_CODE_TYPOS = str.maketrans("OIL", "011", "- ")
+
+_SILENCING_ACTIONS = frozenset({"release", "mute", "deafen"})
+
+
+def _hash_code(runtime: Runtime, code: str) -> bytes:
+    normalized = code.strip().upper().translate(_CODE_TYPOS)
+    return keyed_hash(runtime.settings.key, "remote code", normalized.encode())
+
+
+def _hash_token(runtime: Runtime, token: str) -> bytes:
+    return keyed_hash(runtime.settings.key, "remote token", token.encode())
+
+
+async def load_voice_remotes(runtime: Runtime, user_id: int) -> list[VoiceRemoteObject]:
+    """Return a user's paired remotes."""
+    return [
+        VoiceRemoteObject(
+            id=str(remote.id),
+            name=remote.name,
+            created_at=timestamp(remote.created_at_ms),
+            auth_session_id_hash=session_id_hash(remote.login),
+        )
+        for remote in await runtime.metadata.voice_remotes(user_id)
+        if remote.is_paired
+    ]
+
+
+@operation("GET", "/voice/remotes")
+async def list_voice_remotes(scope: HumanScope) -> list[VoiceRemoteObject]:
+    """Return the caller's paired remotes, oldest first."""
+    return await load_voice_remotes(scope.runtime, scope.caller.user_id)
+
+
+@operation("POST", "/voice/remote-codes", rate=Rate(10, per=60), commits=True)
+async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> RemoteCodeObject:
+    """Create a code that pairs one remote with this login. It replaces the previous code."""
+    runtime, caller = scope.runtime, scope.caller
+    await require_active_session(scope)
+    remotes = await runtime.metadata.voice_remotes(caller.user_id)
+    if sum(remote.is_paired for remote in remotes) >= MAX_REMOTES:
+        raise ApiError(TOO_MANY_VOICE_REMOTES)
+    code = "-".join("".join(secrets.choice(_CODE_ALPHABET) for _ in range(4)) for _ in range(3))
+    pending = VoiceRemote(
+        id=runtime.make_id(),
+        user_id=caller.user_id,
+        login=caller.token,
+        hash=_hash_code(runtime, code),
+        created_at_ms=runtime.wall_ms(),
+        expires_at_ms=runtime.wall_ms() + CODE_TTL_S * 1000,
+    )
+    await runtime.write([pending], [remote for remote in remotes if not remote.is_paired])
+    url = f"{body.origin or runtime.settings.origin}/remote#code={code}"
+    return RemoteCodeObject(
+        id=str(pending.id), code=code, url=url, qr_code=qr_code_uri(url), expires_in=CODE_TTL_S
+    )
+
+
+@operation("POST", "/voice/remotes", rate=Rate(10, per=60), any_leader=True)
+async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteTokenObject:
+    """Exchange a pairing code for a token that can only talk, mute and deafen."""
+    runtime = scope.runtime
+    pending = await runtime.metadata.voice_remote(_hash_code(runtime, body.code))
+    if pending is None or (pending.expires_at_ms or 0) <= runtime.wall_ms():
+        raise ApiError(INVALID_PAIRING_CODE)
+    # Leaders share no lock, so this marker decides between concurrent uses of a code.
+    marker = await require_unspent(runtime, pending.hash.hex(), CODE_TTL_S)
+    token = secrets.token_urlsafe(32)
+    paired = replace(pending, hash=_hash_token(runtime, token), name=body.name, expires_at_ms=None)
+    try:
+        await runtime.write([Insert(marker), paired])
+    except ConflictError:
+        raise ApiError(INVALID_PAIRING_CODE) from None
+    return RemoteTokenObject(token=token)
+
+
+@operation("DELETE", "/voice/remotes/{remote_id}", commits=True)
+async def delete_voice_remote(scope: HumanScope, remote_id: int) -> None:
+    """Revoke one of the caller's remotes or pairing codes."""
+    remotes = await scope.runtime.metadata.voice_remotes(scope.caller.user_id)
+    revoked = [remote for remote in remotes if remote.id == remote_id]
+    if not revoked:
+        raise ApiError(UNKNOWN_VOICE_REMOTE)
+    await scope.runtime.write([], revoked)
+
+
+@operation("POST", "/voice/remote-signals", rate=Rate(200, per=1), any_leader=True)
+async def send_voice_remote_signal(
+    scope: PublicScope, body: RemoteSignalForm
+) -> RemoteReceiptObject:
+    """Talk, mute or deafen with a remote's token. A press lasts 1.5 seconds unless repeated."""
+    runtime = scope.runtime
+    arrived_at_ms = runtime.wall_ms()  # Concurrent queries can finish in any order.
+    remote = await runtime.metadata.voice_remote(_hash_token(runtime, body.token))
+    if remote is None:
+        raise ApiError(UNKNOWN_VOICE_REMOTE)
+    owner = Principal(kind="user", user_id=remote.user_id)
+    count_call(runtime, scope.aggregate, "voice_remote", SIGNAL_RATE, owner, remote.id)
+    now_ms = runtime.wall_ms()
+    sent_at_ms = arrived_at_ms if body.sent_at_ms is None else body.sent_at_ms
+    on_time = abs(now_ms - sent_at_ms) <= MAX_SIGNAL_AGE_MS
+    # A late signal may close the microphone, but never open it.
+    if body.action in _SILENCING_ACTIONS or (on_time and body.action != "ping"):
+        session, at_ms = session_id_hash(remote.login), sent_at_ms if on_time else now_ms
+        runtime.notify_user(
+            VoiceRemoteSignal(remote.user_id, remote.id, session, body.action, at_ms)
+        )
+    return RemoteReceiptObject(time_ms=now_ms, on_time=on_time)

@@ -1,0 +1,102 @@
+"""Voice remotes: programs, phones and button boxes that talk, mute and deafen for a browser."""
+
+from typing import Annotated, Literal, Protocol
+
+from msgspec import Meta, Struct
+
+from hearth.core.guilds.display_names import name_limits
+from hearth.core.wire_names import wire_name
+
+RemoteAction = Literal[
+    "press", "release", "mute", "unmute", "toggle_mute", "deafen", "undeafen", "toggle_deafen",
+    "ping",
+]  # fmt: skip
+
+
+@wire_name("VoiceRemote")
+class VoiceRemote(Struct, frozen=True, gc=False, kw_only=True):
+    """A remote for the login whose token hash is `login`.
+
+    Until it is paired, it has an expiry, and `hash` is that of the pairing code, not of its token.
+    """
+
+    id: int
+    user_id: int
+    login: bytes
+    hash: bytes
+    name: str = ""
+    created_at_ms: int
+    expires_at_ms: int | None = None
+
+    @property
+    def is_paired(self) -> bool:
+        return self.expires_at_ms is None
+
+
+class VoiceRemoteStore(Protocol):
+    """Voice remotes, paired or not."""
+
+    async def voice_remote(self, hash: bytes) -> VoiceRemote | None:
+        """Return the remote with this token or code hash."""
+        ...
+
+    async def voice_remotes(self, user_id: int) -> list[VoiceRemote]:
+        """Return a user's remotes, oldest first."""
+        ...
+
+
+class VoiceRemoteObject(Struct, gc=False, kw_only=True):
+    """A paired remote, and the login session that it controls."""
+
+    id: str
+    name: str
+    created_at: str
+    auth_session_id_hash: str
+
+
+class RemoteCodeForm(Struct, kw_only=True):
+    """Request body for create_voice_remote_code. `origin` replaces the server's URL in the link."""
+
+    origin: Annotated[str, Meta(max_length=300, pattern=r"^https?://[!-.0-~]+$")] | None = None
+
+
+class RemoteCodeObject(Struct, gc=False, kw_only=True):
+    """A single-use pairing code, its link, and the link's QR code as a data URI."""
+
+    id: str
+    code: str
+    url: str
+    qr_code: str
+    expires_in: int
+
+
+class RemotePairForm(Struct, kw_only=True):
+    """Request body for pair_voice_remote. `name` appears in the user's device list."""
+
+    code: Annotated[str, Meta(max_length=32)]
+    name: Annotated[str, name_limits(1, 64)]
+
+
+class RemoteTokenObject(Struct, gc=False, kw_only=True):
+    """A remote's token, which only send_voice_remote_signal accepts."""
+
+    token: str
+
+
+class RemoteSignalForm(Struct, kw_only=True):
+    """Request body for send_voice_remote_signal.
+
+    `sent_at_ms` is the remote's estimate of the server's clock, and must increase with each signal.
+    Without it, signals count in the order of their arrival.
+    """
+
+    token: Annotated[str, Meta(max_length=128)]
+    action: RemoteAction
+    sent_at_ms: Annotated[int, Meta(ge=0, le=2**53 - 1)] | None = None
+
+
+class RemoteReceiptObject(Struct, gc=False, kw_only=True):
+    """The server's clock, and whether the signal's `sent_at_ms` was close enough to it."""
+
+    time_ms: int
+    on_time: bool

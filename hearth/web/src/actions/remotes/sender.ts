@@ -1,0 +1,57 @@
+// This device as a voice remote: pairs it, and sends its signals.
+import { requestOnce } from "../../api/remotes.ts";
+import { Refusal } from "../../core/refusal.ts";
+import type { RemoteAction } from "../../core/remotes/signals.ts";
+
+const REPEAT_MS = 500;
+const PING_MS = 10_000;
+const UNKNOWN_VOICE_REMOTE = 990050;
+
+export type SenderState = "connecting" | "ready" | "offline" | "revoked";
+
+/** Exchange a pairing code for a token. */
+export async function pair(code: string, name: string): Promise<string> {
+  return (await requestOnce<{ token: string }>("/api/v10/voice/remotes", { code, name })).token;
+}
+
+export class RemoteSender {
+  private readonly token: string;
+  private onState: (state: SenderState) => void;
+  private readonly pings = setInterval(() => void this.send("ping"), PING_MS);
+  private repeats: ReturnType<typeof setInterval> | undefined;
+  /** The server's clock minus ours. `performance.now()` would stop while a phone sleeps. */
+  private offsetMs = 0;
+  private lastSentAt = 0;
+
+  constructor(token: string, onState: (state: SenderState) => void) {
+    this.token = token;
+    this.onState = onState;
+    void this.send("ping");
+  }
+
+  hold(down: boolean): void {
+    if (down === (this.repeats !== undefined)) return;
+    clearInterval(this.repeats);
+    this.repeats = down ? setInterval(() => void this.send("press"), REPEAT_MS) : undefined;
+    void this.send(down ? "press" : "release");
+  }
+
+  async send(action: RemoteAction): Promise<void> {
+    this.lastSentAt = Math.max(this.lastSentAt + 1, Date.now() + this.offsetMs);
+    try {
+      const body = { token: this.token, action, sent_at_ms: this.lastSentAt };
+      const receipt = await requestOnce<{ time_ms: number; on_time: boolean }>("/api/v10/voice/remote-signals", body);
+      this.offsetMs = receipt.time_ms - Date.now();
+      if (!receipt.on_time) this.lastSentAt = 0;
+      this.onState(receipt.on_time || action === "ping" ? "ready" : "offline");
+    } catch (error) {
+      this.onState(error instanceof Refusal && error.code === UNKNOWN_VOICE_REMOTE ? "revoked" : "offline");
+    }
+  }
+
+  close(): void {
+    this.onState = () => {};
+    this.hold(false);
+    clearInterval(this.pings);
+  }
+}

@@ -1,0 +1,26 @@
+// Requests for voice remotes that carry no login and are never retried.
+import { Refusal } from "../core/refusal.ts";
+import { addCodeWords } from "../core/refusals.ts";
+import { refusals } from "../i18n/refusals.ts";
+import { remotes } from "../i18n/remotes.ts";
+import { refusalOf } from "./client.ts";
+
+const TIMEOUT_MS = 10_000;
+
+addCodeWords(remotes.errors);
+
+/** Get JSON from a path, or post `body` there. Throws `Refusal`. */
+export async function requestOnce<T>(path: string, body?: object): Promise<T> {
+  // With `keepalive`, a release still goes out while the page closes.
+  const post = body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body), keepalive: true };
+  let reply: Response;
+  let data: unknown;
+  try {
+    reply = await fetch(path, { ...post, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    data = await reply.json();
+  } catch {
+    throw new Refusal(0, 0, refusals.silent);
+  }
+  if (!reply.ok) throw refusalOf(reply.status, data);
+  return data as T;
+}

@@ -1,0 +1,210 @@
+// Shortcuts on Wayland, through the desktop's GlobalShortcuts portal.
+
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/godbus/dbus/v5"
+)
+
+const (
+	appID           = "org.hearth.Companion"
+	portalName      = "org.freedesktop.portal.Desktop"
+	portalPath      = "/org/freedesktop/portal/desktop"
+	globalShortcuts = "org.freedesktop.portal.GlobalShortcuts"
+	requestResponse = "org.freedesktop.portal.Request.Response"
+	sessionClosed   = "org.freedesktop.portal.Session.Closed"
+	busName         = "org.freedesktop.DBus"
+)
+
+var (
+	errDeclined     = errors.New("the desktop didn't allow the shortcuts")
+	errPortalClosed = errors.New("the desktop portal has closed")
+
+	suggestedKeys = map[action]string{talk: "F8", mute: "F9", deafen: "F10"}
+)
+
+type options = map[string]any
+
+type shortcut struct {
+	ID      string
+	Options map[string]dbus.Variant
+}
+
+type portal struct{}
+
+func hasPortal() bool {
+	conn, err := dbus.ConnectSessionBus()
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_, err = conn.Object(portalName, portalPath).GetProperty(globalShortcuts + ".version")
+	return err == nil
+}
+
+// The desktop asks for the keys and stores them.
+func (portal) hasKeys() bool { return true }
+
+func (portal) chooseKeys() error {
+	fmt.Println("On Wayland, change the keys for Hearth Companion in your desktop's shortcut settings.")
+	return nil
+}
+
+func (portal) watch(ctx context.Context, emit func(keyEvent)) error {
+	if err := installDesktopEntry(); err != nil {
+		report("Can't add Hearth Companion to the application menu: %v.", err)
+	}
+	for {
+		err := watchPortalSession(ctx, emit)
+		if ctx.Err() != nil {
+			return nil
+		} else if errors.Is(err, errDeclined) {
+			return err
+		}
+		report("Lost the shortcuts (%v). Retrying.", err)
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(retryInterval):
+		}
+	}
+}
+
+// installDesktopEntry makes the application ID known, without which newer portals refuse shortcuts.
+func installDesktopEntry() error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	dir := os.Getenv("XDG_DATA_HOME")
+	if dir == "" {
+		dir = filepath.Join(os.Getenv("HOME"), ".local", "share")
+	}
+	dir = filepath.Join(dir, "applications")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	escaped := strings.NewReplacer(`\`, `\\\\`, `"`, `\\"`, "`", "\\\\`", "$", `\\$`, "%", "%%", "\n", `\n`).Replace(program)
+	entry := "[Desktop Entry]\nType=Application\nName=Hearth Companion\nIcon=audio-input-microphone\nTerminal=true\nExec=\"" + escaped + "\"\n"
+	return os.WriteFile(filepath.Join(dir, appID+".desktop"), []byte(entry), 0o644)
+}
+
+func watchPortalSession(ctx context.Context, emit func(keyEvent)) error {
+	// The default handler can reorder a press and its release.
+	conn, err := dbus.ConnectSessionBus(dbus.WithContext(ctx), dbus.WithSignalHandler(dbus.NewSequentialSignalHandler()))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	session := portalSession{conn: conn, signals: make(chan *dbus.Signal)}
+	if err := session.open(); err != nil {
+		return err
+	}
+	held := heldActions{}
+	defer held.set(talk, false, emit)
+	for {
+		signal, err := session.next()
+		if err != nil {
+			return err
+		}
+		if len(signal.Body) < 2 || signal.Body[0] != any(session.handle) {
+			continue
+		}
+		id, _ := signal.Body[1].(string)
+		switch member := strings.TrimPrefix(signal.Name, globalShortcuts+"."); {
+		case member == "ShortcutsChanged": // The old key's release won't arrive.
+			held.set(talk, false, emit)
+		case labels[action(id)] != "":
+			held.set(action(id), member == "Activated", emit)
+		}
+	}
+}
+
+type portalSession struct {
+	conn    *dbus.Conn
+	signals chan *dbus.Signal
+	owner   string
+	handle  dbus.ObjectPath
+}
+
+func (s *portalSession) open() error {
+	// This starts the portal. Older ones have no registry and need none, so an error is fine.
+	s.conn.Object(portalName, portalPath).Call("org.freedesktop.host.portal.Registry.Register", 0, appID, options{})
+	s.conn.Signal(s.signals)
+	if err := errors.Join(
+		s.conn.AddMatchSignal(dbus.WithMatchSender(portalName)),
+		s.conn.AddMatchSignal(dbus.WithMatchMember("NameOwnerChanged"), dbus.WithMatchArg(0, portalName)),
+		s.conn.BusObject().Call(busName+".GetNameOwner", 0, portalName).Store(&s.owner),
+	); err != nil {
+		return err
+	}
+	results, err := s.request("CreateSession", options{"handle_token": rand.Text(), "session_handle_token": rand.Text()})
+	if err != nil {
+		return err
+	}
+	s.handle = dbus.ObjectPath(fmt.Sprint(results["session_handle"].Value())) // A string or a path.
+	var wanted, bound []shortcut
+	for _, action := range actions {
+		wanted = append(wanted, shortcut{string(action), map[string]dbus.Variant{
+			"description":       dbus.MakeVariant(labels[action]),
+			"preferred_trigger": dbus.MakeVariant(suggestedKeys[action]),
+		}})
+	}
+	if results, err = s.request("BindShortcuts", s.handle, wanted, "", options{"handle_token": rand.Text()}); err != nil {
+		return err
+	}
+	if list, ok := results["shortcuts"]; ok && list.Store(&bound) == nil {
+		for _, each := range bound {
+			trigger, _ := each.Options["trigger_description"].Value().(string)
+			if trigger == "" {
+				trigger = "choose a key in your desktop's shortcut settings"
+			}
+			report("%s: %s", labels[action(each.ID)], trigger)
+		}
+	}
+	return nil
+}
+
+// request calls a portal method and waits for its response, which may involve a dialog.
+func (s *portalSession) request(method string, args ...any) (map[string]dbus.Variant, error) {
+	var handle dbus.ObjectPath
+	if err := s.conn.Object(s.owner, portalPath).Call(globalShortcuts+"."+method, 0, args...).Store(&handle); err != nil {
+		return nil, err
+	}
+	for {
+		signal, err := s.next()
+		if err != nil {
+			return nil, err
+		}
+		if signal.Path == handle && signal.Name == requestResponse {
+			var status uint32
+			var results map[string]dbus.Variant
+			if err = dbus.Store(signal.Body, &status, &results); err == nil && status != 0 {
+				err = errDeclined
+			}
+			return results, err
+		}
+	}
+}
+
+// next returns the portal's next signal. Other programs on the bus can't press keys.
+func (s *portalSession) next() (*dbus.Signal, error) {
+	for signal := range s.signals {
+		if signal.Name == busName+".NameOwnerChanged" || (signal.Name == sessionClosed && signal.Path == s.handle) {
+			break
+		}
+		if signal.Sender == s.owner {
+			return signal, nil
+		}
+	}
+	return nil, errPortalClosed
+}

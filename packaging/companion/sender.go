@@ -1,0 +1,137 @@
+// Turns key events into one server's signals.
+
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// The browser closes the microphone after three missed repeats.
+	repeatInterval = 500 * time.Millisecond
+	// Pings keep a connection open and the clock estimate fresh.
+	pingInterval  = 20 * time.Second
+	retryInterval = 3 * time.Second
+)
+
+type receipt struct {
+	TimeMs  int64 `json:"time_ms"`
+	OnTime  bool  `json:"on_time"`
+	signal  string
+	started time.Time
+	err     error
+}
+
+// A sender never waits for the network, and never queues a signal for later.
+type sender struct {
+	client   client
+	token    string
+	events   chan keyEvent
+	receipts chan receipt
+
+	// The server's clock was serverMs at syncedAt.
+	serverMs   int64
+	syncedAt   time.Time
+	lastSentMs int64
+
+	nextPing time.Time
+	status   string
+	revoked  bool
+}
+
+func newSender(client client, token string) *sender {
+	now := time.Now()
+	return &sender{
+		client: client, token: token, events: make(chan keyEvent), receipts: make(chan receipt),
+		serverMs: now.UnixMilli(), syncedAt: now,
+	}
+}
+
+func (s *sender) run(ctx context.Context) {
+	ticker := time.NewTicker(repeatInterval)
+	defer ticker.Stop()
+	held := false
+	s.send(ctx, "ping")
+	for {
+		select {
+		case <-ctx.Done():
+			if held {
+				s.send(ctx, "release")
+			}
+			return
+		case event := <-s.events:
+			switch {
+			case event.action == talk && event.down:
+				held = true
+				s.send(ctx, "press")
+			case event.action == talk:
+				held = false
+				s.send(ctx, "release")
+			case event.down:
+				s.send(ctx, "toggle_"+string(event.action))
+			}
+		case now := <-ticker.C:
+			if held {
+				s.send(ctx, "press")
+			} else if now.After(s.nextPing) {
+				s.send(ctx, "ping")
+			}
+		case result := <-s.receipts:
+			s.record(result)
+		}
+	}
+}
+
+func (s *sender) send(ctx context.Context, signal string) {
+	if s.revoked {
+		return
+	}
+	result := receipt{signal: signal, started: time.Now()}
+	s.nextPing = result.started.Add(pingInterval)
+	// This uses the wall clock, because the monotonic one stops while the computer sleeps.
+	s.lastSentMs = max(s.lastSentMs+1, s.serverMs+result.started.UnixMilli()-s.syncedAt.UnixMilli())
+	body := map[string]any{"token": s.token, "action": signal, "sent_at_ms": s.lastSentMs}
+	go func() {
+		result.err = s.client.post("/voice/remote-signals", body, &result)
+		select {
+		case s.receipts <- result:
+		case <-ctx.Done():
+		}
+	}()
+}
+
+func (s *sender) record(result receipt) {
+	if s.revoked {
+		return
+	}
+	if result.err != nil || time.Since(result.started) > repeatInterval {
+		s.nextPing = time.Now().Add(retryInterval) // A slow response makes a poor clock estimate.
+	}
+	var rejection apiError
+	switch {
+	case errors.As(result.err, &rejection) && rejection.Code == unknownVoiceRemote:
+		s.revoked = true
+		s.setStatus(rejection.Error(), "")
+	case result.err != nil:
+		s.setStatus("not connected, retrying", " ("+result.err.Error()+")")
+	default:
+		s.serverMs, s.syncedAt = result.TimeMs, time.Now()
+		if !result.OnTime {
+			s.lastSentMs = 0
+		}
+		if result.OnTime || result.signal == "ping" {
+			s.setStatus("connected", "")
+		} else {
+			s.setStatus("a key press arrived too late", "")
+		}
+	}
+}
+
+func (s *sender) setStatus(status, detail string) {
+	if status != s.status {
+		s.status = status
+		report("%s: %s%s.", s.client.origin, status, detail)
+	}
+}

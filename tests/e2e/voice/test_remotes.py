@@ -1,0 +1,172 @@
+"""Voice remotes in real calls: a phone, and the companion on X11."""
+
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.e2e.voice.test_voice import Speaker, rooms
+from tests.support.companion import build_companion, open_desktop
+from tests.support.harness import Client, Server
+
+__all__ = ["rooms"]
+
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("rooms")]
+
+SILENT = "tones().length === 0"
+
+THROTTLING_SWITCHES = [
+    "--disable-background-timer-throttling",
+    "--disable-backgrounding-occluded-windows",
+    "--disable-renderer-backgrounding",
+]
+
+COUNT_WAKE_LOCKS = """window.wakeLocks = 0;
+navigator.wakeLock.request = async () => { wakeLocks += 1; return { release() {} }; };"""
+
+
+async def start_pairing(user: Speaker) -> str:
+    """Switch to push-to-talk, and return a pairing link."""
+    await user.page.get_by_role("button", name="Settings", exact=True).click()
+    await user.page.get_by_role("link", name="Voice").click()
+    await user.page.get_by_role("radio", name="Push to talk").check()
+    await user.page.get_by_role("button", name="Pair a remote").click()
+    return await user.page.get_by_label("Pairing link").input_value()
+
+
+async def finish_pairing(user: Speaker) -> None:
+    await expect(user.page.get_by_text("Controls calls in this browser")).to_be_visible()
+    await user.page.get_by_role("button", name="Close settings").click()
+
+
+async def stays_silent(listener: Speaker) -> None:
+    await listener.until(SILENT)
+    await asyncio.sleep(0.8)
+    assert await listener.page.evaluate(SILENT)
+
+
+async def test_a_phone_is_a_talk_button(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(browser, server, "bob", 880)
+    context = await browser.new_context(
+        viewport={"width": 390, "height": 800}, has_touch=True, service_workers="block"
+    )
+    phone = WebUser(await context.new_page()).page
+    await phone.add_init_script(COUNT_WAKE_LOCKS)
+    await phone.goto(await start_pairing(ann))
+    await phone.get_by_role("button", name="Pair").tap()
+    await finish_pairing(ann)
+    await phone.reload()
+    await expect(phone.get_by_text("Ready for calls")).to_be_visible()
+    assert await phone.evaluate("wakeLocks") == 1
+    await ann.join("Kitchen")
+    await bob.join("Kitchen")
+    touch = await context.new_cdp_session(phone)
+
+    async def finger(kind: str) -> None:
+        points = [{"x": 195, "y": 400}] if kind == "touchStart" else []
+        await touch.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": points})
+
+    for ending in ("touchEnd", "touchCancel"):
+        await finger("touchStart")
+        await bob.hears(440)
+        await finger(ending)
+        await bob.until(SILENT)
+
+    # A remote of another login has no effect here.
+    other = clients("ann")
+    code = (await other.post("/voice/remote-codes", {})).body["code"]
+    token = (await other.post("/voice/remotes", {"code": code, "name": "Pedal"})).body
+    assert (await other.post("/voice/remote-signals", token | {"action": "press"})).status == 200
+    await stays_silent(bob)
+
+    await phone.get_by_role("button", name="Toggle mute").tap()
+    unmute = ann.page.get_by_role("button", name="Unmute", exact=True).first
+    await expect(unmute).to_be_visible()
+    await finger("touchStart")
+    await stays_silent(bob)
+    await unmute.click()
+    await bob.hears(440)
+
+    await ann.page.get_by_role("button", name="Settings", exact=True).click()
+    await ann.page.get_by_role("link", name="Devices").click()
+    await ann.page.get_by_role("button", name="Remove Phone").click()
+    await bob.until(SILENT)
+    await expect(phone.get_by_text("no longer paired")).to_be_visible()
+    assert ann.faults == bob.faults == []
+
+
+@pytest.mark.timeout(600)
+async def test_a_minimized_browser_talks_by_a_global_key(
+    server: Server, browser: Browser, tmp_path: Path
+) -> None:
+    built = await asyncio.to_thread(build_companion, server.data / "companion")
+    async with (
+        open_desktop(tmp_path) as desktop,
+        await browser.browser_type.launch(
+            executable_path=CHROMIUM,
+            headless=False,
+            args=[arg for arg in CHROMIUM_ARGS if not arg.startswith("--headless")],
+            ignore_default_args=THROTTLING_SWITCHES,
+            env=desktop.env,
+        ) as windowed,
+    ):
+        ann = await Speaker.come(windowed, server, "ann", 440)
+        bob = await Speaker.come(browser, server, "bob", 880)
+        link = await start_pairing(ann)
+        path = await ann.page.get_by_role("link", name="Download for Linux").get_attribute("href")
+        assert await (await ann.page.request.get(server.url + path)).body() == built.read_bytes()
+        companion = desktop.start(built)
+        companion.type(link)
+        await finish_pairing(ann)
+        await ann.join("Kitchen")
+        await bob.join("Kitchen")
+
+        window = await desktop.xdotool("search --sync --onlyvisible --class chromium")
+        await desktop.xdotool(f"windowminimize --sync {window}")
+        assert "Iconic" in await desktop.run("xprop", "-id", window, "WM_STATE")
+        game = desktop.start("stdbuf", "-oL", "xev", "-name", "game")
+        await desktop.xdotool("search --sync --onlyvisible --name ^game$ windowactivate --sync")
+        # Keycode 29 is Y in the US layout, and Z in the German one.
+        for action, down, up in (
+            ("Push to talk", "keydown 29", "keyup 29"),
+            ("Toggle mute", "mousedown 8", "mouseup 8"),
+            ("Toggle deafen", "keydown F9", "keyup F9"),
+        ):
+            await companion.prints(f"{action}: press")
+            await desktop.xdotool(down)
+            await companion.prints("Now let go")
+            await desktop.xdotool(up)
+        await companion.prints(": connected")
+        await desktop.start(built).prints("already running")
+        await ann.hears(880)
+        await stays_silent(bob)
+
+        await desktop.run("setxkbmap", "de")
+        await desktop.xdotool("key Caps_Lock key Num_Lock keydown shift+ctrl keydown 29")
+        await bob.hears(440)
+        await game.prints("keycode 29 (keysym 0x7a, z)")
+        await desktop.xdotool("keyup 29 keyup shift+ctrl")
+        await bob.until(SILENT)
+
+        await desktop.xdotool("keydown 29")
+        await bob.hears(440)
+        await desktop.xdotool("keydown F9")
+        await bob.until(SILENT)
+        await desktop.xdotool("keyup F9 mousedown 8")
+        await bob.hears(440)
+
+        # The key is still down, no release is sent, and the page's timers never fire.
+        await ann.page.evaluate("""() => {
+          for (let id = setTimeout(() => {}); id > 0; id -= 1) clearTimeout(id);
+          window.setTimeout = window.setInterval = () => 0;
+        }""")
+        companion.process.kill()
+        await bob.until(SILENT)
+        await ann.hears(880)
+        assert ann.faults == bob.faults == []
