@@ -3,11 +3,10 @@
 from collections.abc import Sequence
 from typing import Any, Protocol
 
-import msgspec
 from msgspec import Raw, Struct
 
 from hearth.core.guilds.channels import FORUM_TYPES
-from hearth.core.guilds.members import Member, member_object
+from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.messages.log import MessageLog
@@ -17,6 +16,8 @@ from hearth.core.users.models import User
 from hearth.core.users.presence import ClientPresence, Presence, intern_presence
 from hearth.core.visibility import VisibilityIndex, build_visibility
 from hearth.core.voice.permissions import VoiceTicket
+from hearth.runtime.caches.members import MemberCache
+from hearth.runtime.caches.users import UserCache
 from hearth.runtime.call_state import CallState
 from hearth.runtime.state.automod import AutomodState
 
@@ -40,6 +41,11 @@ class AggregateHost(Protocol):
         """The message log."""
         ...
 
+    @property
+    def users(self) -> UserCache:
+        """The process's user cache."""
+        ...
+
     def user(self, user_id: int) -> User:
         """Return a cached user, or a deleted-user placeholder."""
         ...
@@ -49,30 +55,6 @@ class AggregateHost(Protocol):
     ) -> tuple[AttachmentObject, ...]:
         """Return attachments with signed URLs that are valid for a day."""
         ...
-
-
-class _MemberJson(Struct, frozen=True, gc=False):
-    """A member's cached JSON, with the objects it was rendered from."""
-
-    member: Member
-    user: User
-    json: Raw
-
-
-class MemberChunk(Struct, gc=False):
-    """The cached JSON of consecutive members by user ID, with the objects it was rendered from."""
-
-    members: list[Member | None]
-    users: list[User | None]
-    json: dict[int, Raw]
-    array: Raw | None = None
-    """The result of `to_array`, kept until the aggregate is pruned."""
-
-    def to_array(self) -> Raw:
-        """Return the members as one JSON array."""
-        if self.array is None:
-            self.array = Raw(msgspec.json.encode([*self.json.values()]))
-        return self.array
 
 
 class RenderedGuild(Struct, gc=False):
@@ -96,8 +78,7 @@ class Aggregate:
     __slots__ = (
         "_automod",
         "_call_state",
-        "_member_chunks",
-        "_member_json",
+        "_member_cache",
         "_render_cache",
         "_runtime",
         "_tickets",
@@ -126,8 +107,7 @@ class Aggregate:
         """Time of the last use, in monotonic seconds."""
         self.joins: JoinMeter | None = None
         """A guild's recent joins. Leader only."""
-        self._member_json: dict[int, _MemberJson] | None = None
-        self._member_chunks: dict[int, MemberChunk] | None = None
+        self._member_cache: MemberCache | None = None
         self._render_cache: dict[tuple[int, ...], RenderedGuild] | None = None
         self._call_state: CallState | None = None
         self._automod: AutomodState | None = None
@@ -161,6 +141,13 @@ class Aggregate:
             self._render_cache = {}
         return self._render_cache
 
+    @property
+    def member_cache(self) -> MemberCache:
+        """A guild's rendered members, created lazily."""
+        if self._member_cache is None:
+            self._member_cache = MemberCache(self._runtime.users, self._runtime.user)
+        return self._member_cache
+
     def mark_cache_stale(self) -> None:
         """Make `render_cache` revalidate its entries, which a commit may have outdated."""
         if self._render_cache is not None:
@@ -175,9 +162,8 @@ class Aggregate:
     def prune(self, now: float) -> bool:
         """Free unused state; return whether no call or rate limit is active."""
         self._render_cache = None
-        if self._member_chunks is not None:
-            for chunk in self._member_chunks.values():
-                chunk.array = None
+        if self._member_cache is not None:
+            self._member_cache.prune()
         if self._call_state is not None and self._call_state.prune(now):
             self._call_state = None
         return self._call_state is None
@@ -199,35 +185,11 @@ class Aggregate:
 
     def member_json(self, member: Member) -> Raw:
         """Return a member's cached JSON for full member lists."""
-        if self._member_json is None:
-            self._member_json = {}
-        user = self.user(member.user_id)
-        cached = self._member_json.get(member.user_id)
-        if cached is not None and cached.member is member and cached.user is user:
-            return cached.json
-        rendered = Raw(msgspec.json.encode(member_object(member, user)))
-        self._member_json[member.user_id] = _MemberJson(member, user, rendered)
-        return rendered
+        return self.member_cache.json(member)
 
-    def member_chunk(self, index: int, user_ids: Sequence[int]) -> MemberChunk:
-        """Return a rendered chunk of the member list, without non-members.
-
-        Validating a whole chunk runs no Python code per member.
-        """
-        assert self.snapshot is not None
-        members = [*map(self.snapshot.members.get, user_ids)]
-        users = [*map(self.snapshot.users.get, user_ids)]
-        if self._member_chunks is None:
-            self._member_chunks = {}
-        cached = self._member_chunks.get(index)
-        if cached is None or cached.members != members or cached.users != users:
-            json = {member.user_id: self.member_json(member) for member in members if member}
-            cached = self._member_chunks[index] = MemberChunk(members, users, json)
-        return cached
-
-    def clear_member_json(self) -> None:
-        """Free the caches of `member_json` and `member_chunk`."""
-        self._member_json = self._member_chunks = None
+    def clear_member_cache(self) -> None:
+        """Free `member_cache`."""
+        self._member_cache = None
 
     # Event rendering context (see `core.events.base`)
 

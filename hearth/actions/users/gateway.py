@@ -139,7 +139,7 @@ async def request_guild_members(
         ]
     else:
         scope.rate_limit("request_guild_members whole", FULL_LIST_RATE)
-        matches = sorted(members)
+        matches = scope.aggregate.member_cache.sorted_ids(scope.snapshot)
         if body.limit:
             matches = matches[: body.limit]
     return MemberRequestResult(scope.guild.id, matches, not_found, body.presences, nonce)

@@ -5,7 +5,7 @@ from functools import partial
 from typing import Any
 
 import msgspec
-from msgspec import Raw, Struct
+from msgspec import Struct
 
 from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
@@ -140,13 +140,12 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     if all_members:
         members = list(snapshot.members.values())
     elif bot and with_presences:
-        members = [
-            member
-            for member in snapshot.members.values()
-            if member.user_id in snapshot.presences or member.roles or member.nick
-        ]
-        if own not in members:
-            members.append(own)
+        online = {
+            user_id: snapshot.members[user_id]
+            for user_id in (*snapshot.presences, session.user_id)
+            if user_id in snapshot.members
+        }
+        members = [*(aggregate.member_cache.with_role_or_nick(snapshot) | online).values()]
     else:
         members = [own]
     if not all_members and bot and session.intents & VOICE_STATES:
@@ -203,7 +202,7 @@ def build_member_chunks(
         # The user may have left the guild before this is encoded.
         if snapshot is None or not snapshot.can_access(session.user_id):
             return build_chunk(session, request, index, {}, {})
-        chunk = aggregate.member_chunk(index, chunk_user_ids(request, index))
+        chunk = aggregate.member_cache.chunk(snapshot, index, chunk_user_ids(request, index))
         return build_chunk(
             session, request, index, chunk.json, snapshot.presences, chunk.to_array()
         )
@@ -227,13 +226,12 @@ def build_chunk(
     index: int,
     members: Mapping[int, object],
     presences: Mapping[int, Presence | SharedPresence],
-    array: Raw | None = None,
+    array: bytes | None = None,
 ) -> Payload:
     """Return one GUILD_MEMBERS_CHUNK with rendered `members`, which `array` has as JSON."""
     count = chunk_count(request)
     d: dict[str, Any] = {
         "guild_id": str(request.guild_id),
-        "members": [*members.values()] if array is None else array,
         "chunk_index": index,
         "chunk_count": count,
     }
@@ -247,7 +245,9 @@ def build_chunk(
         ]
     if request.nonce is not None:
         d["nonce"] = request.nonce
-    return Payload.from_json("GUILD_MEMBERS_CHUNK", _encode(d))
+    # Splice the array in: the encoder would make another copy of its 400 KB.
+    array = array or _encode([*members.values()])
+    return Payload.from_json("GUILD_MEMBERS_CHUNK", _encode(d)[:-1], b',"members":', array, b"}")
 
 
 def build_rate_limited(

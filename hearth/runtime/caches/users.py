@@ -21,6 +21,8 @@ class UserCache:
     def __init__(self, metadata: MetadataStore) -> None:
         self._metadata = metadata
         self.loaded: dict[int, User] = {}
+        self.version = 0
+        """Increases whenever a cached user may have been replaced or evicted."""
         self._unused: set[int] = set()
         """Users that the next sweep evicts, unless they are loaded again before it."""
         self._sweep_size = MIN_SWEEP_SIZE
@@ -39,6 +41,7 @@ class UserCache:
         self._unused = set() if marked else self.loaded.keys() - member_ids
         for user_id in marked - member_ids:
             self.loaded.pop(user_id, None)
+            self.version += 1
         self._sweep_size = max(MIN_SWEEP_SIZE, 2 * len(self.loaded))
 
     def get(self, user_id: int) -> User | None:
@@ -72,7 +75,7 @@ class UserCache:
                 # In a cluster, a guild's announcement of a change can overtake the change.
                 or any(type(event) is GuildMemberUpdate for event in commit.events)
             ):
-                self.loaded[entity.id] = entity
+                self._replace(entity)
 
     async def reload(self) -> None:
         """Reload all cached users, because a commit may have been missed."""
@@ -87,4 +90,8 @@ class UserCache:
         for user in await self._metadata.users(before):
             # A commit during the read is newer.
             if self.loaded.get(user.id) is before[user.id] and user != before[user.id]:
-                self.loaded[user.id] = user
+                self._replace(user)
+
+    def _replace(self, user: User) -> None:
+        self.loaded[user.id] = user
+        self.version += 1

@@ -173,7 +173,7 @@ class PartialReplicas:
         }
         snapshot.members.clear()  # Unlike deleting keys, this frees the table.
         snapshot.members.update(kept)
-        replica.clear_member_json()
+        replica.clear_member_cache()
 
     def _set_partial(self, replica: Aggregate, *, is_partial: bool) -> None:
         snapshot, is_loaded = replica.snapshot, self._runtime.aggregates.get(replica.id) is replica

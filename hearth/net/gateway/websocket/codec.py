@@ -97,9 +97,9 @@ class Payload(Struct, gc=False, eq=False):
     """Head and tail for compressed connections, after `deflate`."""
 
     @staticmethod
-    def from_json(t: str, d: bytes) -> "Payload":
-        """Return the event with the name `t` and the JSON of `d`."""
-        tail = b"".join((_BEFORE_T, t.encode(), _BEFORE_D, d, b"}"))
+    def from_json(t: str, *d: bytes) -> "Payload":
+        """Return the event with the name `t` and the JSON of `d`, in one or more pieces."""
+        tail = b"".join((_BEFORE_T, t.encode(), _BEFORE_D, *d, b"}"))
         head = frame_header(TEXT, len(_BEFORE_S) + _S_BYTES + len(tail)) + _BEFORE_S
         return Payload(head, tail, len(head) + _S_BYTES + len(tail))
 
@@ -188,7 +188,7 @@ def encode_frame(payload: Encodable, s: int, coding: Compression) -> bytes:
     if coding is ZLIB:
         return _zlib_frame(payload, s)
     head, tail = _head_and_tail(payload, coding)
-    return b"%b%10d%b" % (head, s, tail)
+    return b"".join((head, b"%10d" % s, tail))
 
 
 def _zlib_frame(payload: Encodable, s: int) -> bytes:

@@ -1,0 +1,121 @@
+"""The rendered members of one guild, so that a login does no work per member."""
+
+from collections.abc import Callable
+
+import msgspec
+from msgspec import Raw, Struct
+
+from hearth.core.guilds.members import Member, member_object
+from hearth.core.guilds.models import Snapshot
+from hearth.core.users.models import User
+from hearth.runtime.caches.users import UserCache
+
+
+class _MemberJson(Struct, frozen=True, gc=False):
+    """A member's cached JSON, with the objects it was rendered from."""
+
+    member: Member
+    user: User
+    json: Raw
+
+
+class MemberChunk(Struct, gc=False):
+    """The cached JSON of consecutive members by user ID, with the objects it was rendered from."""
+
+    members: list[Member | None]
+    users: list[User | None]
+    json: dict[int, Raw]
+    array: bytes | None = None
+    """The result of `to_array`, kept until the cache is pruned."""
+
+    def to_array(self) -> bytes:
+        """Return the members as one JSON array."""
+        if self.array is None:
+            self.array = msgspec.json.encode([*self.json.values()])
+        return self.array
+
+
+class _Derived(Struct, gc=False):
+    """Results that hold for one snapshot. Any commit that changes a member replaces it."""
+
+    snapshot: Snapshot
+    sorted_ids: list[int] | None = None
+    with_role_or_nick: dict[int, Member] | None = None
+    validated: dict[int, tuple[int, list[int]]] = {}
+    """By chunk: the user cache's version and the user IDs at its last validation."""
+
+
+class MemberCache:
+    """Caches the JSON of members and of member chunks. Never change a result.
+
+    A change of the guild or of any user makes each chunk compare its members again. Only those that
+    differ are encoded again.
+    """
+
+    __slots__ = ("_chunks", "_derived", "_get_user", "_json", "_users")
+
+    def __init__(self, users: UserCache, get_user: Callable[[int], User]) -> None:
+        self._users = users
+        self._get_user = get_user
+        self._json: dict[int, _MemberJson] = {}
+        self._chunks: dict[int, MemberChunk] = {}
+        self._derived: _Derived | None = None
+
+    def json(self, member: Member) -> Raw:
+        """Return a member's JSON."""
+        user = self._get_user(member.user_id)
+        cached = self._json.get(member.user_id)
+        if cached is not None and cached.member is member and cached.user is user:
+            return cached.json
+        rendered = Raw(msgspec.json.encode(member_object(member, user)))
+        self._json[member.user_id] = _MemberJson(member, user, rendered)
+        return rendered
+
+    def sorted_ids(self, snapshot: Snapshot) -> list[int]:
+        """Return the user IDs of all members in ascending order."""
+        derived = self._derive(snapshot)
+        if derived.sorted_ids is None:
+            derived.sorted_ids = sorted(snapshot.members)
+        return derived.sorted_ids
+
+    def with_role_or_nick(self, snapshot: Snapshot) -> dict[int, Member]:
+        """Return the members that have a role or a nickname, by user ID."""
+        derived = self._derive(snapshot)
+        if derived.with_role_or_nick is None:
+            derived.with_role_or_nick = {
+                user_id: member
+                for user_id, member in snapshot.members.items()
+                if member.roles or member.nick
+            }
+        return derived.with_role_or_nick
+
+    def chunk(self, snapshot: Snapshot, index: int, user_ids: list[int]) -> MemberChunk:
+        """Return a rendered chunk of the member list, without non-members."""
+        validated, key = self._derive(snapshot).validated, (self._users.version, user_ids)
+        if validated.get(index) == key:
+            return self._chunks[index]
+        members = [*map(snapshot.members.get, user_ids)]
+        users = [*map(self._users.loaded.get, user_ids)]
+        cached = self._chunks.get(index)
+        if cached is None or cached.members != members or cached.users != users:
+            json = {member.user_id: self.json(member) for member in members if member}
+            cached = self._chunks[index] = MemberChunk(members, users, json)
+        if all(users):
+            validated[index] = key
+        else:  # Loading a missing user doesn't change the version.
+            validated.pop(index, None)
+        return cached
+
+    def prune(self) -> None:
+        """Free everything that is cheap to rebuild."""
+        self._derived = None
+        for chunk in self._chunks.values():
+            chunk.array = None
+
+    def _derive(self, snapshot: Snapshot) -> _Derived:
+        if snapshot.is_partial:  # Its members also come and go between commits.
+            self._derived = None
+            return _Derived(snapshot)
+        if self._derived is None or self._derived.snapshot is not snapshot:
+            self._derived = _Derived(snapshot)
+        return self._derived
