@@ -1,6 +1,7 @@
 """Tracks in-flight client calls, so background work can yield to them."""
 
 import asyncio
+from collections.abc import Callable
 from time import monotonic
 from typing import Final
 
@@ -25,6 +26,12 @@ RATE_WINDOW_S: Final = 1.0
 READ_INTERVAL_S: Final = 0.003
 """The spacing of history reads while messages are being stored."""
 
+TIMER_SLACK, MAX_TIMER_SLACK_S = 0.05, 0.05
+"""How late periodic work may start: a fraction of its interval, up to a limit."""
+
+SLACK_STEP_S: Final = 0.01
+"""The poll interval of postponed work. A shorter one would itself slow a fan-out down."""
+
 
 class LoadTracker:
     """Counts in-flight calls. Use it as a context manager around each call."""
@@ -35,12 +42,15 @@ class LoadTracker:
         "_next_read_at",
         "_slice_ends_at",
         "_started",
+        "is_delivering",
         "is_saturated",
         "running",
     )
 
     def __init__(self) -> None:
         self.running = 0
+        self.is_delivering: Callable[[], bool] = lambda: False
+        """Returns whether events are waiting to be written to sessions."""
         self.is_saturated = False
         """Whether low-priority work has recently failed to find an idle moment."""
         self._started, self._counted_at, self._is_busy = 0, monotonic(), False
@@ -71,6 +81,21 @@ class LoadTracker:
         delay_s = min(max(self._next_read_at - now, 0.0), MAX_WAIT_S)
         self._next_read_at = now + delay_s + READ_INTERVAL_S
         return delay_s
+
+    async def sleep(self, interval_s: float) -> None:
+        """Sleep between two runs of periodic work, then `postpone` it."""
+        await asyncio.sleep(interval_s)
+        await self.postpone(interval_s)
+
+    async def postpone(self, interval_s: float) -> None:
+        """Let calls and fan-outs finish before periodic work, within the slack of its interval.
+
+        A fan-out yields between its steps, so work that starts then delays all remaining sessions.
+        """
+        for _ in range(int(min(interval_s * TIMER_SLACK, MAX_TIMER_SLACK_S) / SLACK_STEP_S)):
+            if not (self.running or self.is_delivering()):
+                break
+            await asyncio.sleep(SLACK_STEP_S)
 
     async def wait_for_idle(self) -> None:
         """Yield to the event loop, then wait up to `MAX_WAIT_S` for all calls to finish.

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from hearth.actions.bots.interactions.ephemeral import delete_expired_interactions
 from hearth.actions.community.scheduled_events import scheduler as events
@@ -183,10 +183,14 @@ def start_file_transfer(config: Config, runtime: Runtime) -> None:
         )
 
 
-async def run_periodically(seconds: float, work: Callable[[], object]) -> None:
+async def run_periodically(
+    seconds: float,
+    work: Callable[[], object],
+    sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
+) -> None:
     """Call `work` repeatedly, sleeping before each call. Errors are logged."""
     while True:
-        await asyncio.sleep(seconds)
+        await sleep(seconds)
         try:
             work()
         except Exception:
@@ -208,10 +212,10 @@ def start_sweeps(
 
     tune_gc()
     collect_and_freeze()
-    start = runtime.tasks.start
-    start(run_periodically(1.0, gateway.sweep), name="sweep")
-    start(run_periodically(1.0, http.sweep), name="slow")
-    start(run_periodically(60.0, release_memory), name="tidy")
-    start(run_periodically(GC_INTERVAL_S, collect_and_freeze), name="settle")
+    start, sleep = runtime.tasks.start, runtime.load.sleep
+    start(run_periodically(1.0, gateway.sweep, sleep), name="sweep")
+    start(run_periodically(1.0, http.sweep, sleep), name="slow")
+    start(run_periodically(60.0, release_memory, sleep), name="tidy")
+    start(run_periodically(GC_INTERVAL_S, collect_and_freeze, sleep), name="settle")
     start(run_periodically(YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")
     start(run_periodically(DAY_S, lambda: collect_and_freeze(full=True)), name="settle-all")

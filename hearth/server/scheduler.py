@@ -3,7 +3,6 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Set
-from contextlib import suppress
 from enum import Enum, auto
 
 from msgspec import Struct
@@ -79,9 +78,11 @@ class _JobLoop:
                 else:
                     logger.exception("job failed name=%s", job.name)
                 wait_s, retry_s = retry_s, min(2 * retry_s, MAX_RETRY_DELAY_S)
-            with suppress(TimeoutError):
+            try:
                 async with asyncio.timeout(wait_s):
                     await self._wakeup.wait()
+            except TimeoutError:
+                await self._runtime.load.postpone(wait_s or 0.0)
 
     async def _recover(self) -> None:
         job = self._job

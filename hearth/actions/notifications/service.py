@@ -57,7 +57,8 @@ async def run(runtime: Runtime) -> None:
         while await notifier.process_journal() and notifier.fanout.is_behind:
             pass
         await new_messages.wait()
-        await asyncio.sleep(BATCH_DELAY_S if notifier.fanout.has_recipients else IDLE_BATCH_DELAY_S)
+        delay_s = BATCH_DELAY_S if notifier.fanout.has_recipients else IDLE_BATCH_DELAY_S
+        await runtime.load.sleep(delay_s)
 
     async def send() -> None:
         due.clear()

@@ -71,6 +71,7 @@ class Gateway:
     def __init__(self, runtime: Runtime, *, scale: float) -> None:
         self.runtime = runtime
         self.hub = Hub(runtime, revoke=self.revoke, invalidate=self.invalidate)
+        runtime.load.is_delivering = lambda: bool(self.hub.pump.dirty)
         self.sessions = self.hub.sessions
         self.event_count = self.hub.event_count
         self.is_in_use = self.hub.is_in_use

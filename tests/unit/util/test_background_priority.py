@@ -54,3 +54,23 @@ def test_a_server_is_in_use_while_calls_are_frequent(monkeypatch: pytest.MonkeyP
             pass
     assert calls.is_busy
     assert not calls.is_busy
+
+
+@pytest.mark.parametrize(
+    ("interval_s", "busy_polls", "delay_s"),
+    [(1.0, 0, 0.0), (1.0, 2, 0.02), (1.0, 99, 0.05), (3600.0, 99, 0.05), (0.05, 99, 0.0)],
+)
+async def test_periodic_work_waits_for_a_fan_out_within_its_slack(
+    monkeypatch: pytest.MonkeyPatch, interval_s: float, busy_polls: int, delay_s: float
+) -> None:
+    sleeps: list[float] = []
+
+    async def sleep(seconds: float) -> None:
+        sleeps.append(seconds)
+
+    load = LoadTracker()
+    load.is_delivering = lambda: len(sleeps) <= busy_polls
+    with monkeypatch.context() as patch:
+        patch.setattr(asyncio, "sleep", sleep)
+        await load.sleep(interval_s)
+    assert sum(sleeps) - interval_s == pytest.approx(delay_s)

@@ -107,7 +107,7 @@ async def run_consumer_loop(
             pause = min(2 * pause, MAX_RETRY_DELAY_S)
         except Exception:
             logger.exception("failed consumer=%s", name)
-        await asyncio.sleep(pause)
+        await runtime.load.sleep(pause)
 
 
 async def consume_batch(runtime: Runtime, name: str, derive: Derive) -> int:

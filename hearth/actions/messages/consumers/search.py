@@ -87,7 +87,7 @@ async def run(runtime: Runtime) -> None:
             with suppress(TimeoutError):
                 async with asyncio.timeout(EVICTION_INTERVAL_S if indexing.is_lazy else None):
                     await wakeup.wait()
-            await asyncio.sleep(BATCH_DELAY_S)
+            await runtime.load.sleep(BATCH_DELAY_S)
         except NotLeaderError:
             pass  # A handover interrupted the step. The next one omits that partition.
         except Exception as error:
