@@ -6,10 +6,23 @@ from pkgutil import walk_packages
 from hearth import actions
 from hearth.core.operations import OPERATIONS
 
+ON_DEMAND = (
+    "hearth.actions.imports.backfill",
+    "hearth.actions.imports.channel_importer",
+    "hearth.actions.imports.convert_messages",
+    "hearth.actions.imports.convert_structure",
+    "hearth.actions.imports.export_writer",
+    "hearth.actions.imports.guild_importer",
+    "hearth.actions.imports.preflight",
+    "hearth.actions.imports.sync",
+    "hearth.actions.operator.export_contents",
+)
+"""Large modules without operations. Imports and exports load them when they start."""
+
 _ALL_MODULES = [
     import_module(module.name)
     for module in walk_packages(actions.__path__, f"{actions.__name__}.")
-    if module.name != __name__
+    if module.name not in (__name__, *ON_DEMAND)
 ]
 _DECLARING_MODULE_NAMES = {operation.handler.__module__ for operation in OPERATIONS.values()}
 

@@ -20,7 +20,7 @@ from hearth.commands.setup_page import serve_with_setup, should_offer_setup
 from hearth.config import Config
 from hearth.config.file_permissions import find_permission_problems
 from hearth.util import logs
-from hearth.util.memory import gc_paused
+from hearth.util.memory import gc_paused, import_lean_aiohttp
 
 logger = logging.getLogger(__name__)
 
@@ -45,6 +45,7 @@ class _Options(NamedTuple):
 def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> None:
     """Run the server until SIGTERM or SIGINT."""
     with gc_paused():
+        import_lean_aiohttp()
         from hearth.server.upgrades.restart import exec_on_restart
 
     options = _Options(config, data, ",".join(listen) or None)

@@ -2,8 +2,10 @@
 
 import ctypes
 import gc
+import os
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
+from importlib import import_module
 
 GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
 """GC thresholds. An import's in-flight messages stay below the first one."""
@@ -21,6 +23,23 @@ def gc_paused() -> Generator[None]:
     finally:
         gc.freeze()
         gc.enable()
+
+
+def import_lean_aiohttp() -> None:
+    """Import aiohttp without 3 MB that a server doesn't use. Call it before starting threads.
+
+    aiohttp would parse the CA bundle twice, but requests use `net/outbound/trust.py`. frozenlist's
+    extension would load the C++ runtime, only for lists of signal handlers.
+    """
+    overrides = {"SSL_CERT_FILE": os.devnull, "FROZENLIST_NO_EXTENSIONS": "1"}
+    previous = {name: os.environ[name] for name in overrides if name in os.environ}
+    os.environ.update(overrides)
+    try:
+        import_module("aiohttp")
+    finally:
+        for name in overrides:
+            del os.environ[name]
+        os.environ.update(previous)
 
 
 def tune_gc() -> None:

@@ -17,8 +17,7 @@ def _cheap_hashes() -> Iterator[None]:
     """Hash passwords with the fastest settings: these tests check login rules, not the hash."""
     hasher = PasswordHasher.from_parameters(CHEAPEST)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(passwords, "_hasher", hasher)
-        patch.setattr(passwords, "_DUMMY_HASH", hasher.hash("nobody"))
+        patch.setattr(passwords, "_get_hasher", lambda: hasher)
         yield
 
 

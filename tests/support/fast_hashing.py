@@ -11,5 +11,5 @@ def enable() -> None:
 
     `tests/integration/users/auth/test_login.py` checks the normal settings.
     """
-    passwords._hasher = PasswordHasher.from_parameters(CHEAPEST)
-    passwords._DUMMY_HASH = passwords._hasher.hash("nobody")
+    hasher = PasswordHasher.from_parameters(CHEAPEST)
+    passwords._get_hasher = lambda: hasher

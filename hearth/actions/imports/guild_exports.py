@@ -11,7 +11,6 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.imports.export_writer import write_guild_export
 from hearth.actions.operator.export_files import (
     get_export_path,
     get_exports_dir,
@@ -196,6 +195,8 @@ async def export_guild_for_download(scope: OperatorScope, body: GuildSelector) -
 
 async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, int]:
     """Record and write an operator's export. Return the IDs of the guild and of the export."""
+    from hearth.actions.imports.export_writer import write_guild_export
+
     runtime = scope.runtime
     folder = get_exports_dir(runtime)
     guild_id = await find_guild_id(runtime, body.guild)
@@ -258,6 +259,8 @@ async def _run_export(runtime: Runtime, export: GuildExport) -> None:
 async def _write_export(
     runtime: Runtime, export: GuildExport, progress: ExportProgress
 ) -> GuildExport:
+    from hearth.actions.imports.export_writer import write_guild_export
+
     path = get_export_path(runtime, export.id)
     try:
         await write_guild_export(runtime, export.guild_id, path, progress)

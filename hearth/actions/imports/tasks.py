@@ -10,8 +10,6 @@ from contextlib import suppress
 from functools import partial
 
 from hearth.actions.imports.job import ImportJob
-from hearth.actions.imports.preflight import run_preflight
-from hearth.actions.imports.sync import run_import
 from hearth.actions.imports.undo import undo_import
 from hearth.actions.operator.alerts import raise_alert
 from hearth.core.cluster.partitions import partition_of
@@ -129,6 +127,9 @@ async def _run_with_retry(runtime: Runtime, import_id: int) -> None:
 
 async def _attempt(job: ImportJob) -> bool:
     """Run an import, or record why it stopped. Return False if it should be retried."""
+    from hearth.actions.imports.preflight import run_preflight
+    from hearth.actions.imports.sync import run_import
+
     state, subject = job.run.state, ""
     try:
         await {ImportStatus.CHECKING: run_preflight, ImportStatus.UNDOING: undo_import}.get(

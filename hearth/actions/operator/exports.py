@@ -10,7 +10,6 @@ from contextlib import suppress
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.operator.export_contents import write_export
 from hearth.actions.operator.export_files import (
     get_export_path,
     get_exports_dir,
@@ -95,6 +94,8 @@ async def download_harvest(scope: HumanScope, harvest_id: int) -> FileDownload:
 @operation(name="export_user")
 async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport:
     """Write all data of a user or bot to a file. The operator log records it first."""
+    from hearth.actions.operator.export_contents import write_export
+
     runtime = scope.runtime
     folder = get_exports_dir(runtime)
     user = await find_user(runtime, body.user)
@@ -175,6 +176,8 @@ async def _mark_failed(runtime: Runtime, export: Harvest | GuildExport) -> None:
 
 async def _run_export(runtime: Runtime, harvest: Harvest) -> None:
     """Write the file of an export and record the outcome. One export runs at a time."""
+    from hearth.actions.operator.export_contents import write_export
+
     user_id = harvest.user_id
     path = get_export_path(runtime, harvest.id)
     async with runtime.exports.lock:

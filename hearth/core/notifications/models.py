@@ -1,9 +1,9 @@
 """A user's notification preferences, and the reasons for sent and unsent notifications."""
 
 from collections.abc import Iterable
+from datetime import tzinfo
 from functools import lru_cache
 from typing import Annotated, Literal
-from zoneinfo import ZoneInfo
 
 import msgspec
 from msgspec import UNSET, Meta, Struct, UnsetType
@@ -256,8 +256,10 @@ class PreferencesPatch(Form, kw_only=True):
 
 
 @lru_cache(1024)
-def find_time_zone(name: str) -> ZoneInfo | None:
+def find_time_zone(name: str) -> tzinfo | None:
     """Return a time zone by its name, or None if this machine does not know it."""
+    from zoneinfo import ZoneInfo
+
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):

@@ -2,23 +2,28 @@
 
 import re
 import unicodedata
-from functools import lru_cache
+from functools import cache, lru_cache
 
 from hearth.core.text.emoji import normalize_emoji
-from hearth.core.text.emoji_names import NAMES
 
-_CODES = dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES)) | {"simple_smile": "1f642"}
-"""Code points by name. Slack's own `simple_smile` is what ":)" became in older messages."""
 _FLAG = re.compile(r"flag-([a-z]{2})")
 _TONE = re.compile(r"::skin-tone-([2-6])")
 _LETTER_A, _TONE_2 = 0x1F1E6, 0x1F3FB
+
+
+@cache
+def _load_codes() -> dict[str, str]:
+    """Return code points by name. Slack's `simple_smile` is what ":)" became in older messages."""
+    from hearth.core.text.emoji_names import NAMES
+
+    return dict[str, str](re.findall(r"(\S+)=(\S+)", NAMES)) | {"simple_smile": "1f642"}
 
 
 @lru_cache(2048)
 def emoji_for_shortcode(name: str) -> str | None:
     """Return a standard emoji, or None for the workspace's own ones."""
     tone, name = _TONE.search(name), name.partition("::")[0]
-    if codes := _CODES.get(name):
+    if codes := _load_codes().get(name):
         emoji = normalize_emoji("".join(chr(int(code, 16)) for code in codes.split("+")))
     else:
         emoji = derive_emoji(name)

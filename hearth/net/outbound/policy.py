@@ -24,6 +24,8 @@ from aiohttp import (
 from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
+from hearth.net.outbound.trust import SYSTEM_TRUST
+
 DEFAULT_PORTS = (80, 443)
 """The ports allowed for hosts that are not on the allowlist."""
 
@@ -118,9 +120,12 @@ class OutboundPolicy:
         """
         return ClientSession(
             connector=TCPConnector(
-                resolver=_Resolver(self), limit=connections, ttl_dns_cache=dns_ttl_s
+                resolver=_Resolver(self),
+                limit=connections,
+                ttl_dns_cache=dns_ttl_s,
+                ssl=SYSTEM_TRUST.context,
             ),
-            middlewares=(self._check_request,),
+            middlewares=(self._check_request, SYSTEM_TRUST.middleware),
             cookie_jar=DummyCookieJar(),
             proxy=self._proxy,
             **options,

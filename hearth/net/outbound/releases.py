@@ -7,10 +7,18 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import urljoin
 
-from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, DummyCookieJar
+from aiohttp import (
+    ClientError,
+    ClientResponse,
+    ClientSession,
+    ClientTimeout,
+    DummyCookieJar,
+    TCPConnector,
+)
 
 from hearth.core.operator.versions import find_latest_release
 from hearth.net.outbound.policy import BlockedHostError, OutboundPolicy
+from hearth.net.outbound.trust import SYSTEM_TRUST
 
 TIMEOUT_S = 15.0
 
@@ -119,5 +127,10 @@ def _create_session(route: PolicyOrProxy, timeout_s: float) -> ClientSession:
     if isinstance(route, OutboundPolicy):
         return route.create_session(headers=_HEADERS, timeout=timeout)
     return ClientSession(
-        headers=_HEADERS, timeout=timeout, cookie_jar=DummyCookieJar(), proxy=route
+        connector=TCPConnector(ssl=SYSTEM_TRUST.context),
+        middlewares=(SYSTEM_TRUST.middleware,),
+        headers=_HEADERS,
+        timeout=timeout,
+        cookie_jar=DummyCookieJar(),
+        proxy=route,
     )

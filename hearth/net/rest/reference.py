@@ -9,7 +9,6 @@ from typing import Any
 from hearth.core.errors import ERRORS
 from hearth.core.serialization import encode
 from hearth.net.rest.cached_documents import CachedDocument, page_headers
-from hearth.net.rest.openapi import build_document
 from hearth.net.rest.schemas import Json
 
 DOCUMENT_PATHS = frozenset({"/openapi.json", "/docs"})
@@ -21,6 +20,8 @@ TEMPLATE = Path(__file__).parent / "reference.html"
 @cache
 def cached_document(path: str) -> CachedDocument:
     """Return one of `DOCUMENT_PATHS`, built on first use."""
+    from hearth.net.rest.openapi import build_document
+
     if path == "/openapi.json":
         return CachedDocument(encode(build_document()), "application/json")
     body = render_page(build_document()).encode()

@@ -8,12 +8,15 @@ import secrets
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec import Struct
 
-from hearth.store.files.bucket import S3Bucket
 from hearth.store.filesystem import fsync_dir, write_durably
+
+if TYPE_CHECKING:
+    from hearth.store.files.bucket import S3Bucket
 
 BUCKET_STATE_DIR = "bucket"
 """Subdirectory of the data directory for bucket state."""
@@ -92,7 +95,7 @@ def new_bucket_claim(url: str) -> BucketClaim:
     return BucketClaim(url, secrets.token_hex(16))
 
 
-async def claim_bucket(bucket: S3Bucket, owner: str, *, force: bool = False) -> bool:
+async def claim_bucket(bucket: "S3Bucket", owner: str, *, force: bool = False) -> bool:
     """Claim the bucket if it is unowned or `force` is set. Return whether this server owns it."""
     stored = None if force else await bucket.get(CLAIM_KEY)
     if stored is None:

@@ -9,11 +9,9 @@ import base64
 import secrets
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import TypeVar
+from functools import cache
+from typing import TYPE_CHECKING, TypeVar
 from unicodedata import normalize
-
-from argon2 import PasswordHasher
-from argon2.exceptions import InvalidHashError, VerificationError
 
 from hearth.core.errors import (
     rate_limited,
@@ -23,12 +21,12 @@ from hearth.core.users.auth.models import (
 )
 from hearth.core.users.models import Credential
 
+if TYPE_CHECKING:
+    from argon2 import PasswordHasher
+
 T = TypeVar("T")
 
 MAX_PENDING_HASHES = 64
-
-_hasher = PasswordHasher()
-"""The library's default parameters are the low-memory profile of RFC 9106."""
 
 _hash_executor = ThreadPoolExecutor(max_workers=2, thread_name_prefix="argon2")
 
@@ -38,11 +36,21 @@ def _random_base64(count: int) -> str:
     return base64.b64encode(secrets.token_bytes(count)).decode().rstrip("=")
 
 
-_DUMMY_HASH = (
-    f"$argon2id$v=19$m={_hasher.memory_cost},t={_hasher.time_cost},p={_hasher.parallelism}"
-    f"${_random_base64(_hasher.salt_len)}${_random_base64(_hasher.hash_len)}"
-)
-"""A well-formed hash that matches no password."""
+@cache
+def _get_hasher() -> "PasswordHasher":
+    """Return a hasher with the library's defaults, the low-memory profile of RFC 9106."""
+    from argon2 import PasswordHasher
+
+    return PasswordHasher()
+
+
+def _make_dummy_hash() -> str:
+    """Return a well-formed hash that matches no password."""
+    hasher = _get_hasher()
+    return (
+        f"$argon2id$v=19$m={hasher.memory_cost},t={hasher.time_cost},p={hasher.parallelism}"
+        f"${_random_base64(hasher.salt_len)}${_random_base64(hasher.hash_len)}"
+    )
 
 
 async def make_credential(user_id: int, password: str) -> Credential:
@@ -52,7 +60,7 @@ async def make_credential(user_id: int, password: str) -> Credential:
 
 async def hash_password(password: str) -> str:
     """Return a password's hash as a PHC string."""
-    return await _run_hasher(lambda: _hasher.hash(normalize_password(password)))
+    return await _run_hasher(lambda: _get_hasher().hash(normalize_password(password)))
 
 
 async def verify_password(password: str, password_hash: str) -> bool:
@@ -65,8 +73,9 @@ async def match_credential(password: str, credential: Credential | None) -> str 
 
     Without a stored hash this checks a dummy, so that timing does not reveal which accounts exist.
     """
+    dummy = _make_dummy_hash()
     stored = "" if credential is None else credential.password_hash
-    return await _match_password(password, stored or _DUMMY_HASH)
+    return await _match_password(password, stored or dummy)
 
 
 async def _match_password(password: str, password_hash: str) -> str | None:
@@ -78,8 +87,10 @@ async def _match_password(password: str, password_hash: str) -> str | None:
 
 
 def _verify(password_hash: str, password: str) -> bool:
+    from argon2.exceptions import InvalidHashError, VerificationError
+
     try:
-        return _hasher.verify(password_hash, password)
+        return _get_hasher().verify(password_hash, password)
     except (VerificationError, InvalidHashError):
         return False
 

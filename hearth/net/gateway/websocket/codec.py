@@ -22,7 +22,6 @@ from enum import Enum
 from typing import Final, Protocol, TypeAlias
 
 from msgspec import Struct
-from zstandard import COMPRESSOBJ_FLUSH_BLOCK, ZstdCompressionParameters, ZstdCompressor
 
 from hearth.net.gateway.websocket.frames import BINARY, TEXT, binary_frame, frame_header, text_frame
 
@@ -144,31 +143,35 @@ class Encodable(Protocol):
         ...
 
 
-_ZSTD_PARAMETERS: Final = ZstdCompressionParameters(
-    window_log=14,
-    hash_log=12,
-    chain_log=6,
-    search_log=1,
-    min_match=6,
-    target_length=1,
-    strategy=1,
-    write_content_size=False,
-)
+_ZSTD_PARAMETERS: Final = {
+    "window_log": 14,
+    "hash_log": 12,
+    "chain_log": 6,
+    "search_log": 1,
+    "min_match": 6,
+    "target_length": 1,
+    "strategy": 1,
+    "write_content_size": False,
+}
 """Fast, with a window of 16 KiB. A connection takes about 75 KiB (measured)."""
 
 
 class ZstdStream:
     """The endless zstd stream of one connection, flushed after every message."""
 
-    __slots__ = ("_compressor",)
+    __slots__ = ("_compressor", "_flush_mode")
 
     def __init__(self) -> None:
-        self._compressor = ZstdCompressor(compression_params=_ZSTD_PARAMETERS).compressobj()
+        import zstandard
+
+        parameters = zstandard.ZstdCompressionParameters(**_ZSTD_PARAMETERS)
+        self._compressor = zstandard.ZstdCompressor(compression_params=parameters).compressobj()
+        self._flush_mode = zstandard.COMPRESSOBJ_FLUSH_BLOCK
 
     def message(self, payload: bytes) -> bytes:
         """Return the WebSocket frame of the next message."""
         compressor = self._compressor
-        data = compressor.compress(payload) + compressor.flush(COMPRESSOBJ_FLUSH_BLOCK)
+        data = compressor.compress(payload) + compressor.flush(self._flush_mode)
         return binary_frame(data)
 
 

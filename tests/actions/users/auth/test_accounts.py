@@ -72,13 +72,13 @@ async def test_an_older_hash_is_accepted_and_replaced(app: AppHarness, later: st
     token = await register(app, "dan")
     me = int((await call_with_token(app, token, "get_my_user"))["id"])
     # Older versions hashed the password exactly as typed.
-    old = Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))
+    old = Credential(user_id=me, password_hash=passwords._get_hasher().hash(FORMS[1]))
     await app.leader.write([old])
     await enable_totp(app, token, later)
     shown = await log_in(app, "dan", later)
     new = await app.leader.metadata.credential(me)
     assert new is not None
-    assert passwords._hasher.verify(new.password_hash, FORMS[0])
+    assert passwords._get_hasher().verify(new.password_hash, FORMS[0])
     # The two-factor ticket belongs to the new hash.
     app.clock.seconds += PERIOD_S
     body = {"ticket": shown["ticket"], "code": totp_code(app)}
@@ -90,9 +90,13 @@ async def test_a_ticket_does_not_outlive_the_password_that_it_proves(
 ) -> None:
     token = await register(app, "dan")
     me = int((await call_with_token(app, token, "get_my_user"))["id"])
-    await app.leader.write([Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))])
+    await app.leader.write(
+        [Credential(user_id=me, password_hash=passwords._get_hasher().hash(FORMS[1]))]
+    )
     await enable_totp(app, token, FORMS[0])
-    await app.leader.write([Credential(user_id=me, password_hash=passwords._hasher.hash(FORMS[1]))])
+    await app.leader.write(
+        [Credential(user_id=me, password_hash=passwords._get_hasher().hash(FORMS[1]))]
+    )
     hash_password = login.hash_password
 
     async def slowly(password: str) -> str:

@@ -128,6 +128,6 @@ async def test_the_operator_can_create_another_token(guild_env: GuildEnv) -> Non
 
 def test_logins_with_unknown_names_take_the_same_time() -> None:
     hasher = PasswordHasher()
-    assert not hasher.check_needs_rehash(passwords._DUMMY_HASH)
+    assert not hasher.check_needs_rehash(passwords._make_dummy_hash())
     with pytest.raises(VerifyMismatchError):
-        hasher.verify(passwords._DUMMY_HASH, "password")
+        hasher.verify(passwords._make_dummy_hash(), "password")

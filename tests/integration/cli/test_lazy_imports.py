@@ -1,0 +1,59 @@
+"""An idle server holds no libraries or certificates that it hasn't used."""
+
+import json
+import os
+import subprocess
+import sys
+from importlib import import_module
+from importlib.util import find_spec
+from pathlib import Path
+
+from hearth.actions.all import ON_DEMAND
+from hearth.core.operations import OPERATIONS
+from tests.support.harness import Server
+
+UNUSED = {
+    "PIL", "aiortc", "aiosmtplib", "argon2", "cryptography", "frozenlist._frozenlist", "nacl",
+    "re2", "regex", "sqlite_utils", "zoneinfo", "zstandard",
+    "hearth.core.text.emoji_names", "hearth.net.rest.openapi", "hearth.store.files.bucket",
+    *ON_DEMAND,
+}  # fmt: skip
+
+REPORT_WHEN_READY = """
+import json, os, sys
+preloaded = {*sys.modules}
+from hearth.commands import serve
+
+def report(url):
+    from aiohttp.connector import _SSL_CONTEXT_VERIFIED
+    from hearth.net.outbound.trust import SYSTEM_TRUST
+
+    certificates = _SSL_CONTEXT_VERIFIED.get_ca_certs() + SYSTEM_TRUST.context.get_ca_certs()
+    modules = [*sys.modules.keys() - preloaded]
+    print(json.dumps([modules, len(certificates), os.environ.get("SSL_CERT_FILE")]), flush=True)
+    os._exit(0)
+
+serve._print_ready = report
+serve.serve()
+"""
+
+
+def test_an_idle_server_loads_nothing_that_it_does_not_use(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data").start()
+    server.stop()  # Migrations may load more.
+    options = "--data", server.data, "--listen", "127.0.0.1:0"
+    output = subprocess.check_output(
+        [sys.executable, "-c", REPORT_WHEN_READY, *options], env=server.env
+    )
+    modules, certificates, ca_file = json.loads(output)
+    assert "hearth.actions.all" in modules
+    assert [name for name in UNUSED if find_spec(name) is None] == []
+    assert UNUSED & {*modules} == set()
+    assert certificates == 0
+    assert ca_file == os.environ.get("SSL_CERT_FILE")
+
+
+def test_modules_that_load_on_demand_declare_no_operations() -> None:
+    for name in ON_DEMAND:
+        import_module(name)
+    assert {operation.handler.__module__ for operation in OPERATIONS.values()}.isdisjoint(ON_DEMAND)
