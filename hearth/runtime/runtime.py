@@ -394,6 +394,24 @@ class Runtime:
                 self._aggregate_by_channel[channel_id] = aggregate_id
         return aggregate_id
 
+    async def guild_id_of(self, channel_id: int) -> int | None:
+        """Return the ID of a channel's guild, or None for a DM or an unknown channel.
+
+        Comparing IDs can't identify a DM: an old Discord guild shares its first channel's ID.
+        """
+        aggregate_id = await self.aggregate_id_of(channel_id)
+        if aggregate_id != channel_id:
+            return aggregate_id
+        aggregate = self.aggregates.get(channel_id)
+        if aggregate is None or aggregate.snapshot is None:
+            return await self.metadata.guild_id_of(channel_id)
+        return None if aggregate.snapshot.guild is None else aggregate_id
+
+    async def is_dm(self, channel_id: int) -> bool:
+        """Return whether a channel is a DM or group DM."""
+        is_aggregate = await self.aggregate_id_of(channel_id) == channel_id
+        return is_aggregate and await self.guild_id_of(channel_id) is None
+
     def _find_loaded_aggregate_id(self, channel_id: int) -> int | None:
         for aggregate in self.aggregates.values():
             snapshot = aggregate.snapshot

@@ -174,7 +174,7 @@ async def add_member(scope: OperatorScope, body: MemberAdd) -> None:
 @operation(name="read_guild_messages")
 async def read_guild_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMessageList:
     """Read the messages of a guild's channel or thread, after recording it in the operator log."""
-    if await scope.runtime.aggregate_id_of(body.channel) == body.channel:
+    if await scope.runtime.is_dm(body.channel):
         raise ApiError(NOT_IN_CONSOLE)
     return await read_messages(scope, body)
 

@@ -64,12 +64,8 @@ async def _format_import(runtime: Runtime, import_id: int) -> str:
 
 async def _format_channel(runtime: Runtime, channel_id: int) -> str:
     """Return a guild channel's name, or the ID for DMs and archived threads."""
-    key = await runtime.aggregate_id_of(channel_id)
-    snapshot = (
-        None
-        if key in (None, channel_id)
-        else (await runtime.load_aggregate(key, members=())).snapshot
-    )
+    key = await runtime.guild_id_of(channel_id)
+    snapshot = None if key is None else (await runtime.load_aggregate(key, members=())).snapshot
     if snapshot is None or snapshot.guild is None:
         return f"channel {channel_id}"
     channel = snapshot.channel(channel_id)

@@ -424,8 +424,7 @@ async def _failure_event(runtime: Runtime, message: ScheduledMessage) -> Schedul
 
 async def _failure_notice(runtime: Runtime, message: ScheduledMessage) -> Notification:
     """Return the notification that a message was not sent. It has no text of the message."""
-    aggregate_id = await runtime.aggregate_id_of(message.channel_id) or message.channel_id
-    guild_segment = "@me" if aggregate_id == message.channel_id else aggregate_id
+    guild_segment = await runtime.guild_id_of(message.channel_id) or "@me"
     texts = await texts_for(runtime, message.user_id)
     return Notification(
         tag=f"{NOTIFICATION_TAG_PREFIX}{message.id}",

@@ -154,7 +154,7 @@ class DigestSender:
         """Return the users whom a DM or a role mention applies to."""
         aggregate_id = await self._runtime.aggregate_id_of(row.channel_id)
         if aggregate_id is None or (
-            row.target_id == aggregate_id and row.target_id != row.channel_id
+            row.target_id == aggregate_id and not await self._runtime.is_dm(row.channel_id)
         ):
             return ()  # A deleted channel, or @everyone, which would send an email to everyone.
         runtime = self._runtime

@@ -97,9 +97,7 @@ async def save_message(
     summaries = await _load_summaries(runtime, scope.caller, channel_id, [message_id])
     if not summaries:
         raise ApiError(UNKNOWN_MESSAGE)
-    result = saved_message_object(
-        saved, await runtime.aggregate_id_of(channel_id) or 0, summaries[0]
-    )
+    result = saved_message_object(saved, await runtime.guild_id_of(channel_id), summaries[0])
     await runtime.commit(
         scope.aggregate, [], [], [SavedMessageCreate(caller_id, encode(result))], [saved]
     )
@@ -176,9 +174,9 @@ async def _serialize_saved(
     for saved_message in saved:
         ids_by_channel.setdefault(saved_message.channel_id, []).append(saved_message.message_id)
     result: dict[int, SavedMessageSummary] = {}
-    aggregates: dict[int, int] = {}
+    guild_ids: dict[int, int | None] = {}
     for channel_id, message_ids in ids_by_channel.items():
-        aggregates[channel_id] = await runtime.aggregate_id_of(channel_id) or 0
+        guild_ids[channel_id] = await runtime.guild_id_of(channel_id)
         try:
             summaries = await _load_summaries(runtime, caller, channel_id, message_ids)
         except ApiError as exc:
@@ -189,7 +187,7 @@ async def _serialize_saved(
     return [
         saved_message_object(
             saved_message,
-            aggregates[saved_message.channel_id],
+            guild_ids[saved_message.channel_id],
             result.get(saved_message.message_id),
         )
         for saved_message in saved

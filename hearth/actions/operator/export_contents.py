@@ -163,9 +163,7 @@ async def _collect_account_data(runtime: Runtime, user_id: int) -> dict[str, Any
             for state in user_state.read_states
         ],
         "saved": [
-            saved_message_object(
-                row, await runtime.aggregate_id_of(row.channel_id) or 0, None
-            ).save_data
+            saved_message_object(row, await runtime.guild_id_of(row.channel_id), None).save_data
             for row in await metadata.saved_messages(user_id)
         ],
         "scheduled": [

@@ -506,7 +506,6 @@ async def delete_damaged_message(scope: ChannelScope) -> None:
 
 
 async def _is_dm(runtime: Runtime, channel_id: int) -> bool:
-    key = await runtime.aggregate_id_of(channel_id)
-    if key is None:
+    if await runtime.aggregate_id_of(channel_id) is None:
         raise ApiError(UNKNOWN_CHANNEL)
-    return key == channel_id
+    return await runtime.is_dm(channel_id)

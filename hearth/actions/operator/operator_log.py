@@ -115,10 +115,9 @@ async def log_operator_action(
 async def read_messages(scope: OperatorScope, body: ReadMessagesForm) -> AdminMessageList:
     """Read the messages of any channel, after recording it in the operator log."""
     runtime, channel_id = scope.runtime, body.channel
-    key = await runtime.aggregate_id_of(channel_id)
-    if key is None:
+    if await runtime.aggregate_id_of(channel_id) is None:
         raise ApiError(UNKNOWN_CHANNEL)
-    private = key == channel_id
+    private = await runtime.is_dm(channel_id)
     await log_operator_action(
         scope, "read_private_messages" if private else "read_messages", channel_id
     )

@@ -47,11 +47,10 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
 
 
 async def _request_deletion(runtime: Runtime, channel_id: int, form: PurgeForm) -> None:
-    key = await runtime.aggregate_id_of(channel_id) or channel_id
     name, params = "delete_messages_of", {"channel_id": channel_id}
-    if key != channel_id:
+    if guild_id := await runtime.guild_id_of(channel_id):
         # Not as `channel_id`, because the dispatcher rejects deleted channels.
-        name, params = "delete_guild_messages_of", {"guild_id": key, "place_id": channel_id}
+        name, params = "delete_guild_messages_of", {"guild_id": guild_id, "place_id": channel_id}
     try:
         await dispatch(runtime, OPERATIONS[name], SYSTEM, params, form)
     except ApiError as exc:

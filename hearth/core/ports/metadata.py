@@ -110,6 +110,10 @@ class MetadataStore(
         """Return the channels and threads of one aggregate or all, even hidden ones, ascending."""
         ...
 
+    async def guild_id_of(self, channel_id: int) -> int | None:
+        """Return the ID of a channel's guild, or None for a DM or an unknown channel."""
+        ...
+
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         """Return a channel's aggregate ID: the guild's ID, or the channel's own for a DM."""
         ...

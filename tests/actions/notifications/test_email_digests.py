@@ -16,6 +16,7 @@ from hearth.core.notifications.models import NotificationPreferences
 from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
 from hearth.runtime.runtime import Runtime
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.actions.support.default_channel import add_default_channel
 from tests.support.services.smtp import Mailbox, mailbox, text_of
 
 MINUTE = 60
@@ -198,3 +199,10 @@ async def test_a_link_ends_the_mails(post: DigestEnv) -> None:
     assert kept["mail"] == "never"
     await post.say(ANN, f"<@{BOB}> hello")
     assert await post.later(30) == []
+
+
+async def test_a_channel_with_the_guilds_id_is_no_dm(post: DigestEnv) -> None:
+    await add_default_channel(post.app)
+    for text in ("hello", "@everyone", f"<@{BOB}>"):
+        await post.say(ANN, text, GUILD)
+    assert [to for to, _ in await post.later(20)] == ["bob"]

@@ -102,7 +102,8 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
             if aggregate_id is not None:
                 if message.via is None and message.type != MessageType.POLL_RESULT:
                     read[message.author_id, channel_id] = message.id
-                save += _mention_rows(message, aggregate_id)
+                is_dm = aggregate_id == channel_id and await runtime.is_dm(channel_id)
+                save += _mention_rows(message, aggregate_id, is_dm=is_dm)
     await runtime.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():
         user = runtime.cached_account(user_id)
@@ -113,13 +114,11 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     return save, delete
 
 
-def _mention_rows(message: Message, aggregate_id: int) -> list[Mention]:
+def _mention_rows(message: Message, aggregate_id: int, *, is_dm: bool) -> list[Mention]:
     """Return a row for each mentioned user and role. `aggregate_id` is the target for @everyone."""
     targets = message.mentions + message.mention_roles
     # Each message in a DM counts as a mention of everyone in it.
-    if message.mention_everyone or (
-        aggregate_id == message.channel_id and message.type in USER_MESSAGE_TYPES
-    ):
+    if message.mention_everyone or (is_dm and message.type in USER_MESSAGE_TYPES):
         targets += (aggregate_id,)
     if not targets:
         return []

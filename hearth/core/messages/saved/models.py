@@ -79,14 +79,14 @@ class SavedMessageSummary(Struct):
 
 
 def saved_message_object(
-    saved: SavedMessage, aggregate_id: int, summary: SavedMessageSummary | None
+    saved: SavedMessage, guild_id: int | None, summary: SavedMessageSummary | None
 ) -> SavedMessageObject:
-    """Serialize a saved message. `aggregate_id` is 0 if its channel no longer exists."""
+    """Serialize a saved message. `guild_id` is None for a DM or an erased channel."""
     due = saved.due_at_ms
     data = SaveData(
         channel_id=str(saved.channel_id),
         message_id=str(saved.message_id),
-        guild_id=str(aggregate_id) if aggregate_id not in (0, saved.channel_id) else None,
+        guild_id=None if guild_id is None else str(guild_id),
         saved_at=timestamp(saved.saved_at_ms),
         due_at=None if due is None else timestamp(due),
     )

@@ -55,3 +55,6 @@ class ChannelQueries(BaseQueries):
 
     async def aggregate_id_of(self, channel_id: int) -> int | None:
         return await self._database.read_batched(_load_aggregate_ids, channel_id)
+
+    async def guild_id_of(self, channel_id: int) -> int | None:
+        return await self._value("SELECT guild_id FROM channels WHERE id = ?", channel_id)
