@@ -36,7 +36,7 @@ def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
         return [Finding("ports", "trouble", report["fault"], remedy)]
     routes = [MediaRoute(**route) for route in report["routes"]]
     local_addresses = get_local_addresses()
-    results = check_routes(probe_routes(routes), local_addresses)
+    results = check_routes(probe_routes(routes), local_addresses, tunnel=config.network.tunnel)
     if config.voice.turn:
         from hearth.commands.doctor import turn
 
@@ -151,10 +151,11 @@ def probe_routes(routes: Sequence[MediaRoute]) -> list[tuple[MediaRoute, float |
 
 
 def check_routes(
-    results: Sequence[tuple[MediaRoute, float | str]], own: Collection[str]
+    results: Sequence[tuple[MediaRoute, float | str]], own: Collection[str], *, tunnel: bool = False
 ) -> list[Finding]:
     """Turn probe results into findings."""
     findings: list[Finding] = []
+    closed: list[str] = []
     for route, result in results:
         if not isinstance(result, str):
             findings.append(
@@ -170,6 +171,8 @@ def check_routes(
                     " address that the server listens on.",
                 )
             )
+        elif tunnel:
+            closed.append(format_route(route))
         else:
             findings.append(
                 Finding(
@@ -180,6 +183,13 @@ def check_routes(
                     " this server in another network, for example on a phone without Wi-Fi.",
                 )
             )
+    if closed:
+        text = f"No answer from {', '.join(closed)}. Browsers can still call through the tunnel."
+        remedy = (
+            "If the media port isn't forwarded, remove addresses and stun from [voice], so that"
+            " bots in your network get a local address."
+        )
+        findings.append(Finding("way", "warning", text, remedy))
     return findings
 
 

@@ -158,3 +158,10 @@ def test_unreadable_certificate_files_are_reported(tmp_path: Path) -> None:
         check_addresses(make_config(addresses=(Ip("198.41.0.4"),)), ways("198.41.0.4"))[0].todo
         == ""
     )
+
+
+def test_closed_media_routes_behind_a_tunnel_are_one_warning():
+    results = [(route, "no answer came") for route in ways("198.41.0.4")]
+    (finding,) = check_routes(results, (), tunnel=True)
+    assert finding.state == "warning"
+    assert "UDP 198.41.0.4:8080, TCP 198.41.0.4:8080" in finding.text
