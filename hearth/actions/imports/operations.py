@@ -49,6 +49,7 @@ from hearth.core.imports.reasons import describe_reason
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.serialization import timestamp
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, OperatorScope
 
@@ -167,6 +168,8 @@ async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> 
                 await runtime.write([], [run])
                 return import_object(runtime, run)
             changed = await _apply_step(runtime, run, body)
+            if any(other.state == ImportStatus.DONE for other in changed):
+                await postpone_expiry(runtime, scope.aggregate.id, [scope.aggregate.id])
             await runtime.write(changed)
             if all(
                 other.state != ImportStatus.STOPPED

@@ -45,6 +45,7 @@ from hearth.core.messages.pins import (
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
+from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
@@ -94,6 +95,9 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
 async def delete_pin(scope: MessageScope, message_id: int) -> None:
     """Unpin a message."""
     message = await _require_pinnable(scope, message_id)
+    if any(id == message_id for _, id in await scope.runtime.log.pins(scope.channel.id)):
+        await postpone_expiry(scope.runtime, scope.aggregate.id, [message_id])
+    await preload_messages(scope, [(scope.channel.id, message_id)])
     if await _apply_pin_change(scope, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id)):
         await _audit_pin(scope, AuditAction.MESSAGE_UNPIN, message)
 

@@ -32,6 +32,7 @@ from hearth.core.moderation.undo.models import (
     RetainedMessage,
 )
 from hearth.core.ports.errors import DatabaseUnavailableError
+from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, GuildScope
 
@@ -229,6 +230,7 @@ async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None
 
 async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> None:
     runtime = scope.runtime
+    await postpone_expiry(runtime, scope.aggregate.id, [item.id for item in page])
     await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in page])
     files: list[Entity] = []
     posted: list[asyncio.Future[None]] = []

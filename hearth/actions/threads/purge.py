@@ -24,6 +24,7 @@ from hearth.core.threads.models import Thread, searchable_name
 from hearth.core.threads.snapshots import thread_rows
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import purge_channels, redact
+from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -94,6 +95,7 @@ async def restore_threads(scope: GuildScope, action_ids: Collection[int]) -> Non
     metadata = scope.runtime.metadata
     if not (titles := await metadata.retained_titles(action_ids)):
         return
+    await postpone_expiry(scope.runtime, scope.guild.id, [title.thread_id for title in titles])
     tombstones = {
         tombstone for tombstone, _ in await metadata.list_deleted_channels(scope.guild.id)
     }

@@ -34,9 +34,9 @@ from hearth.core.messages.record import encode_record
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
 from hearth.core.threads.events import ThreadDelete, ThreadUpdate, render_thread
-from hearth.core.threads.models import ThreadObject, searchable_name
+from hearth.core.threads.models import PINNED, ThreadObject, searchable_name
 from hearth.runtime.maintenance import purge_channels, redact
-from hearth.runtime.moderation.retention import is_kept_by_pin
+from hearth.runtime.moderation.retention import is_kept_by_pin, postpone_expiry
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
 AUDITED_FIELDS = (
@@ -98,6 +98,8 @@ async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject
     elif "archived" in values or "auto_archive_duration" in values:
         after = replace(after, archive_changed_ms=now_ms)
     after = replace(after, name_words=searchable_name(after.name))
+    if before.flags & ~after.flags & PINNED:
+        await postpone_expiry(scope.runtime, scope.guild.id, [before.id])
     unarchived = before.archived and not after.archived
     save, events = free_active_thread_slot(scope) if unarchived else ([], [])
     await scope.commit(

@@ -1,9 +1,15 @@
-"""Looks up the retention rules of a channel."""
+"""Looks up the retention rules of a channel, and puts content on hold."""
+
+import logging
+from collections.abc import Collection
 
 from hearth.core.guilds.channels import Channel
-from hearth.core.moderation.retention.models import SERVER, RetentionRule, channel_target
+from hearth.core.moderation.retention.models import GRACE_MS, SERVER, RetentionRule, channel_target
+from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
 
 
 async def load_channel_rules(runtime: Runtime, channel: Channel) -> list[RetentionRule]:
@@ -20,3 +26,15 @@ async def is_kept_by_pin(runtime: Runtime, post: Channel) -> bool:
         for rule in await load_channel_rules(runtime, post)
         for limits in (rule.enforced, rule.limits)
     )
+
+
+async def postpone_expiry(runtime: Runtime, aggregate_id: int, ids: Collection[int]) -> None:
+    """Put messages, channels or a guild on hold for a day, before exposing them to a rule.
+
+    Without a rule no hold is needed, because a new one has its own grace period.
+    """
+    try:
+        if ids and await runtime.metadata.has_retention_rules(aggregate_id):
+            await runtime.metadata.save_retention_holds(ids, runtime.wall_ms() + GRACE_MS)
+    except (DatabaseUnavailableError, StorageFullError) as error:  # Unpinning needs no database.
+        logger.warning("retention hold skipped aggregate=%d reason=%s", aggregate_id, error)

@@ -11,7 +11,6 @@ from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention import scan
 from hearth.actions.moderation.retention.enforcement import advance_clocks, delete_expired
 from hearth.core.errors import MISSING_PERMISSIONS, USERS_ONLY, WRONG_CHANNEL_TYPE
-from hearth.core.guilds.channels import Channel
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.files import EXPIRED_TEXT
 from hearth.core.operations import OPERATIONS, OPERATOR
@@ -20,6 +19,9 @@ from hearth.runtime.dispatch import dispatch
 from tests.actions.messages.files.test_attachments import uploaded_file
 from tests.actions.messages.test_erasure import WRITTEN, Scene, remains
 from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.actions.support.console import run_admin
+from tests.actions.support.default_channel import add_default_channel
+from tests.actions.support.undo import undo
 
 DAY_S = 86_400
 OFF = {"message_days": None, "file_days": None}
@@ -157,10 +159,7 @@ async def test_the_strictest_rule_wins_and_dms_need_an_opt_in(app: AppHarness) -
 
 
 async def test_a_channel_with_the_guilds_id_has_its_own_rule(app: AppHarness) -> None:
-    aggregate = await app.leader.load_aggregate(GUILD)
-    async with aggregate.call_state.lock:
-        general = Channel(id=GUILD, guild_id=GUILD, type=0, name="general")
-        await app.leader.commit(aggregate, [general], (), ())
+    await add_default_channel(app)
     for id in (GUILD, TEXT):
         await post(app, "old", id)
     await set_rule(app, GUILD, message_days=90)
@@ -179,7 +178,7 @@ async def test_a_file_is_freed_with_its_last_message(app: AppHarness) -> None:
     assert await texts(app) == [EXPIRED_TEXT, "caption", "pin"]
     assert await app.run_job(collect_blobs) == 1
     await app.call("delete_pin", ANN, channel_id=TEXT, message_id=pin)
-    await run_for(app, 0)
+    await run_for(app, 1)
     assert await app.run_job(collect_blobs) == 1
 
 
@@ -250,3 +249,107 @@ async def test_only_human_administrators_set_rules(app: AppHarness) -> None:
     for who, error in ((CAT, MISSING_PERMISSIONS), (ANN, USERS_ONLY)):
         await app.expect_error(error, "set_channel_retention", who, OFF, channel_id=TEXT)
         await app.expect_error(error, "set_guild_retention", who, OFF, guild_id=GUILD)
+
+
+async def expect_a_day_of_grace(app: AppHarness, channel_id: int = TEXT) -> None:
+    await run_for(app, 0.9)
+    assert await texts(app, channel_id) == ["old"]
+    await run_for(app, 0.1)
+    assert await texts(app, channel_id) == []
+
+
+@pytest.mark.parametrize("is_dm", [False, True])
+async def test_unpinning_holds_only_that_message(app: AppHarness, is_dm: bool) -> None:
+    id = await Scene(app).make("create_dm", ANN, {"recipient_id": str(BOB)}) if is_dm else TEXT
+    pin = await post(app, "old", id)
+    await app.call("create_pin", ANN, channel_id=id, message_id=pin)
+    await set_rule(app, 0, message_days=2, include_dms=True)
+    plain = await post(app, "never pinned", id)
+    await run_for(app, 1.9)
+    for message_id in (pin, plain):
+        await app.call("delete_pin", ANN, channel_id=id, message_id=message_id)
+    await expect_a_day_of_grace(app, id)
+    assert await app.leader.metadata.filter_held([pin], 0) == set()
+
+
+async def test_an_unpinned_post_waits_a_day_with_what_it_forwards(app: AppHarness) -> None:
+    scene = Scene(app)
+    forum = await scene.make("create_guild_channel", ANN, {"name": "f", "type": 15}, guild_id=GUILD)
+    body = {"name": "post", "message": {"content": "guide"}}
+    id = await scene.make("create_thread", ANN, body, channel_id=forum)
+    await app.call("update_channel", ANN, {"flags": 2}, channel_id=id)
+    await scene.forward(TEXT, await post(app, "old"), id)
+    await remains(app)
+    await set_rule(app, GUILD, message_days=1)
+    await run_for(app, 3)
+    await app.call("update_channel", ANN, {"flags": 0}, channel_id=id)
+    await run_for(app, 0)
+    assert "guide" in await texts(app, id)
+    await expect_a_day_of_grace(app)
+    assert await texts(app, id) == []
+
+
+@pytest.mark.parametrize("deleted", ["message", "thread", "parent"])
+async def test_restored_content_waits_a_day(app: AppHarness, deleted: str) -> None:
+    make = Scene(app).make
+    thread = await make("create_thread", ANN, {"name": "t", "type": 11}, channel_id=TEXT)
+    message = await make("create_message", BOB, {"content": "old"}, channel_id=thread)
+    await set_rule(app, TEXT, message_days=1, keep_pins=False)
+    if deleted == "message":
+        await app.call("delete_message", ANN, channel_id=thread, message_id=message)
+    else:
+        await app.call("delete_channel", ANN, channel_id=thread if deleted == "thread" else TEXT)
+    await run_for(app, 3)
+    assert (await undo(app, user_id=str(ANN), seconds=4 * DAY_S))["undone"]
+    await expect_a_day_of_grace(app, thread)
+
+
+async def test_finishing_a_long_paused_import_waits_a_day(app: AppHarness) -> None:
+    await post(app, "old")
+    await set_rule(app, 0, message_days=1)
+    await app.leader.write([ImportRun(id=1, kind="dce", state="paused", guild_id=GUILD)])
+    await run_for(app, 5)
+    await run_admin(app, "steer_import", id=1, step="finish")
+    await expect_a_day_of_grace(app)
+
+
+async def test_a_pinned_forward_keeps_its_original_within_the_guild(app: AppHarness) -> None:
+    scene = Scene(app)
+    board = await scene.make("create_guild_channel", ANN, {"name": "best"}, guild_id=GUILD)
+    dm = await scene.make("create_dm", CAT, {"recipient_id": str(ANN)})
+    first = await scene.forward(TEXT, await post(app, "zqkept0"), board)
+    pins = {
+        board: await scene.forward(board, first, board),
+        dm: await scene.forward(TEXT, await post(app, "zqoutside0"), dm),
+    }
+    for channel_id, id in pins.items():
+        await app.call("create_pin", ANN, channel_id=channel_id, message_id=id)
+    await remains(app)
+    await set_rule(app, GUILD, message_days=1)
+    await run_for(app, 2)
+    assert (await remains(app)).keys() == {"kept"}
+    assert "zqkept0" in str(await app.call("list_pins", ANN, channel_id=board))
+    await app.call("delete_pin", ANN, channel_id=board, message_id=pins[board])
+    await run_for(app, 0.9)
+    assert (await remains(app)).keys() == {"kept"}
+    await run_for(app, 0.1)
+    assert await remains(app) == {}
+
+
+async def test_a_message_sent_before_the_clock_is_set_is_not_old(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await set_rule(app, 0, message_days=7)
+    await run_for(app, 30)
+    with monkeypatch.context() as patch:
+        patch.setattr(app.clock, "wall", lambda: 60.0)
+        await app.run_job(advance_clocks)
+        await post(app, "new")
+    await run_for(app, 1)
+    assert await texts(app) == ["new"]
+
+
+async def test_members_are_told_of_a_changed_rule(app: AppHarness) -> None:
+    for target in (GUILD, TEXT):
+        await set_rule(app, target, message_days=7)
+    assert {"GUILD_UPDATE", "CHANNEL_UPDATE"} <= {*app.take_events()}

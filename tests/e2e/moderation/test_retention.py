@@ -18,7 +18,8 @@ async def test_rules_are_previewed_and_shown_to_members(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     server.admin_call("add_operator", {"user": "ann"})
-    guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
+    api = clients("ann")
+    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
     ann, inspector = await WebUser.open(browser, server, "ann"), Inspector()
     page = ann.page
     preview, save = (page.get_by_role("button", name=f"{v} rule") for v in ("Preview", "Save"))
@@ -52,6 +53,14 @@ async def test_rules_are_previewed_and_shown_to_members(
     await page.keyboard.press("Escape")
     await expect(page.get_by_role("note")).to_contain_text("Messages are deleted after 1 day.")
     await look("notice")
+    channel = page.url.rpartition("/")[2]
+    for path, days, shown in (  # Edits from elsewhere reach the open channel.
+        (f"/channels/{channel}", 9, 9),
+        (f"/guilds/{guild}", 5, 5),
+        (f"/guilds/{guild}", None, 9),
+    ):
+        await api.put(f"{path}/retention", {"message_days": days, "file_days": None})
+        await expect(page.get_by_role("note")).to_contain_text(f"deleted after {shown} days.")
     assert ann.faults == []
 
     await page.goto(f"{server.url}/console/retention")

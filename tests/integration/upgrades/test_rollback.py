@@ -20,6 +20,7 @@ import pytest
 from hearth import __version__
 from hearth.commands.config import load_config
 from hearth.commands.doctor.upgrades import check_versions
+from hearth.core.moderation.retention.models import GRACE_MS
 from hearth.server.bootstrap import open_runtime
 from hearth.server.storage.files import open_files
 from hearth.server.upgrades.snapshot_expiry import run_snapshot_expiry
@@ -210,6 +211,18 @@ def test_a_rollback_says_that_damage_has_cost_the_objections(data: Path) -> None
             file.seek(start)
             file.write(bytes(size))
     assert "Newer objections to imports are lost" in good(rollback(data))
+
+
+def test_retention_rules_wait_again_after_a_rollback(tmp_path: Path) -> None:
+    data = earlier_versions.from_dump(tmp_path / "data", "0056_retention")
+    with closing(sqlite3.connect(data / "metadata.db")) as sql, sql:
+        sql.execute("UPDATE retention_rules SET wait_ms = 0, interim = limits")
+    code = earlier_versions.next_version(tmp_path / "next", "9.0.0", "CREATE TABLE next (id ID);")
+    program = earlier_versions.write_executable(tmp_path / "hearth", code)
+    subprocess.run([program, "admin", "--data", data, "guild", "list"], check=True)
+    good(rollback(data))
+    with closing(sqlite3.connect(data / "metadata.db")) as sql:
+        assert [*sql.execute("SELECT wait_ms, interim FROM retention_rules")] == [(GRACE_MS, "{}")]
 
 
 def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:

@@ -90,3 +90,8 @@ def test_components_and_previews_keep_no_reference_to_an_expired_file() -> None:
     after = without_files(replace(MESSAGE, components=encode(components), embeds=embeds), [FILE])
     assert msgspec.json.decode(after.components or b"") == [text, {"type": 12, "items": [external]}]
     assert (after.content, after.embeds, after.attachments) == ("", None, ())
+
+
+def test_a_rule_saved_before_the_clock_was_set_starts_over() -> None:
+    rule = RetentionRule(target_id=0, clock_ms=60_000).advance(1, NOW_MS)
+    assert (rule.clock_ms, rule.wait_ms) == (NOW_MS, GRACE_MS)

@@ -12,12 +12,20 @@ from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.retention.exemptions import is_channel_held
 from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channels
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.ids import first_id
 from hearth.core.imports.models import ImportRun, ImportStatus
 from hearth.core.moderation.retention.files import without_files
-from hearth.core.moderation.retention.models import GRACE_MS, SERVER, RetentionRule, compute_cutoffs
+from hearth.core.moderation.retention.models import (
+    GRACE_MS,
+    MIN_WALL_MS,
+    SERVER,
+    RetentionRule,
+    compute_cutoffs,
+)
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.retention import load_channel_rules
@@ -45,6 +53,10 @@ class ExpiryBatch(Struct):
 async def advance_clocks(runtime: Runtime) -> None:
     """Credit each rule with the uptime since this process last saw it unchanged."""
     rules = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
+    if runtime.wall_ms() < MIN_WALL_MS:
+        # New messages would get the time of the last stored ID, and could expire at once.
+        for rule in (*rules, *await runtime.metadata.retention_rules([SERVER])):
+            runtime.ids.advance(first_id(rule.clock_ms))
     seen_at, now = runtime.messages.retention_seen_at, runtime.clock.now()
     rules = [
         rule.advance(int((now - seen_at.get(rule, now)) * 1000), runtime.wall_ms())
@@ -67,6 +79,8 @@ async def delete_expired(runtime: Runtime) -> None:
                 logger.warning("retention delayed channel=%d code=%d", channel.id, exc.error.code)
     for rule in led:
         await _trim_audit_log(runtime, rule)
+    if runtime.partitions.coordinating.is_set():
+        await runtime.metadata.delete_retention_holds(runtime.wall_ms())
 
 
 async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
@@ -95,12 +109,12 @@ async def expire_messages(scope: ChannelScope, body: ExpiryBatch) -> None:
     expiry = await _load_expiry(scope)
     records = await runtime.log.fetch([(channel_id, id) for id in body.message_ids])
     messages = decode_messages(records)
-    await expiry.load_pins(runtime)
+    await expiry.load_exemptions(runtime, messages)
     expired = [*filter(expiry.is_expired, messages)]
     deleted = await delete_with_undo(scope, channel_id, expired, lambda _: None)
     for message in messages:
         if message.id not in deleted and message.attachments:
-            await expiry.load_pins(runtime)
+            await expiry.load_exemptions(runtime, [message])
             if files := expiry.expired_files(message):
                 after = without_files(message, files)
                 await replace_message(runtime, scope.aggregate, message, after)
@@ -119,7 +133,7 @@ async def _load_expiry(scope: ChannelScope) -> ChannelExpiry:
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
     runtime, wall_ms = scope.runtime, scope.runtime.wall_ms()
-    is_paused = any(
+    is_paused = await is_channel_held(runtime, scope.channel, wall_ms) or any(
         run.guild_id == scope.aggregate.id and _is_recent(run, wall_ms)
         for run in await runtime.metadata.list_import_runs()
     )

@@ -8,6 +8,7 @@ from hearth.actions.moderation.retention.scan import count_expired
 from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError, missing_permissions
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.events import ChannelUpdate, GuildUpdate
 from hearth.core.moderation.retention.forms import (
     ChannelRetentionForm,
     GuildRetentionForm,
@@ -119,6 +120,7 @@ async def _commit_rule(scope: GuildScope, form: ChannelRetentionForm, action: Au
     # Always an upsert: a published deletion would have a type that older workers can't decode.
     after = before.with_limits(limits, scope.runtime.make_id())
     audit = AuditDraft(action, after.channel_id or after.guild_id, changes)
-    await scope.commit(store_only=[after], audit=[audit])
+    event = ChannelUpdate(scope.channel) if isinstance(scope, ChannelScope) else GuildUpdate()
+    await scope.commit(store_only=[after], audit=[audit], events=[event])
     if limits.is_off:
         await scope.runtime.write([], [after])

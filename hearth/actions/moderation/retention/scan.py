@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Sequence
 from hearth.actions.messages.bulk_delete import PAGE_SIZE
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import decode_messages
+from hearth.actions.moderation.retention.exemptions import Exemptions, load_exemptions
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import first_id
@@ -15,6 +16,7 @@ from hearth.core.moderation.retention.files import expired_files
 from hearth.core.moderation.retention.forms import RetentionPreview
 from hearth.core.moderation.retention.models import (
     GRACE_MS,
+    Cutoffs,
     RetentionRule,
     compute_cutoffs,
 )
@@ -35,22 +37,28 @@ class ChannelExpiry:
         self.channel = channel
         self.cutoffs = compute_cutoffs(rules, wall_ms, is_dm=is_dm, pinned=is_pinned_post)
         self._pin_cutoffs = compute_cutoffs(rules, wall_ms, is_dm=is_dm, pinned=True)
-        self._pins: set[int] = set()
+        self._wall_ms, self._exempt = wall_ms, Exemptions()
 
-    async def load_pins(self, runtime: Runtime) -> None:
-        """Read the current pins. Call this right before asking about messages."""
-        self._pins = {id for _, id in await runtime.log.pins(self.channel.id)}
+    async def load_exemptions(self, runtime: Runtime, messages: Sequence[Message]) -> None:
+        """Read the current pins and holds. Call this right before asking about these messages."""
+        ids = [message.id for message in messages]
+        self._exempt = await load_exemptions(runtime, self.channel, ids, self._wall_ms)
+
+    def _cutoffs_for(self, message: Message) -> Cutoffs:
+        if message.id in self._exempt.held:
+            return Cutoffs(0, 0, 0)
+        return self._pin_cutoffs if message.id in self._exempt.pinned else self.cutoffs
 
     def is_expired(self, message: Message) -> bool:
         """Return whether a whole message must go. A thread keeps its link to the parent."""
-        cutoffs = self._pin_cutoffs if message.id in self._pins else self.cutoffs
+        cutoffs = self._cutoffs_for(message)
         return message.id < cutoffs.messages and message.type != MessageType.THREAD_STARTER_MESSAGE
 
     def expired_files(self, message: Message) -> Sequence[Attachment]:
         """Return the files that must go, with or without their message."""
         if self.is_expired(message):
             return message.attachments
-        cutoffs = self._pin_cutoffs if message.id in self._pins else self.cutoffs
+        cutoffs = self._cutoffs_for(message)
         return expired_files(message, cutoffs.files)
 
     async def is_expired_thread(self, runtime: Runtime) -> bool:
@@ -68,7 +76,7 @@ class ChannelExpiry:
         """Yield the messages that have expired or have expired files, pausing after each batch."""
         started = time.monotonic()
         async for page in self._iter_candidates(runtime):
-            await self.load_pins(runtime)
+            await self.load_exemptions(runtime, page)
             if due := [item for item in page if self.is_expired(item) or self.expired_files(item)]:
                 yield due
             await throttle_since(started)

@@ -48,6 +48,7 @@ from hearth.core.threads.snapshots import thread_rows
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.webhooks.models import webhooks_in_channel
 from hearth.runtime.moderation.offboarding import pardon
+from hearth.runtime.moderation.retention import postpone_expiry
 from hearth.runtime.moderation.undo import record_action
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
@@ -130,6 +131,8 @@ class UndoCommit(Struct):
                 (self.beside if asset.blob else self.delete).append(asset)
         unbanned = {id for id in self.pardoned if draft.bans.get(id) is None}
         extra = await pardon(scope.runtime, scope.snapshot, self.save, unbanned)
+        restored = [row.channel_id for row in self.delete if isinstance(row, DeletedChannel)]
+        await postpone_expiry(scope.runtime, scope.guild.id, restored)
         await scope.commit(
             save=[*self.save, *extra.save],
             delete=self.delete,

@@ -91,6 +91,9 @@ class RetentionRule(Struct, frozen=True, kw_only=True):
 
     def advance(self, uptime_ms: int, wall_ms: int) -> "RetentionRule":
         """Return the rule after the server has run for another `uptime_ms`."""
+        if self.clock_ms < MIN_WALL_MS <= wall_ms:
+            # The rule was saved before the clock was set, so its preview showed nothing.
+            return replace(self, interim=RetentionLimits(), wait_ms=GRACE_MS, clock_ms=wall_ms)
         step_ms = min(wall_ms - self.clock_ms, MAX_CLOCK_RATE * uptime_ms)
         if wall_ms < MIN_WALL_MS:
             step_ms = 0

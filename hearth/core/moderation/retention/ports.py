@@ -20,7 +20,7 @@ class RetentionStore(Protocol):
         ...
 
     async def save_retention_clocks(self, rules: Sequence[RetentionRule]) -> None:
-        """Store `wait_ms` and `clock_ms`, except for rules that were edited in the meantime."""
+        """Store clocks and grace periods, except for rules that were edited in the meantime."""
         ...
 
     async def channels_under_rule(
@@ -41,4 +41,20 @@ class RetentionStore(Protocol):
 
     async def delete_old_audit_entries(self, guild_id: int | None, before: int, limit: int) -> int:
         """Delete up to `limit` entries below an ID, in one guild or in all. Return the count."""
+        ...
+
+    async def has_retention_rules(self, aggregate_id: int) -> bool:
+        """Return whether the server, this guild or one of its channels has a rule."""
+        ...
+
+    async def save_retention_holds(self, ids: Collection[int], until_ms: int) -> None:
+        """Exempt messages, channels or guilds from all rules until a time."""
+        ...
+
+    async def filter_held(self, ids: Collection[int], wall_ms: int) -> set[int]:
+        """Return the IDs that are on hold."""
+        ...
+
+    async def delete_retention_holds(self, before_ms: int) -> None:
+        """Delete the holds that have ended."""
         ...

@@ -5,12 +5,17 @@ from collections.abc import Collection, Sequence
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.moderation.retention.models import RetentionRule
+from hearth.core.serialization import encode
 from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.queries import consumers
 from hearth.store.metadata.queries.channels import CHANNELS, IS_THREAD, is_hidden_sql
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
 RETENTION_RULES = Table(RetentionRule, "retention_rules", ["target_id"])
+
+_HOLD_PREFIX = "retention-hold:"
+"""A hold is a named cursor whose position is the time at which it ends."""
 
 
 def _old_entries(guild_id: int | None, before: int) -> tuple[str, list[int]]:
@@ -37,10 +42,11 @@ class RetentionQueries(BaseQueries):
     async def save_retention_clocks(self, rules: Sequence[RetentionRule]) -> None:
         def write(connection: SqlConnection) -> None:
             for rule in rules:
+                interim = encode(rule.interim).decode()
                 connection.execute(
-                    "UPDATE retention_rules SET wait_ms = ?, clock_ms = ?"
+                    "UPDATE retention_rules SET wait_ms = ?, clock_ms = ?, interim = ?"
                     " WHERE target_id = ? AND revision = ?",
-                    [rule.wait_ms, rule.clock_ms, rule.target_id, rule.revision],
+                    [rule.wait_ms, rule.clock_ms, interim, rule.target_id, rule.revision],
                 )
 
         await self._database.write(write)
@@ -85,3 +91,25 @@ class RetentionQueries(BaseQueries):
         if ids:
             await self._database.write(write)
         return len(ids)
+
+    async def has_retention_rules(self, aggregate_id: int) -> bool:
+        statement = "SELECT 1 FROM retention_rules WHERE target_id = 0 OR guild_id = ? LIMIT 1"
+        return await self._value(statement, aggregate_id) is not None
+
+    async def save_retention_holds(self, ids: Collection[int], until_ms: int) -> None:
+        def write(connection: SqlConnection) -> None:
+            for id in ids:
+                consumers.advance(connection, {f"{_HOLD_PREFIX}{id}": until_ms})
+
+        await self._database.write(write)
+
+    async def filter_held(self, ids: Collection[int], wall_ms: int) -> set[int]:
+        names = {f"{_HOLD_PREFIX}{id}": id for id in ids}
+        holds = await self._database.read(lambda connection: consumers.read(connection, [*names]))
+        return {names[name] for name, until_ms in holds.items() if wall_ms < until_ms}
+
+    async def delete_retention_holds(self, before_ms: int) -> None:
+        source = "FROM cursors WHERE consumer LIKE ? AND n < ?"
+        values = f"{_HOLD_PREFIX}%", before_ms
+        if await self._value(f"SELECT count(*) {source}", *values):
+            await self._database.write(lambda sql: sql.execute(f"DELETE {source}", values))

@@ -14,6 +14,7 @@ import * as outbox from "./outbox.ts";
 import * as planned from "./planned.ts";
 import * as reads from "./reads.ts";
 import * as relationships from "./relationships.ts";
+import * as retention from "./retention/rules.ts";
 import * as search from "./search.ts";
 import * as serverAlerts from "./serverAlerts.ts";
 import * as session from "./session.ts";
@@ -27,7 +28,7 @@ import * as voice from "./voice.ts";
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, planned, voice, serverAlerts, ephemeral, unknown,
+  audit, planned, voice, serverAlerts, retention, ephemeral, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

@@ -2,20 +2,26 @@
 import { createEffect, createMemo, type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
 import { loadChannelRules } from "../../actions/retention/rules.ts";
 import type { Id } from "../../core/types.ts";
-import { channelRules, ruleEdits } from "../../store/retention/rules.ts";
+import { channels } from "../../store/channels.ts";
+import { channelRules, ruleEdits, updateCounts } from "../../store/retention/rules.ts";
 
 const RetentionBanner = lazy(() => import("./RetentionBanner.tsx"));
 
 /** Messages load first, and skipping through channels costs no requests. */
 const DELAY_MS = 500;
-/** Well within a new rule's grace period. */
+/** The server's rule changes without an event. This is well within its grace period. */
 const REFRESH_MS = 3_600_000;
 
 export function RetentionNotice(props: { channelId: Id }): JSX.Element {
   const rules = createMemo(() => channelRules[props.channelId]?.filter((rule) => rule.message_days || rule.file_days) ?? []);
+  const updates = createMemo(() => {
+    const channel = channels[props.channelId];
+    return [props.channelId, channel?.parent_id, channel?.guild_id].map((id) => id && updateCounts[id]).join();
+  });
   createEffect(() => {
     const id = props.channelId;
     ruleEdits();
+    updates();
     const refresh = () => {
       void loadChannelRules(id);
       timer = setTimeout(refresh, REFRESH_MS);

@@ -1,0 +1,65 @@
+"""Finds the messages that a pin or a hold exempts from retention rules."""
+
+from collections.abc import Collection
+
+from msgspec import Struct
+
+from hearth.core.guilds.channels import Channel
+from hearth.core.messages.erasure.models import MessageCopy
+from hearth.core.threads.models import PINNED
+from hearth.runtime.runtime import Runtime
+
+
+class Exemptions(Struct):
+    """Message IDs. Pins count only under `keep_pins`, and holds under every rule."""
+
+    pinned: set[int] = set()
+    held: set[int] = set()
+
+
+async def is_channel_held(runtime: Runtime, channel: Channel, wall_ms: int) -> bool:
+    """Return whether a channel, its guild or a thread's parent is on hold."""
+    ids = {channel.id, channel.guild_id, channel.parent_id if channel.is_thread else None}
+    return bool(await runtime.metadata.filter_held([*filter(None, ids)], wall_ms))
+
+
+async def load_exemptions(
+    runtime: Runtime, channel: Channel, ids: Collection[int], wall_ms: int
+) -> Exemptions:
+    """Return the exempt messages among `ids`.
+
+    A copy loses its content with its original, so it passes its own exemption on to that.
+    """
+    aggregate_id = channel.guild_id or channel.id
+    copies = await _find_copies(runtime, aggregate_id, ids)
+    channel_ids = {copy.channel_id for copy in copies}
+    threads = await runtime.metadata.threads(aggregate_id, channel_ids) if copies else []
+    posts = {thread.channel.id for thread in threads if thread.channel.flags & PINNED}
+    pinned = {copy.id for copy in copies if copy.channel_id in posts}
+    for channel_id in {channel.id, *channel_ids}:
+        pinned.update(id for _, id in await runtime.log.pins(channel_id))
+    # Holds are read last, because unpinning writes its hold first.
+    candidates = {*ids, *channel_ids, *(copy.id for copy in copies)}
+    held = await runtime.metadata.filter_held(candidates, wall_ms)
+    for copy in sorted(copies, key=lambda copy: copy.id, reverse=True):
+        if copy.id in pinned:
+            pinned.add(copy.source_id)
+        if copy.id in held or copy.channel_id in held:
+            held.add(copy.source_id)
+    return Exemptions(pinned, held)
+
+
+async def _find_copies(
+    runtime: Runtime, aggregate_id: int, ids: Collection[int]
+) -> set[MessageCopy]:
+    """Follow chains of copies within one guild or DM. Outsiders must not override its rules."""
+    found: set[MessageCopy] = set()
+    while ids:
+        copies = [
+            copy
+            for copy in await runtime.metadata.copies_of(ids)
+            if copy not in found and await runtime.aggregate_id_of(copy.channel_id) == aggregate_id
+        ]
+        found.update(copies)
+        ids = [copy.id for copy in copies]
+    return found
