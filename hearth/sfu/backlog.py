@@ -47,6 +47,10 @@ class SendWindow:
         self._serial = (self._serial + 1) % _SERIAL_MODULUS
         return self._serial
 
+    def extend_grace(self, until: float) -> None:
+        """Tolerate any delay until this time. The size limit still applies."""
+        self._grace_until = max(self._grace_until, until)
+
     def acknowledge(self, serial: int, now: float) -> None:
         """Release the messages up to `serial`. Numbers outside of the window are ignored."""
         remaining = (self._serial - serial) % _SERIAL_MODULUS

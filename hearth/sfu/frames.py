@@ -7,7 +7,6 @@ aiortc's packetizers would load FFmpeg.
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from hearth.core.voice.media_messages import MAX_FORWARDED_FRAME_BYTES
 from hearth.sfu.codecs import FU_A, PICTURE_ID_MODULUS, STAP_A, PayloadInfo
 from hearth.sfu.rtp import SEQUENCE_MODULUS
 
@@ -16,6 +15,9 @@ MAX_PAYLOAD_BYTES = 1100
 
 MAX_NAL_UNITS = 256
 """Maximum H.264 units per frame. Each takes at least one packet."""
+
+MAX_ASSEMBLED_BYTES = 4 * 1024 * 1024
+"""The largest frame to assemble. Keyframes of a 4K screen can exceed 1 MiB."""
 
 REPAIR_TIMEOUT_S = 0.5
 """How long assembly waits for a lost packet."""
@@ -136,7 +138,7 @@ class FrameAssembler:
                 continue  # Padding has sequence numbers too.
             self._data += DEPACKETIZERS[self._codec](packet.payload)
             self._keyframe |= packet.peek.keyframe
-            if len(self._data) > MAX_FORWARDED_FRAME_BYTES:
+            if len(self._data) > MAX_ASSEMBLED_BYTES:
                 self.failed = True
             elif packet.marker and self._data:
                 frame = VideoFrame(self._codec, packet.timestamp, self._keyframe, bytes(self._data))

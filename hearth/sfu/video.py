@@ -47,6 +47,9 @@ KEYFRAME_INTERVAL_S = 0.5
 MAX_RETRANSMITS = 6
 """Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
 
+MAX_FRAME_RATE, _FRAME_BURST_S = 64, 1.0
+"""The limit for frame slots, where each frame costs a socket write per viewer."""
+
 _FRAME_TICKS = VIDEO_HZ // 30
 _MAX_PADDING_PACKETS = 200
 _PACKET_OVERHEAD = 60
@@ -145,6 +148,7 @@ class VideoLayer:
         self._frame_slots: list[FrameSlot] = []
         self._assembler: FrameAssembler | None = None
         """Shared by all frame slots, and None without any."""
+        self._next_frame_at = 0.0
         self.keyframe = 0
         """The sequence number at which the newest keyframe begins."""
         self._keyframe_wanted = False
@@ -218,6 +222,10 @@ class VideoLayer:
     def _send_frames(self, assembler: FrameAssembler, now: float) -> None:
         """Send the frames that have become complete."""
         for frame in assembler.read(self.ring, self.rewriter.last or 0, now):
+            if self._next_frame_at > now + _FRAME_BURST_S:
+                assembler.failed = True
+                break
+            self._next_frame_at = max(self._next_frame_at, now) + 1 / MAX_FRAME_RATE
             for slot in self._frame_slots:
                 slot.send_frame(self.track.ssrc, frame, now)
         if assembler.failed:

@@ -278,7 +278,7 @@ async def test_excess_media_is_dropped_up_to_a_keyframe(call: Call) -> None:
     for number in range(2000):
         one.say(b"flood")
         one.show(vp8_frame(10, keyframe=not number), not number)
-    assert (len(two.audio), len(two.video)) == (110, 1500)
+    assert (len(two.audio), len(two.video)) == (110, 65)
     one.wants_keyframe = False
     await one.stream(15)
     one.sequence += 1
@@ -351,12 +351,12 @@ def test_payload_descriptors_are_removed(codec: str, payload: bytes, expected: b
     assert DEPACKETIZERS[codec](payload) == expected
 
 
-@pytest.mark.parametrize(("size", "fits"), [(2**20, True), (2**20 + 1, False)])
+@pytest.mark.parametrize(("size", "fits"), [(2**22, True), (2**22 + 1, False)])
 def test_assembly_handles_padding_wraparound_and_large_frames(size: int, fits: bool) -> None:
     frame = vp8_frame(size, keyframe=True)
     payloads = packetize_vp8(frame, 0)
     payloads.insert(1, b"")
-    history: list[CachedPacket | None] = [None] * 1024
+    history: list[CachedPacket | None] = [None] * 4096
     for number, payload in enumerate(payloads, -1):
         marker = payload is payloads[-1]
         history[number] = CachedPacket(number % 65536, 0, marker, payload, parse_vp8(payload), 0)

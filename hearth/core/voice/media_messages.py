@@ -11,6 +11,12 @@ AUDIO, VIDEO, ACK, KEYFRAME_REQUEST = 1, 2, 3, 4
 KEYFRAME, H264 = 1, 2
 """The flags of a video message. Without `H264`, the frame is VP8."""
 
+MORE, CONTINUED, ACK_NOW = 4, 8, 16
+"""Further video flags: another fragment follows, one came before, and the sender awaits the ACK."""
+
+ACCEPTS_FRAGMENTS = 1
+"""A flag of a client's ACK. Without it, the client gets whole frames."""
+
 HEADER = struct.Struct(">BBHIII")
 
 MAX_AUDIO_BYTES = 1276 + 16
@@ -20,7 +26,7 @@ MAX_FRAME_BYTES = 512 * 1024
 """The largest frame from a client."""
 
 MAX_FORWARDED_FRAME_BYTES = 1024 * 1024
-"""The largest frame to a client. Screens shared over WebRTC have higher resolutions."""
+"""The largest unfragmented frame to a client."""
 
 MAX_TRACKS = 6
 
@@ -38,7 +44,7 @@ class TrackDeclaration(Struct, frozen=True):
 
 
 class MediaMessage(NamedTuple):
-    """An Opus packet, a whole video frame, or feedback."""
+    """An Opus packet, a video frame or its fragment, or feedback."""
 
     type: int
     flags: int = 0

@@ -1,8 +1,8 @@
 """Media over WebSockets, for browsers that WebRTC can't connect.
 
 The voice gateway owns the sockets. This transport has tracks and slots like a WebRTC connection, so
-permissions, speaker selection and bitrate limits apply unchanged. It queues nothing: media is sent
-immediately or dropped.
+permissions, speaker selection and bitrate limits apply unchanged. Audio is sent immediately or
+dropped, and video is paced.
 """
 
 from __future__ import annotations
@@ -12,12 +12,15 @@ from collections.abc import Sequence
 from functools import partial
 
 from hearth.core.voice.media_messages import (
+    ACCEPTS_FRAGMENTS,
     ACK,
+    ACK_NOW,
     AUDIO,
     H264,
     HEADER,
     KEYFRAME,
     KEYFRAME_REQUEST,
+    MAX_FORWARDED_FRAME_BYTES,
     MAX_FRAME_BYTES,
     VIDEO,
     Lane,
@@ -27,6 +30,7 @@ from hearth.core.voice.media_messages import (
 from hearth.sfu.audio import AudioTrack
 from hearth.sfu.backlog import LateAudioFilter, SendWindow
 from hearth.sfu.frames import VideoFrame, packetize_h264, packetize_vp8
+from hearth.sfu.pacing import Pacer, Reassembler
 from hearth.sfu.room import SILENCE, Peer
 from hearth.sfu.rtp import SEQUENCE_MODULUS, TIMESTAMP_MODULUS, RtpPacket
 from hearth.sfu.slot import FrameViewer, ReceiveSlot
@@ -38,6 +42,9 @@ SLOTS_PER_KIND = 16
 MAX_AUDIO_DELAY_S, MAX_AUDIO_BACKLOG_BYTES = 1.0, 128 * 1024
 MAX_VIDEO_DELAY_S, MAX_VIDEO_BACKLOG_BYTES = 0.4, 448 * 1024
 """Media is dropped while this much is unacknowledged, not counting the largest message."""
+
+KEYFRAME_BYTES_PER_S, MAX_KEYFRAME_GRACE_S = 20_000, 8.0
+"""A paced keyframe may take this long, because dropping the frames behind it would cost another."""
 
 AUDIO_PRIORITY_DELAY_S = 0.3
 """Video is also dropped while audio is this late, because both share the viewer's link."""
@@ -126,6 +133,9 @@ class WebSocketTransport(FrameViewer):
         }
         self._is_open: dict[Lane, bool] = {"audio": True, "video": False}
         self._due_acks: dict[Lane, int] = {}
+        self._accepts_fragments = False
+        self._pacer: Pacer | None = None
+        self._reassembler = Reassembler()
         self._recover_at = 0.0
         self._recovery_interval_s = MIN_RECOVERY_INTERVAL_S
 
@@ -169,6 +179,8 @@ class WebSocketTransport(FrameViewer):
         self._windows[lane].reset()
         self._due_acks.pop(lane, None)
         if lane == "video":
+            self._pacer = Pacer() if self._accepts_fragments else None
+            self._reassembler = Reassembler()
             for slot in self._video_slots:
                 slot.needs_keyframe = True
 
@@ -177,23 +189,40 @@ class WebSocketTransport(FrameViewer):
     def receive(self, lane: Lane, message: MediaMessage, now: float) -> None:
         """Handle a message. Unknown types and sources are ignored."""
         if message.type == ACK:
-            self._windows[lane].acknowledge(message.serial, now)
+            self._receive_ack(lane, message, now)
         elif message.type == KEYFRAME_REQUEST:
+            if self._pacer is not None and self._pacer.has_keyframe(message.source):
+                return
             for slot in self._video_slots:
                 if slot.layer is not None and slot.layer.track.ssrc == message.source:
                     slot.keyframe_requested = True
             self._recover_video(now)
         elif message.type == (AUDIO if lane == "audio" else VIDEO):
             self._due_acks[lane] = message.serial
-            source = self._inputs.get(message.source)
-            if source is None or isinstance(source, AudioInput) != (lane == "audio"):
-                return
-            if not source.track.active:
-                source.track.active = True
-                self._peer.sfu.listener.on_streams_changed(self._peer)
-                # Viewers need their slots now, or they would miss the first keyframe.
-                self._peer.room.assign_slots()
-            source.receive(message, now)
+            if lane == "video" and message.flags & ACK_NOW:
+                self._send(lane, MediaMessage(ACK, serial=self._due_acks.pop(lane)).encode())
+            if whole := message if lane == "audio" else self._reassembler.add(message):
+                self._receive_media(lane, whole, now)
+
+    def _receive_ack(self, lane: Lane, message: MediaMessage, now: float) -> None:
+        self._accepts_fragments |= bool(message.flags & ACCEPTS_FRAGMENTS)
+        serial = message.serial
+        if lane == "video" and self._pacer is not None:
+            serial = self._pacer.acknowledge(serial, now)
+            self._send_fragments(self._pacer, now)
+        if serial is not None:
+            self._windows[lane].acknowledge(serial, now)
+
+    def _receive_media(self, lane: Lane, message: MediaMessage, now: float) -> None:
+        source = self._inputs.get(message.source)
+        if source is None or isinstance(source, AudioInput) != (lane == "audio"):
+            return
+        if not source.track.active:
+            source.track.active = True
+            self._peer.sfu.listener.on_streams_changed(self._peer)
+            # Viewers need their slots now, or they would miss the first keyframe.
+            self._peer.room.assign_slots()
+        source.receive(message, now)
 
     # Sending
 
@@ -209,6 +238,8 @@ class WebSocketTransport(FrameViewer):
     def send_video(self, ssrc: int, sequence: int, frame: VideoFrame, now: float) -> bool:
         if not self._is_open["video"]:
             return False
+        if self._pacer is None and len(frame.data) > MAX_FORWARDED_FRAME_BYTES:
+            return False
         size = HEADER.size + len(frame.data)
         if self._is_congested(now, size):
             self._peer.bandwidth.on_backlog(now)
@@ -216,8 +247,19 @@ class WebSocketTransport(FrameViewer):
         flags = KEYFRAME * frame.keyframe | H264 * (frame.codec == "H264")
         serial = self._windows["video"].add(size, now)
         timestamp = frame.timestamp % TIMESTAMP_MODULUS
-        header = HEADER.pack(VIDEO, flags, sequence, timestamp, ssrc, serial)
-        return self._send("video", header + frame.data)
+        message = MediaMessage(VIDEO, flags, sequence, timestamp, ssrc, serial, frame.data)
+        if self._pacer is None:
+            return self._send("video", message.encode())
+        if frame.keyframe and self._windows["video"].delay_s(now) <= MAX_VIDEO_DELAY_S:
+            grace_s = min(size / KEYFRAME_BYTES_PER_S, MAX_KEYFRAME_GRACE_S)
+            self._windows["video"].extend_grace(now + grace_s)
+        self._pacer.add(message)
+        self._send_fragments(self._pacer, now)
+        return True
+
+    def _send_fragments(self, pacer: Pacer, now: float) -> None:
+        for fragment in pacer.drain(now):
+            self._send("video", fragment.encode())
 
     def _is_congested(self, now: float, size: int) -> bool:
         return (
@@ -226,6 +268,8 @@ class WebSocketTransport(FrameViewer):
         )
 
     def _request_keyframe(self, track_id: int, ssrc: int) -> bool:
+        if self._reassembler.has_keyframe(track_id):
+            return False
         return self._send("video", MediaMessage(KEYFRAME_REQUEST, source=track_id).encode())
 
     def _send(self, lane: Lane, data: bytes) -> bool:

@@ -8,6 +8,7 @@ function open() {
   const written: ArrayBuffer[] = [];
   const lane = new Lane((data) => written.push(data));
   lane.setOpen(true);
+  expect(decodeFrame(written.pop() as ArrayBuffer)).toMatchObject({ type: TYPE.ACK, flags: 1, serial: 0 });
   return { lane, written };
 }
 
@@ -37,6 +38,43 @@ test("a closed socket gets nothing, and its successor starts without a backlog",
   expect([written.length, lane.backlogMs(900)]).toEqual([1, Infinity]);
   lane.setOpen(true);
   expect(lane.backlogMs(900)).toBe(0);
+});
+
+/** Send one keyframe over a link with a 40 ms round trip and an unlimited queue. */
+function sendKeyframe(bytesPerMs: number) {
+  const [sender, receiver] = [open(), open()];
+  const payload = Uint8Array.from({ length: 200_000 }, (_, i) => i % 251);
+  const link: { at: number; data: ArrayBuffer }[] = [];
+  let [busyUntil, longestQueueMs] = [0, 0];
+  sender.lane.send({ ...AUDIO, type: TYPE.VIDEO, flags: 1, payload }, 0);
+  for (let now = 0; now < 9_000; now += 1) {
+    for (const data of sender.written.splice(0)) {
+      busyUntil = Math.max(busyUntil, now) + data.byteLength / bytesPerMs;
+      longestQueueMs = Math.max(longestQueueMs, busyUntil - now);
+      link.push({ at: busyUntil + 40, data });
+    }
+    for (const { data } of link.splice(0, link.findLastIndex(({ at }) => at <= now) + 1)) {
+      const frame = receiver.lane.receive(data, now);
+      if (frame) return { now, longestQueueMs, intact: frame.flags === 1 && frame.payload.join() === payload.join() };
+    }
+    for (const data of receiver.written.splice(0)) sender.lane.receive(data, now);
+  }
+  throw new Error("The frame never arrived.");
+}
+
+test.each([500, 2_000, 50_000])("a keyframe fills a link of %i kbit/s, but not its queue", (kbits) => {
+  const { now, longestQueueMs, intact } = sendKeyframe(kbits / 8);
+  expect(intact).toBe(true);
+  expect(longestQueueMs).toBeLessThan(130);
+  expect(now).toBeLessThan(1_600_000 / kbits + 300);
+});
+
+test("a frame isn't joined across sockets", () => {
+  const { lane } = open();
+  lane.receive(encodeFrame({ ...AUDIO, type: TYPE.VIDEO, flags: 4 }), 0);
+  lane.setOpen(false);
+  lane.setOpen(true);
+  expect(lane.receive(encodeFrame({ ...AUDIO, type: TYPE.VIDEO, flags: 8 }), 0)).toBeNull();
 });
 
 test("a burst is acknowledged at its start and its end", () => {

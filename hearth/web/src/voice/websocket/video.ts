@@ -32,6 +32,7 @@ export class VideoSender {
   private readonly canvas = new OffscreenCanvas(2, 2);
   private encoder: VideoEncoder | null = null;
   private bitrate: number;
+  private maxPixels = 0;
   private configuredBitrate = 0;
   private sequence = 0;
   private nextFrameAt = 0;
@@ -49,6 +50,7 @@ export class VideoSender {
   setTrack(track: MediaStreamTrack | null): void {
     this.track = track;
     this.wanted = true;
+    this.maxPixels = this.profile.pixels;
     this.closeEncoder();
     this.element.srcObject = track && new MediaStream([track]);
     if (track) this.element.play().catch(() => {});
@@ -79,7 +81,7 @@ export class VideoSender {
 
   private encode(now: number): void {
     const { canvas, element, bitrate } = this;
-    const scale = Math.min(1, Math.sqrt(this.profile.pixels / (element.videoWidth * element.videoHeight)));
+    const scale = Math.min(1, Math.sqrt(this.maxPixels / (element.videoWidth * element.videoHeight)));
     const fit = (length: number) => 2 * Math.max(1, Math.round((length * scale) / 2));
     const [width, height] = [fit(element.videoWidth), fit(element.videoHeight)];
     if (width !== canvas.width || height !== canvas.height) {
@@ -102,8 +104,11 @@ export class VideoSender {
   }
 
   private send(chunk: EncodedVideoChunk): void {
-    // Later frames depend on this one, so start over.
-    if (chunk.byteLength > MAX_FRAME_BYTES) return this.closeEncoder();
+    if (chunk.byteLength > MAX_FRAME_BYTES) {
+      // Later frames depend on this one, so start over. At the same size, the next keyframe wouldn't fit either.
+      this.maxPixels = (this.canvas.width * this.canvas.height) / 2;
+      return this.closeEncoder();
+    }
     this.sequence += 1;
     const flags = chunk.type === "key" ? VIDEO_FLAG.KEYFRAME : 0;
     const timestamp = Math.round(chunk.timestamp * 0.09);
