@@ -178,6 +178,8 @@ class VoiceConnection(VoiceSocket):
         participant.peer.set_lane_open("video", True)
 
     def _select_websocket(self, participant: Participant, request: SelectProtocol) -> None:
+        if not participant.uses_websocket_media:
+            self.gateway.events.broadcast_switch(participant)
         self._describe_session(participant, request, type="websocket")
         participant.peer.select_websocket(request.tracks)
         if not participant.uses_websocket_media:
@@ -311,6 +313,8 @@ class VoiceConnection(VoiceSocket):
     async def _answer_offer(
         self, participant: Participant, offer: str, request: SelectProtocol
     ) -> None:
+        if participant.uses_websocket_media:
+            self.gateway.events.broadcast_switch(participant)
         participant.uses_websocket_media = False
         try:
             sdp = await participant.peer.offer(offer)

@@ -88,6 +88,14 @@ class RoomNotifier:
             if other.is_browser:
                 other.send(VIDEO, self._video_payload(other, publisher))
 
+    def broadcast_switch(self, publisher: Participant) -> None:
+        """Tell viewers that a user's video will continue on another transport, with new SSRCs."""
+        for other in self._participants.others(publisher):
+            if other.is_browser and (payload := self._video_payload(other, publisher))["streams"]:
+                for stream in payload["streams"]:
+                    stream["interrupted"] = True
+                other.send(VIDEO, payload)
+
     def _video_payload(self, viewer: Participant, publisher: Participant) -> dict[str, Any]:
         """Return all video of one user, with the sections of the viewer's offer that carry it."""
         videos = [stream for stream in publisher.peer.streams if stream.kind != "audio"]

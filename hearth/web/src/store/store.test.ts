@@ -247,6 +247,12 @@ test("whose screen was watched is watched again, but not for long, and not elsew
   hasLeft("2");
   shows(9);
   expect(watched()).toEqual([9]);
+  // They switch transports.
+  streamsAre("2", [{ type: "screen", ssrc: 9, active: true, interrupted: true }]);
+  shows(9);
+  streamsAre("2", []);
+  shows(19);
+  expect(watched()).toEqual([19]);
   // They stop, and share something else.
   streamsAre("2", []);
   shows(10);

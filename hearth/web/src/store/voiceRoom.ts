@@ -21,6 +21,8 @@ export const [watched, setWatched] = createSignal<number[]>([]);
 /** People whose watched screen was interrupted, and until when it is watched again by itself. */
 const missed = new Map<Id, number>();
 export const MISSED_MS = 60_000;
+/** Streams that end because their publisher switches transports. The server may list them a little longer. */
+const interrupted = new Set<number>();
 
 /** The key of the tile that is shown large. It stays while the person visits other channels. */
 export const [spotlight, setSpotlight] = createSignal<string | null>(null);
@@ -58,6 +60,7 @@ export function roomEnded(): void {
   for (const userId of Object.keys(room.streams)) miss(userId);
   setRoom(reconcile({ speaking: {}, streams: {}, pictures: {} }));
   setWatched([]);
+  interrupted.clear();
   setFigures({});
   setAudioBlocked(false);
 }
@@ -94,7 +97,12 @@ export function speakingIs(userId: Id, on: boolean): void {
 }
 
 /** Replace what somebody shows. */
-export function streamsAre(userId: Id, streams: Stream[]): void {
+export function streamsAre(userId: Id, listed: Stream[]): void {
+  for (const { ssrc } of listed.filter((stream) => stream.interrupted)) {
+    interrupted.add(ssrc);
+    miss(userId);
+  }
+  const streams = listed.filter(({ ssrc }) => !interrupted.has(ssrc));
   hasStreams(userId, streams);
   setPopped((at) => {
     const shown = streams.filter((one) => one.active && one.type === at?.type);

@@ -58,6 +58,8 @@ export interface Stream {
   active: boolean;
   /** The users who watch a screen. */
   watchers?: string[];
+  /** Its publisher is switching transports, and will continue under a new SSRC. */
+  interrupted?: boolean;
 }
 
 /** A track that we send over the WebSocket. */
@@ -66,7 +68,7 @@ export interface PublishedTrack {
   type: "audio" | "video" | "screen" | "screen_audio";
 }
 
-type Shown = { type?: string; ssrc: number; active?: boolean; mid?: string | null; watchers?: string[] };
+type Shown = { type?: string; ssrc: number; active?: boolean; mid?: string | null; watchers?: string[]; interrupted?: boolean };
 
 export interface Payload {
   op: number;
@@ -174,7 +176,7 @@ export class Machine {
           one.mid ? [{ do: "mapped", userId: user_id ?? "", ssrc: one.ssrc, mid: one.mid }] : [],
         );
         if (user_id === null || audio_ssrc === undefined) return carried;
-        const shown = streams.map((one): Stream => ({ type: one.type === "screen" ? "screen" : "video", ssrc: one.ssrc, active: one.active ?? true, ...(one.watchers ? { watchers: one.watchers } : {}) }));
+        const shown = streams.map((one): Stream => ({ type: one.type === "screen" ? "screen" : "video", ssrc: one.ssrc, active: one.active ?? true, ...(one.watchers ? { watchers: one.watchers } : {}), ...(one.interrupted ? { interrupted: true } : {}) }));
         return [{ do: "streams", userId: user_id, streams: shown }, ...carried];
       }
       case OP.LEFT:
