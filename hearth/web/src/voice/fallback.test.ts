@@ -2,22 +2,36 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Fallback } from "./fallback.ts";
 
 beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+afterEach(() => void vi.useRealTimers().unstubAllGlobals());
 
 function create(probe = () => Promise.resolve(true)) {
   const listener = { expired: vi.fn(), probe: vi.fn(probe), reachable: vi.fn() };
   return { fallback: new Fallback(listener), ...listener };
 }
 
-test("a connection in time is kept until it breaks", () => {
+test("a connection in time is kept until it breaks", async () => {
+  vi.stubGlobal("fetch", () => Promise.resolve({}));
   const { fallback, expired } = create();
   fallback.connecting();
   fallback.connected();
   vi.advanceTimersByTime(60_000);
   expect(expired).not.toHaveBeenCalled();
   fallback.connecting();
-  vi.advanceTimersByTime(2_000);
+  await vi.advanceTimersByTimeAsync(2_000);
   expect([expired.mock.calls.length, fallback.reason]).toEqual([1, "interrupted"]);
+});
+
+test.each([true, false])("an outage of the whole network doesn't count (WebRTC recovers: %s)", async (recovers) => {
+  const { fallback, expired } = create();
+  vi.stubGlobal("fetch", () => Promise.reject(new Error("offline")));
+  fallback.connected();
+  fallback.connecting();
+  await vi.advanceTimersByTimeAsync(8_000);
+  vi.stubGlobal("fetch", () => Promise.resolve({}));
+  await vi.advanceTimersByTimeAsync(1_500);
+  if (recovers) fallback.connected();
+  await vi.advanceTimersByTimeAsync(1_500);
+  expect(expired).toHaveBeenCalledTimes(recovers ? 0 : 1);
 });
 
 test("renegotiation doesn't extend the grace period", () => {

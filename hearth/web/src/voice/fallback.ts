@@ -14,6 +14,8 @@ export interface FallbackListener {
 
 /** How long ICE may take. A retry gets longer, because a probe has found a path that may be slow. */
 const GRACE_MS = { first: 1_000, interrupted: 2_000, retry: 6_000 };
+const PING_TIMEOUT_MS = 3_000;
+const PING_RETRY_MS = 500;
 const FIRST_PROBE_MS = 2_000;
 const MAX_PROBE_MS = 600_000;
 /** The pause after a failed retry. Each one costs the user a gap in the audio. */
@@ -32,10 +34,9 @@ export class Fallback {
 
   /** Start the grace period of a WebRTC connection, unless it's running. */
   connecting(): void {
-    this.timer ??= setTimeout(() => {
-      this.stop();
-      this.listener.expired();
-    }, GRACE_MS[this.stage]);
+    if (this.timer !== undefined) return;
+    if (this.stage === "interrupted") this.timer = setTimeout(() => void this.awaitServer());
+    else this.startGrace();
   }
 
   connected(): void {
@@ -53,6 +54,22 @@ export class Fallback {
   stop(): void {
     clearTimeout(this.timer);
     this.timer = undefined;
+  }
+
+  private startGrace(): void {
+    this.timer = setTimeout(() => {
+      this.stop();
+      this.listener.expired();
+    }, GRACE_MS[this.stage]);
+  }
+
+  /** Delay the grace period while the whole network is down. A WebSocket wouldn't help, and WebRTC recovers by itself. */
+  private async awaitServer(): Promise<void> {
+    const { timer } = this;
+    const response = await fetch("/healthz", { cache: "no-store", signal: AbortSignal.timeout(PING_TIMEOUT_MS) }).catch(() => null);
+    if (timer !== this.timer) return;
+    if (response) this.startGrace();
+    else this.timer = setTimeout(() => void this.awaitServer(), PING_RETRY_MS);
   }
 
   private scheduleProbe(): void {
