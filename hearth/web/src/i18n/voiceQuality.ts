@@ -14,6 +14,7 @@ export const voiceQuality = texts("voiceQuality", {
     loss: "Move closer to your Wi-Fi router, use a wired connection, or pause downloads.",
     jitter: "Something else is using your connection. Pause downloads, or use a wired connection.",
     tcp: "Your network blocks UDP, so packet loss causes lag. Try another network, or turn off your VPN.",
+    websocket: "Over a WebSocket, packet loss on your network or the speaker's causes lag. Try a wired connection, or ask the server operator to check the media port.",
     far: "The server is far away, or you're on a VPN.",
     farDirect: "The other person is far away, or one of you uses a VPN.",
   },

@@ -9,4 +9,5 @@ test("the worst of it is what is said", () => {
   expect(judge({ ...good, roundTripMs: 200, lossPercent: 9 })).toMatchObject({ grade: "poor", words: "High packet loss" });
   expect(judge({ ...good, roundTripMs: 400 })).toMatchObject({ grade: "poor", words: "High latency", grades: { roundTripMs: "poor", lossPercent: "good" } });
   expect(judge({ ...good, jitterMs: 40, route: "tcp" }).way).toMatch("blocks UDP");
+  for (const fault of [{ jitterMs: 40 }, { lossPercent: 3 }]) expect(judge({ ...good, ...fault, route: "websocket" }).way).toMatch("WebSocket");
 });

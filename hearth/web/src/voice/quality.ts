@@ -44,10 +44,10 @@ export function judge(from: Counted, direct = false): Quality {
   const named = (at: number) => GRADES[at] as Grade;
   const all = { ...counted, grade: named(worst), grades: { lossPercent: named(loss), jitterMs: named(jitter), roundTripMs: named(far) } };
   if (worst === 0) return { ...all, words: text.good, way: "" };
-  if (loss === worst) return { ...all, words: worst === 2 ? text.loss.poor : text.loss.fair, way: text.way.loss };
-  if (jitter === worst) {
-    return { ...all, words: text.jitter, way: counted.route === "tcp" ? text.way.tcp : text.way.jitter };
-  }
+  // A WebSocket's loss and jitter are measured from the speaker, so either end can be the cause.
+  const advise = (way: string) => (counted.route === "websocket" ? text.way.websocket : way);
+  if (loss === worst) return { ...all, words: worst === 2 ? text.loss.poor : text.loss.fair, way: advise(text.way.loss) };
+  if (jitter === worst) return { ...all, words: text.jitter, way: advise(counted.route === "tcp" ? text.way.tcp : text.way.jitter) };
   const distant = direct ? text.way.farDirect : text.way.far;
   return { ...all, words: worst === 2 ? text.delay.poor : text.delay.fair, way: counted.route === "tcp" ? text.way.tcp : distant };
 }
