@@ -36,6 +36,24 @@ MEDIA = """hertz => {
   window.Audio = class extends Audio {
     constructor(...words) { super(...words); players.push(this); }
   };
+  // Chromium plays decoded and amplified audio from a mixer, which counts as a player too.
+  const { connect, disconnect } = AudioNode.prototype;
+  GainNode.prototype.connect = function (target) {
+    const { context } = this;
+    if (target === context.destination && this.gain.value && !this.isEffect) {
+      const srcObject = connect.call(this, context.createMediaStreamDestination()).stream;
+      players.push(this.player = { srcObject, volume: 1, get sinkId() { return context.sinkId; } });
+    }
+    return connect.call(this, target);
+  };
+  GainNode.prototype.disconnect = function () {
+    if (this.player) this.player.srcObject = null;
+    disconnect.call(this);
+  };
+  AudioScheduledSourceNode.prototype.connect = function (target) {
+    target.isEffect = true;
+    return connect.call(this, target);
+  };
   // Pages without https have none.
   const devices = navigator.mediaDevices ?? {};
   // The CPU generates, encodes and draws every frame. A test of sizes sets a larger `videoSize`.

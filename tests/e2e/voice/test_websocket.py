@@ -3,6 +3,8 @@
 import pytest
 from playwright.async_api import Browser, expect
 
+from tests.e2e.voice.test_call_view import PEAKS, PLAYERS, hears_level
+from tests.e2e.voice.test_p2p import SCREEN_HZ, SOUNDING_SCREEN
 from tests.e2e.voice.test_voice import Speaker
 from tests.support.harness import Server
 
@@ -11,22 +13,13 @@ NO_MEDIA_PORT = """() => {
   window.blocked = true;
   window.RTCPeerConnection = class extends RTCPeerConnection {
     setRemoteDescription({ type, sdp }) {
-      if (blocked) sdp = sdp.replace(/^a=(candidate:.*|end-of-candidates)\\r\\n/gm, '');
+      if (blocked && sdp.includes('a=ice-lite'))
+        sdp = sdp.replace(/^a=(candidate:.*|end-of-candidates)\\r\\n/gm, '');
       return super.setRemoteDescription({ type, sdp });
     }
   };
-  // Chromium plays decoded audio straight from a limiter, without a media element.
-  const taps = [];
-  DynamicsCompressorNode.prototype.connect = function (target) {
-    const connect = AudioNode.prototype.connect.bind(this);
-    const { context } = this;
-    if (target === context.destination) taps.push(connect(context.createMediaStreamDestination()));
-    return connect(target);
-  };
   window.audioTracks = () => players.filter((player) => player.srcObject && !player.muted)
-    .map((player) => player.srcObject)
-    .concat(taps.filter((tap) => tap.context.state === 'running').map((tap) => tap.stream))
-    .flatMap((stream) => stream.getAudioTracks());
+    .flatMap((player) => player.srcObject.getAudioTracks());
 }"""
 """Hides the server's ICE candidates while `blocked` is set, and measures tones at the players."""
 
@@ -44,6 +37,44 @@ SWALLOW_MEDIA = """sockets.forEach((socket) => {
   const send = socket.send.bind(socket);
   socket.send = (data) => typeof data === 'string' && send(data);
 })"""
+
+ANDROID = """() => {
+  Object.defineProperty(navigator, 'userAgent', { value: `${navigator.userAgent} Android` });
+  InputDeviceInfo.prototype.getCapabilities = () => ({ echoCancellation: [true, false] });
+}"""
+"""A phone without an echo canceller of its own."""
+
+PLAYS_ONLY_WEBRTC = """audioTracks().length && audioTracks().every((track) =>
+  connections.some((peer) => peer.getReceivers().some((one) => one.track === track)))"""
+
+PUSH_TO_TALK_AND_H264 = """() => {
+  localStorage.setItem('hearth.voice.mode', '"push"');
+  const { addTransceiver } = RTCPeerConnection.prototype;
+  RTCPeerConnection.prototype.addTransceiver = function (...args) {
+    const added = addTransceiver.apply(this, args);
+    const { codecs } = RTCRtpReceiver.getCapabilities(added.receiver.track.kind);
+    added.setCodecPreferences(codecs.filter(({ mimeType }) => /audio|H264|rtx/.test(mimeType)));
+    return added;
+  };
+}"""
+
+RECORD_CODEC = """() => {
+  const { configure } = VideoDecoder.prototype;
+  VideoDecoder.prototype.configure = function (config) {
+    window.codec = config.codec;
+    configure.call(this, config);
+  };
+}"""
+
+HOLD_PROBES = """() => {
+  const gate = new Promise((open) => { window.unblock = () => open(blocked = false); });
+  const { fetch } = window;
+  window.fetch = async (url, options) => {
+    if (/voice.*check/.test(url)) await gate;
+    return fetch(url, options);
+  };
+}"""
+"""Delays the first probe until `unblock()`, so that the test needn't wait out a backoff."""
 
 FORGET_MOTION = "document.querySelectorAll('video').forEach((v) => v.srcObject?.pictures?.clear())"
 
@@ -97,4 +128,45 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     await bob.hears(440)
     await ann.until(SHOWS_MOTION)
     await bob.until(SHOWS_MOTION)
+    assert ann.faults == bob.faults == []
+
+
+@pytest.mark.slow
+async def test_call_controls_work_on_a_websocket(server: Server, browser: Browser) -> None:
+    def script(*parts: str) -> str:
+        return f"() => [{NO_MEDIA_PORT}, {', '.join(parts)}].forEach((run) => run())"
+
+    ann = await Speaker.come(
+        browser, server, "ann", 440, script(PUSH_TO_TALK_AND_H264, HOLD_PROBES)
+    )
+    bob = await Speaker.come(browser, server, "bob", 0, script(ANDROID, RECORD_CODEC, PEAKS))
+    await ann.join("General")
+    await bob.join("General")
+    await ann.until("window.loud && (loud.gain.value = 0.2)")
+    await ann.page.keyboard.down("Backquote")
+    # The phone's echo canceller wouldn't hear anything else.
+    await bob.until(PLAYS_ONLY_WEBRTC)
+    await hears_level(bob, 0.18, 0.22)
+    await bob.voice("General", "ann").click()
+    for percent, level in (("200", 0.4), ("50", 0.1)):
+        await bob.page.get_by_role("slider").fill(percent)
+        await hears_level(bob, 0.9 * level, 1.1 * level)
+    await bob.page.keyboard.press("Escape")
+    await bob.page.get_by_role("button", name="Output device").click()
+    await bob.page.get_by_role("menuitemradio", name="Fake Audio Output 2").click()
+    await bob.until(f"{PLAYERS}.every((player) => player.sinkId)")
+    await ann.page.keyboard.up("Backquote")
+    await expect(bob.voice("General", "ann")).not_to_have_attribute("data-speaking", "true")
+
+    await ann.page.evaluate(SOUNDING_SCREEN, SCREEN_HZ)
+    await ann.page.get_by_role("button", name="Share your screen").click()
+    await bob.page.get_by_role("button", name="Watch ann's live stream").click()
+    await bob.hears(SCREEN_HZ)
+    await bob.until("window.codec === 'vp8'")
+
+    # The viewer keeps watching when the sharer returns to WebRTC.
+    await ann.page.evaluate("unblock()")
+    await bob.until("codec.startsWith('avc1')")
+    await bob.until(SHOWS_MOTION)
+    await bob.hears(SCREEN_HZ)
     assert ann.faults == bob.faults == []

@@ -1,6 +1,7 @@
 // Plays one remote audio source at 0 to 200% on the chosen output device.
 import { setsVolume } from "../features.ts";
-import { keepPlaying } from "./resume.ts";
+import { Mixer, type RoutableContext } from "./mixer.ts";
+import { Output } from "./output.ts";
 
 const LIMITER = { threshold: -3, knee: 0, ratio: 20, attack: 0.002, release: 0.1 };
 /** The gain that a compressor adds by itself (Web Audio API, "Computing the makeup gain"). */
@@ -13,55 +14,55 @@ export interface Player {
   close(): void;
 }
 
-type RoutableContext = BaseAudioContext & { setSinkId(id: string): Promise<void> };
-
 const isRoutable = (context: BaseAudioContext): context is RoutableContext => "setSinkId" in context;
 const toGain = (percent: number) => Math.max(0, Math.min(2, percent / 100));
 
-/** A track always ends in a media element, because only Chromium lets an AudioContext choose its device. */
-class Output {
-  readonly element = new Audio();
-  private readonly release = keepPlaying(this.element);
+/** Where a node's audio ends. */
+type Sink = Pick<Mixer, "setDevice" | "release"> & { input: AudioNode };
 
-  constructor(stream: MediaStream) {
-    this.element.muted = true;
-    this.element.srcObject = stream;
-    this.element.play().catch(() => {});
+/** Only Chromium lets a context choose its device. There, a media element would play off pitch for seconds after a glitch. */
+function openSink(context: AudioContext): Sink {
+  if (isRoutable(context)) return Mixer.acquire(context);
+  const input = context.createMediaStreamDestination();
+  const output = new Output(input.stream);
+  output.element.muted = false;
+  return { input, setDevice: (deviceId) => output.setDevice(deviceId), release: () => output.close() };
+}
+
+/** Plays a node in its own context. */
+class NodePlayer implements Player {
+  private readonly source: AudioNode;
+  private readonly sink: Sink;
+  private readonly gainNode: GainNode;
+  /** Keeps amplified audio from clipping. It adds 6 ms, so other audio bypasses it. */
+  private readonly limiter: DynamicsCompressorNode;
+  private amplified = false;
+
+  constructor(source: AudioNode) {
+    this.source = source;
+    this.sink = openSink(source.context as AudioContext);
+    this.gainNode = new GainNode(source.context, { gain: 0 });
+    this.limiter = new DynamicsCompressorNode(source.context, LIMITER);
+    source.connect(this.gainNode).connect(this.sink.input);
+  }
+
+  setVolume(percent: number): void {
+    const amplified = percent > 100;
+    this.gainNode.gain.value = toGain(percent) / (amplified ? MAKEUP_GAIN : 1);
+    if (amplified === this.amplified) return;
+    this.amplified = amplified;
+    this.gainNode.disconnect();
+    this.limiter.disconnect();
+    (amplified ? this.gainNode.connect(this.limiter) : this.gainNode).connect(this.sink.input);
   }
 
   setDevice(deviceId: string): void {
-    if ("setSinkId" in this.element) this.element.setSinkId(deviceId).catch(() => {});
+    this.sink.setDevice(deviceId);
   }
 
   close(): void {
-    this.release();
-    this.element.pause();
-    this.element.srcObject = null;
-  }
-}
-
-/** A gain node with a limiter, so that loud passages do not clip. */
-class Amplifier {
-  readonly output: Output;
-  private readonly source: MediaStreamAudioSourceNode;
-  private readonly gainNode: GainNode;
-
-  constructor(context: AudioContext, stream: MediaStream) {
-    const destination = context.createMediaStreamDestination();
-    this.source = context.createMediaStreamSource(stream);
-    this.gainNode = new GainNode(context);
-    this.source.connect(this.gainNode).connect(new DynamicsCompressorNode(context, LIMITER)).connect(destination);
-    this.output = new Output(destination.stream);
-    this.output.element.muted = false;
-  }
-
-  setGain(gain: number): void {
-    this.gainNode.gain.value = gain / MAKEUP_GAIN;
-  }
-
-  close(): void {
-    this.source.disconnect();
-    this.output.close();
+    for (const node of [this.source, this.gainNode, this.limiter]) node.disconnect();
+    this.sink.release();
   }
 }
 
@@ -71,7 +72,7 @@ class TrackPlayer implements Player {
   private readonly output: Output;
   private readonly hasVolumeControl: boolean;
   private readonly getContext: () => AudioContext;
-  private amplifier: Amplifier | null = null;
+  private amplifier: NodePlayer | null = null;
   private deviceId = "";
 
   constructor(track: MediaStreamTrack, getContext: () => AudioContext) {
@@ -88,10 +89,10 @@ class TrackPlayer implements Player {
       this.amplifier?.close();
       this.amplifier = null;
     } else if (!this.amplifier) {
-      this.amplifier = new Amplifier(this.getContext(), this.stream);
-      this.amplifier.output.setDevice(this.deviceId);
+      this.amplifier = new NodePlayer(this.getContext().createMediaStreamSource(this.stream));
+      this.amplifier.setDevice(this.deviceId);
     }
-    this.amplifier?.setGain(gain);
+    this.amplifier?.setVolume(percent);
     // Chromium feeds a remote track to Web Audio only while an element plays it too.
     this.output.element.muted = gain === 0 || this.amplifier !== null;
     this.output.element.volume = Math.min(1, gain);
@@ -100,7 +101,7 @@ class TrackPlayer implements Player {
   setDevice(deviceId: string): void {
     this.deviceId = deviceId;
     this.output.setDevice(deviceId);
-    this.amplifier?.output.setDevice(deviceId);
+    this.amplifier?.setDevice(deviceId);
   }
 
   close(): void {
@@ -109,35 +110,7 @@ class TrackPlayer implements Player {
   }
 }
 
-/** Plays a node in its own context. In Chromium, a media element would play it off pitch for seconds after a glitch. */
-class NodePlayer implements Player {
-  private readonly context: RoutableContext;
-  private readonly gainNode: GainNode;
-
-  constructor(source: AudioNode, context: RoutableContext) {
-    this.context = context;
-    this.gainNode = new GainNode(context, { gain: 0 });
-    source.connect(this.gainNode).connect(new DynamicsCompressorNode(context, LIMITER)).connect(context.destination);
-  }
-
-  setVolume(percent: number): void {
-    this.gainNode.gain.value = toGain(percent) / MAKEUP_GAIN;
-  }
-
-  setDevice(deviceId: string): void {
-    this.context.setSinkId(deviceId).catch(() => {});
-  }
-
-  close(): void {
-    this.gainNode.disconnect();
-  }
-}
-
 /** Return a muted player for a WebRTC track, or for audio that the client has decoded itself. */
 export function createPlayer(source: MediaStreamTrack | AudioNode, getContext: () => AudioContext): Player {
-  if (!("context" in source)) return new TrackPlayer(source, getContext);
-  if (isRoutable(source.context)) return new NodePlayer(source, source.context);
-  const destination = (source.context as AudioContext).createMediaStreamDestination();
-  source.connect(destination);
-  return new TrackPlayer(destination.stream.getAudioTracks()[0] as MediaStreamTrack, getContext);
+  return "context" in source ? new NodePlayer(source) : new TrackPlayer(source, getContext);
 }

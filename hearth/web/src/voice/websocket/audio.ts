@@ -35,8 +35,9 @@ export class AudioSender {
     this.id = id;
     this.lane = lane;
     this.capture = new AudioWorkletNode(context, "capture", { channelCount: 1, channelCountMode: "explicit" });
-    // The node outputs silence. The connection keeps it running without an input.
-    this.capture.connect(context.destination);
+    // The connection keeps the node running without an input. Unless its gain is zero, Firefox takes the silence for
+    // playback, and cancels the default speaker's echo instead of the chosen one's.
+    this.capture.connect(new GainNode(context, { gain: 0 })).connect(context.destination);
     this.capture.port.onmessage = ({ data }: MessageEvent<Float32Array<ArrayBuffer>>) => {
       this.encode(data);
       tick?.();

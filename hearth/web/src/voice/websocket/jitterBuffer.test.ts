@@ -33,6 +33,7 @@ function simulate(arrival: (sentMs: number) => number, stamp = (sentMs: number) 
 test("a steady link adds little delay and no gaps", () => {
   const run = simulate((sent) => sent);
   expect(run.delayAfter(100)).toBeLessThan(35);
+  expect(run.delayAfter(6_000)).toBeLessThan(25);
   expect(run.hasGapAfter(100)).toBe(false);
 });
 
@@ -58,6 +59,10 @@ test("lost packets are concealed", () => {
   const run = simulate((sent) => (sent % 400 === 200 ? LOST : sent));
   expect(run.hasGapAfter(100)).toBe(false);
   expect(run.largestStep).toBeLessThan(0.08);
+});
+
+test("a steady link that starts losing packets regains its headroom", () => {
+  expect(simulate((sent) => (sent >= 6_000 && sent % 400 < 20 ? LOST : sent)).hasGapAfter(6_200)).toBe(false);
 });
 
 test("a sender with a fast clock builds no backlog", () => {

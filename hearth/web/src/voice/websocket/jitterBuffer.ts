@@ -3,8 +3,10 @@
 /** One array of samples per channel. */
 export type Planes = Float32Array<ArrayBuffer>[];
 
-/** Headroom above the measured jitter. */
-const MARGIN_MS = 30;
+/** Headroom above the measured jitter. Concealing a lost packet takes more than a steady stream needs. */
+const MARGIN_MS = { cautious: 30, steady: 12 };
+/** A stream is steady after this many packets without a loss or an underrun. */
+const STEADY_PACKETS = 250;
 /** A packet that is later than this indicates a stall, which isn't worth buffering for. */
 const STALL_MS = 350;
 /** TCP stutters for this long after a stall, which says nothing about the link's usual jitter. */
@@ -32,6 +34,7 @@ export class JitterBuffer {
   private readonly lateness: number[] = [];
   private recoveredAt = 0;
   private expectedSentMs = 0;
+  private steadyPackets = 0;
   private readAt = 0;
   private writeAt = 0;
   /** Samples played so far, including silence. */
@@ -53,9 +56,12 @@ export class JitterBuffer {
     const [left, right = left] = planes;
     if (!left || !right) return;
     this.measure(this.clock / this.samplesPerMs - sentMs);
-    const overlap = this.conceal(sentMs - this.expectedSentMs);
+    const gapMs = sentMs - this.expectedSentMs;
+    const overlap = this.conceal(gapMs);
+    const ranDry = this.resumeAt === Infinity && gapMs <= MAX_CONCEALED_MS;
+    this.steadyPackets = overlap || ranDry ? 0 : this.steadyPackets + 1;
     this.expectedSentMs = sentMs + left.length / this.samplesPerMs;
-    const targetMs = this.jitterMs + MARGIN_MS;
+    const targetMs = this.jitterMs + (this.steadyPackets < STEADY_PACKETS ? MARGIN_MS.cautious : MARGIN_MS.steady);
     const excessMs = this.bufferedMs - targetMs;
     if (this.resumeAt === Infinity) this.resumeAt = this.clock + this.samples(targetMs);
     // A burst has refilled the buffer early.
