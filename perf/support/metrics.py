@@ -254,6 +254,18 @@ METRICS = {
     "tunnel.loss.delay": MetricLabel(
         "voice", _TUNNEL.format("2% loss"), "mouth-to-ear delay p95", "ms"
     ),
+    "tunnel.narrow.intact": MetricLabel(
+        "voice", _TUNNEL.format("screen share at 500 kbit/s"), "tones played intact", "%"
+    ),
+    "tunnel.narrow.delay": MetricLabel(
+        "voice", _TUNNEL.format("screen share at 500 kbit/s"), "mouth-to-ear delay p95", "ms"
+    ),
+    "echo.off": MetricLabel("voice", _TUNNEL.format("echo cancellation off"), "echo loss", "dB"),
+    "echo.default": MetricLabel("voice", _TUNNEL.format("default speaker"), "echo loss", "dB"),
+    "echo.speaker": MetricLabel("voice", _TUNNEL.format("another speaker"), "echo loss", "dB"),
+    "echo.android": MetricLabel(
+        "voice", "HTTPS only, simulated Android: 100% / 150% volume", "echo loss", "dB"
+    ),
     "ring": MetricLabel("voice", "a user starts speaking", "sound to speaking indicator", "ms"),
     "taken": MetricLabel(
         "voice", "permission to speak is revoked", "longest time until silence", "ms"

@@ -74,6 +74,8 @@ def summarize(figures: Figures) -> list[Result]:
         compare("tunnel.stall", slowest_recovery, 1, limit=3),
         compare("tunnel.loss.intact", lambda heard: heard.lossy.intact_percent, 0),
         compare("tunnel.loss.delay", lambda heard: heard.lossy.delay_p95_ms, 0),
+        compare("tunnel.narrow.intact", lambda heard: heard.narrow.intact_percent, 0),
+        compare("tunnel.narrow.delay", lambda heard: heard.narrow.delay_p95_ms, 0),
     ]
 
 
@@ -85,6 +87,8 @@ def summarize(figures: Figures) -> list[Result]:
     "tunnel.stall",
     "tunnel.loss.intact",
     "tunnel.loss.delay",
+    "tunnel.narrow.intact",
+    "tunnel.narrow.delay",
 )
 def tunnel(scale: Scale) -> list[Result]:
     return summarize(run_calls(scale))

@@ -23,6 +23,7 @@ from tests.support.paths import ROOT
 STALL_S = 2
 RECOVERY_WINDOW_S = 7
 LOSS_PERCENT = 2
+NARROW_KBITS = 500
 
 
 class Quality(msgspec.Struct):
@@ -37,6 +38,7 @@ class Reception(msgspec.Struct):
     first_sound_s: float
     clean: Quality
     lossy: Quality
+    narrow: Quality
     recoveries_s: list[float | None]
 
 
@@ -94,6 +96,12 @@ async def measure_call(
         with link.drop_packets(LOSS_PERCENT):
             lossy = await listen(scale.of(15, 4))
             await listen(1)
+        await listen(scale.of(4, 1))
+        with link.limit_rate(NARROW_KBITS):
+            shared_ms = recording.position_ms
+            await callers.share_screen()
+            narrow = range(shared_ms, (await listen(scale.of(15, 4))).stop)
+            await listen(2)
 
     def analyze(browser: str) -> Reception:
         def match(period_ms: range) -> list[tones.Delivery]:
@@ -105,7 +113,13 @@ async def measure_call(
         for window in stalls:
             at_ms = tones.find_recovery(match(window), normal.delay_ms)
             recoveries.append(None if at_ms is None else (at_ms - window.start) / 1000)
-        return Reception(first_sound[browser], normal, rate_quality(match(lossy)), recoveries)
+        return Reception(
+            first_sound[browser],
+            normal,
+            rate_quality(match(lossy)),
+            rate_quality(match(narrow)),
+            recoveries,
+        )
 
     return {browser: analyze(browser) for browser in first_sound}
 

@@ -6,12 +6,12 @@ from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
-from playwright.async_api import Browser, async_playwright
+from playwright.async_api import Browser, Page, async_playwright
 
 from perf.support.harness import BenchmarkError
 from perf.support.tunnel.link import SERVER_IP
 from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.support.firefox import Firefox
+from tests.e2e.support.firefox import Firefox, Tab
 from tests.support.harness import Server
 
 URL = f"https://{SERVER_IP}"
@@ -20,7 +20,32 @@ CHANNEL_LINK = "General, voice"
 SETTINGS = {"voice.echo": False, "voice.noise": "none", "voice.gain": False}
 """Speech processing would remove the test signal."""
 
-USES_WEBRTC_JS = "() => connections.some((peer) => peer.connectionState === 'connected')"
+USES_WEBRTC_JS = """() => connections.some((peer) =>
+  peer.connectionState === 'connected' && peer.remoteDescription.sdp.includes('a=ice-lite'))"""
+
+SCREEN_JS = """() => {
+  const canvas = Object.assign(document.createElement('canvas'), { width: 960, height: 540 });
+  const context = canvas.getContext('2d');
+  const word = () => Math.random().toString(36).slice(2);
+  let ticks = 0;
+  setInterval(() => {
+    context.fillStyle = 'white';
+    const height = ticks++ % 20 ? 20 : canvas.height;
+    context.fillRect(0, 0, canvas.width, height);
+    context.fillStyle = 'black';
+    context.font = '16px sans-serif';
+    for (let y = 16; y < height; y += 20)
+      context.fillText(Array.from({ length: 8 }, word).join(' '), 0, y);
+  }, 200);
+  navigator.mediaDevices.getDisplayMedia = async () => canvas.captureStream();
+}"""
+"""Replaces the screen with text. One line changes constantly, and the page every four seconds."""
+
+WATCH_JS = """() => {
+  if (!window.watchButton)
+    (window.watchButton = document.querySelector('[aria-label^="Watch chromium"]'))?.click();
+  return [...document.querySelectorAll('video')].some((video) => video.videoWidth > 300);
+}"""
 
 
 def _check_transport(browser: str, uses_webrtc: bool, expected: bool) -> None:
@@ -31,15 +56,19 @@ def _check_transport(browser: str, uses_webrtc: bool, expected: bool) -> None:
 class Callers:
     """One user per browser. Joining yields the Unix time of the click, and leaves on exit."""
 
-    def __init__(self, server: Server, chromium: Browser, firefox: Firefox) -> None:
+    _page: Page
+    _tab: Tab
+
+    def __init__(self, server: Server, chromium: Browser, firefox: Firefox, url: str) -> None:
         self._server, self._chromium, self._firefox = server, chromium, firefox
         server.create_user("chromium")
         server.create_user("firefox")
         guild, channel = server.guild("Den", "chromium")
         server.join(guild, "firefox")
-        self._url = f"{URL}/channels/{guild}/{channel}"
+        self.guild = guild
+        self._url = f"{url}/channels/{guild}/{channel}"
 
-    def _init_script(self, user: str) -> str:
+    def _init_script(self, user: str, script: str) -> str:
         token = self._server.admin_call("create_token", {"user": user})["token"]
         return f"""() => {{
           for (const [key, value] of Object.entries({json.dumps(SETTINGS | {"token": token})}))
@@ -49,13 +78,14 @@ class Callers:
           window.RTCPeerConnection = class extends RTCPeerConnection {{
             constructor(...args) {{ super(...args); connections.push(this); }}
           }};
+          {script}
         }}"""
 
     @asynccontextmanager
-    async def join_chromium(self, *, webrtc: bool) -> AsyncGenerator[float]:
+    async def join_chromium(self, *, webrtc: bool, script: str = "") -> AsyncGenerator[float]:
         async with await self._chromium.new_context(permissions=["microphone"]) as context:
-            page = await context.new_page()
-            await page.add_init_script(f"({self._init_script('chromium')})()")
+            page = self._page = await context.new_page()
+            await page.add_init_script(f"({self._init_script('chromium', script)})()")
             await page.goto(self._url)
             await page.wait_for_selector("[data-composer]")
             await page.get_by_role("link", name=CHANNEL_LINK).click()
@@ -65,21 +95,28 @@ class Callers:
             await page.get_by_role("button", name="Disconnect").click()
 
     @asynccontextmanager
-    async def join_firefox(self, *, webrtc: bool) -> AsyncGenerator[float]:
-        tab = await self._firefox.tab(self._init_script("firefox"))
+    async def join_firefox(self, *, webrtc: bool, script: str = "") -> AsyncGenerator[float]:
+        tab = self._tab = await self._firefox.tab(self._init_script("firefox", script))
         await tab.go(self._url)
         await tab.until("() => document.querySelector('[data-composer]') !== null")
         # A locator by role would turn on the accessibility engine, which slows down the page.
         link = f'a[aria-label^="{CHANNEL_LINK}"]'
         await tab.run("(link) => document.querySelector(link).click()", link)
+        await tab.until("() => document.querySelector('[data-voice=connected]') !== null")
         yield await tab.run("() => window.clickedAt")
         _check_transport("Firefox", await tab.run(USES_WEBRTC_JS), webrtc)
         await tab.run("() => document.querySelector('[aria-label=Disconnect]').click()")
         await tab.close()
 
+    async def share_screen(self) -> None:
+        """Share Chromium's screen, and wait until Firefox shows it."""
+        await self._page.evaluate(SCREEN_JS)
+        await self._page.get_by_role("button", name="Share your screen").click()
+        await self._tab.until(WATCH_JS)
+
 
 @asynccontextmanager
-async def open_callers(server: Server, directory: Path) -> AsyncGenerator[Callers]:
+async def open_callers(server: Server, directory: Path, url: str = URL) -> AsyncGenerator[Callers]:
     """Start both browsers on the virtual sound card, without their built-in fake devices."""
     args = [arg for arg in CHROMIUM_ARGS if arg != "--use-fake-device-for-media-stream"]
     os.environ["PULSE_SINK"] = "firefox"
@@ -98,4 +135,4 @@ async def open_callers(server: Server, directory: Path) -> AsyncGenerator[Caller
             media__cubeb__force_mock_context=False,
         ) as firefox,
     ):
-        yield Callers(server, chromium, firefox)
+        yield Callers(server, chromium, firefox, url)

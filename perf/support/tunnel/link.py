@@ -5,6 +5,8 @@ them on arrival, because a sender's TCP would notice a local drop.
 """
 
 import fcntl
+import heapq
+import math
 import os
 import select
 import socket
@@ -12,7 +14,6 @@ import struct
 import subprocess
 import threading
 import time
-from collections import deque
 from collections.abc import Generator
 from contextlib import contextmanager
 
@@ -23,6 +24,8 @@ SERVER_IP, CLIENT_IP = "10.0.0.1", "10.0.0.2"
 MEDIA_PORT = 5000
 ONE_WAY_S = 0.02
 MTU = 1500
+MAX_QUEUE_S = 1.0
+"""The buffer in front of a narrow link, oversized as in many home routers."""
 
 TUNSETIFF = 0x400454CA
 IFF_TUN, IFF_NO_PI = 0x1, 0x1000
@@ -45,18 +48,6 @@ def _open_tun(name: str) -> int:
     return descriptor
 
 
-def _forward(near: int, far: int) -> None:
-    queue: deque[tuple[float, int, bytes]] = deque()
-    while True:
-        timeout = max(0.0, queue[0][0] - time.monotonic()) if queue else None
-        for source in select.select([near, far], [], [], timeout)[0]:
-            target = far if source == near else near
-            queue.append((time.monotonic() + ONE_WAY_S, target, os.read(source, MTU)))
-        while queue and queue[0][0] <= time.monotonic():
-            _, target, packet = queue.popleft()
-            os.write(target, packet)
-
-
 class Link:
     """The only route to the server's namespace. Both last until this process exits."""
 
@@ -77,7 +68,33 @@ class Link:
             _run(*prefix, "nft", RULESET)
         # Browsers pick their ICE candidates by the default route.
         _run("ip", "route", "add", "default", "via", SERVER_IP)
-        threading.Thread(target=_forward, args=ends, daemon=True).start()
+        self._bytes_per_s = math.inf
+        threading.Thread(target=self._forward, args=ends, daemon=True).start()
+
+    def _forward(self, near: int, far: int) -> None:
+        queue: list[tuple[float, int, bytes]] = []
+        busy_until = {near: 0.0, far: 0.0}
+        while True:
+            timeout = max(0.0, queue[0][0] - time.monotonic()) if queue else None
+            for source in select.select([near, far], [], [], timeout)[0]:
+                target = far if source == near else near
+                packet, now = os.read(source, MTU), time.monotonic()
+                sent_at = max(now, busy_until[target]) + len(packet) / self._bytes_per_s
+                if sent_at - now <= MAX_QUEUE_S:
+                    busy_until[target] = sent_at
+                    heapq.heappush(queue, (sent_at + ONE_WAY_S, target, packet))
+            while queue and queue[0][0] <= time.monotonic():
+                _, target, packet = heapq.heappop(queue)
+                os.write(target, packet)
+
+    @contextmanager
+    def limit_rate(self, kbits: int) -> Generator[None]:
+        """Limit each direction to this many kbit/s."""
+        self._bytes_per_s = kbits * 125
+        try:
+            yield
+        finally:
+            self._bytes_per_s = math.inf
 
     def is_proxy_listening(self) -> bool:
         with socket.socket() as probe:

@@ -48,24 +48,32 @@ class Recording:
 
 
 @asynccontextmanager
-async def open_sound_card(directory: Path) -> AsyncGenerator[Recording]:
+async def start_pulseaudio(directory: Path, devices: list[str]) -> AsyncGenerator[None]:
     """Start a private PulseAudio for this process's children. `PULSE_SINK` selects a speaker."""
-    socket, signal = directory / "pulse.sock", directory / "signal.raw"
-    signal.write_bytes(tones.synthesize().tobytes() * SIGNAL_LOOPS)
+    socket = directory / "pulse.sock"
     os.environ.update(PULSE_SERVER=f"unix:{socket}", PULSE_SOURCE="input")
+    modules = [*devices, f"native-protocol-unix socket={socket} auth-anonymous=1"]
+    command = ["pulseaudio", "-n", "--exit-idle-time=-1", "--log-level=error", "--realtime=no"]
+    command += ["--high-priority=no", *(f"--load=module-{module}" for module in modules)]
+    with PinnedProcess(command, *CORES):
+        await asyncio.wait_for(wait_until(socket.exists), START_TIMEOUT_S)
+        yield
+
+
+@asynccontextmanager
+async def open_sound_card(directory: Path) -> AsyncGenerator[Recording]:
+    """Play the test signal into the microphone, and record all devices."""
+    signal = directory / "signal.raw"
+    signal.write_bytes(tones.synthesize().tobytes() * SIGNAL_LOOPS)
     mono = "channels=1 channel_map=mono remix=no master_channel_map"
     modules = [
         f"null-sink sink_name=card rate=48000 channel_map={CHANNEL_MAP} norewinds=1",
         *(f"remap-sink sink_name={name} master=card {mono}={at}" for name, at in CHANNELS.items()),
         f"remap-source source_name=input master=card.monitor {mono}={CHANNELS['microphone']}",
-        f"native-protocol-unix socket={socket} auth-anonymous=1",
     ]
-    daemon = ["pulseaudio", "-n", "--exit-idle-time=-1", "--log-level=error", "--realtime=no"]
-    daemon += ["--high-priority=no", *(f"--load=module-{module}" for module in modules)]
     raw = ["--raw", "--format=s16ne", f"--rate={tones.SAMPLE_RATE}"]
     async with AsyncExitStack() as stack:
-        stack.enter_context(PinnedProcess(daemon, *CORES))
-        await asyncio.wait_for(wait_until(socket.exists), START_TIMEOUT_S)
+        await stack.enter_async_context(start_pulseaudio(directory, modules))
         player = ["pacat", *raw, "--channels=1", "--device=microphone", str(signal)]
         stack.enter_context(PinnedProcess(player, *CORES))
         recorder = await asyncio.create_subprocess_exec(
