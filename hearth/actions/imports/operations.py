@@ -169,7 +169,7 @@ async def apply_import_step(scope: GuildLeaderScope, body: ImportActionForm) -> 
                 return import_object(runtime, run)
             changed = await _apply_step(runtime, run, body)
             if any(other.state == ImportStatus.DONE for other in changed):
-                await postpone_expiry(runtime, scope.aggregate.id, [scope.aggregate.id])
+                await postpone_expiry(runtime, scope.aggregate.id, "guild", [scope.aggregate.id])
             await runtime.write(changed)
             if all(
                 other.state != ImportStatus.STOPPED

@@ -96,7 +96,7 @@ async def delete_pin(scope: MessageScope, message_id: int) -> None:
     """Unpin a message."""
     message = await _require_pinnable(scope, message_id)
     if any(id == message_id for _, id in await scope.runtime.log.pins(scope.channel.id)):
-        await postpone_expiry(scope.runtime, scope.aggregate.id, [message_id])
+        await postpone_expiry(scope.runtime, scope.aggregate.id, "pin", [message_id])
     await preload_messages(scope, [(scope.channel.id, message_id)])
     if await _apply_pin_change(scope, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id)):
         await _audit_pin(scope, AuditAction.MESSAGE_UNPIN, message)

@@ -230,7 +230,7 @@ async def restore_messages(scope: GuildScope, action_ids: Sequence[int]) -> None
 
 async def _restore_batch(scope: GuildScope, page: Sequence[RetainedMessage]) -> None:
     runtime = scope.runtime
-    await postpone_expiry(runtime, scope.aggregate.id, [item.id for item in page])
+    await postpone_expiry(runtime, scope.aggregate.id, "message", [item.id for item in page])
     await runtime.log.preload(scope.aggregate.id, [(item.channel_id, item.id) for item in page])
     files: list[Entity] = []
     posted: list[asyncio.Future[None]] = []

@@ -95,7 +95,9 @@ async def restore_threads(scope: GuildScope, action_ids: Collection[int]) -> Non
     metadata = scope.runtime.metadata
     if not (titles := await metadata.retained_titles(action_ids)):
         return
-    await postpone_expiry(scope.runtime, scope.guild.id, [title.thread_id for title in titles])
+    await postpone_expiry(
+        scope.runtime, scope.guild.id, "channel", [title.thread_id for title in titles]
+    )
     tombstones = {
         tombstone for tombstone, _ in await metadata.list_deleted_channels(scope.guild.id)
     }

@@ -99,7 +99,7 @@ async def update_thread(scope: ChannelScope, body: ChannelPatch) -> ThreadObject
         after = replace(after, archive_changed_ms=now_ms)
     after = replace(after, name_words=searchable_name(after.name))
     if before.flags & ~after.flags & PINNED:
-        await postpone_expiry(scope.runtime, scope.guild.id, [before.id])
+        await postpone_expiry(scope.runtime, scope.guild.id, "pinned_post", [before.id])
     unarchived = before.archived and not after.archived
     save, events = free_active_thread_slot(scope) if unarchived else ([], [])
     await scope.commit(

@@ -4,8 +4,14 @@ import logging
 from collections.abc import Collection
 
 from hearth.core.guilds.channels import Channel
-from hearth.core.moderation.retention.models import GRACE_MS, SERVER, RetentionRule, channel_target
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.moderation.retention.models import (
+    GRACE_MS,
+    SERVER,
+    HoldKind,
+    RetentionRule,
+    channel_target,
+)
+from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
 
@@ -28,13 +34,17 @@ async def is_kept_by_pin(runtime: Runtime, post: Channel) -> bool:
     )
 
 
-async def postpone_expiry(runtime: Runtime, aggregate_id: int, ids: Collection[int]) -> None:
-    """Put messages, channels or a guild on hold for a day, before exposing them to a rule.
+async def postpone_expiry(
+    runtime: Runtime, aggregate_id: int, kind: HoldKind, ids: Collection[int]
+) -> None:
+    """Put content on hold for a day, before exposing it to a rule.
 
     Without a rule no hold is needed, because a new one has its own grace period.
     """
     try:
         if ids and await runtime.metadata.has_retention_rules(aggregate_id):
-            await runtime.metadata.save_retention_holds(ids, runtime.wall_ms() + GRACE_MS)
-    except (DatabaseUnavailableError, StorageFullError) as error:  # Unpinning needs no database.
+            await runtime.metadata.save_retention_holds(kind, ids, runtime.wall_ms() + GRACE_MS)
+    except StorageFullError as error:
+        if kind != "pin":  # Only unpinning a message works without the database.
+            raise error.to_api_error() from error
         logger.warning("retention hold skipped aggregate=%d reason=%s", aggregate_id, error)

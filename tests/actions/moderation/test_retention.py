@@ -269,7 +269,22 @@ async def test_unpinning_holds_only_that_message(app: AppHarness, is_dm: bool) -
     for message_id in (pin, plain):
         await app.call("delete_pin", ANN, channel_id=id, message_id=message_id)
     await expect_a_day_of_grace(app, id)
-    assert await app.leader.metadata.filter_held([pin], 0) == set()
+    assert await app.leader.metadata.filter_held("pin", [pin], 0) == set()
+
+
+@pytest.mark.parametrize("keep_pins", [False, True])
+async def test_unpinning_protects_no_more_than_the_pin(app: AppHarness, keep_pins: bool) -> None:
+    id = await post(app, "starter")
+    starter = {"channel_id": TEXT, "message_id": id}
+    await app.call("create_thread_from_message", ANN, {"name": "t"}, **starter)
+    await post(app, "reply", id)
+    await set_rule(app, GUILD, message_days=2, keep_pins=keep_pins)
+    await run_for(app, 1.9)
+    await app.call("create_pin", ANN, **starter)
+    await app.call("delete_pin", ANN, **starter)
+    await run_for(app, 0.2)
+    assert ("starter" in await texts(app)) == keep_pins
+    assert "reply" not in await texts(app, id)
 
 
 async def test_an_unpinned_post_waits_a_day_with_what_it_forwards(app: AppHarness) -> None:

@@ -19,8 +19,11 @@ class Exemptions(Struct):
 
 async def is_channel_held(runtime: Runtime, channel: Channel, wall_ms: int) -> bool:
     """Return whether a channel, its guild or a thread's parent is on hold."""
-    ids = {channel.id, channel.guild_id, channel.parent_id if channel.is_thread else None}
-    return bool(await runtime.metadata.filter_held([*filter(None, ids)], wall_ms))
+    ids = {channel.id, (channel.is_thread and channel.parent_id) or channel.id}
+    return bool(
+        await runtime.metadata.filter_held("channel", ids, wall_ms)
+        or await runtime.metadata.filter_held("guild", [channel.guild_id or 0], wall_ms)
+    )
 
 
 async def load_exemptions(
@@ -32,19 +35,24 @@ async def load_exemptions(
     """
     aggregate_id = channel.guild_id or channel.id
     copies = await _find_copies(runtime, aggregate_id, ids)
-    channel_ids = {copy.channel_id for copy in copies}
+    locations = dict.fromkeys(ids, channel.id) | {copy.id: copy.channel_id for copy in copies}
+    channel_ids = {channel.id, *locations.values()}
     threads = await runtime.metadata.threads(aggregate_id, channel_ids) if copies else []
     posts = {thread.channel.id for thread in threads if thread.channel.flags & PINNED}
-    pinned = {copy.id for copy in copies if copy.channel_id in posts}
-    for channel_id in {channel.id, *channel_ids}:
+    pinned: set[int] = set()
+    for channel_id in channel_ids:
         pinned.update(id for _, id in await runtime.log.pins(channel_id))
     # Holds are read last, because unpinning writes its hold first.
-    candidates = {*ids, *channel_ids, *(copy.id for copy in copies)}
-    held = await runtime.metadata.filter_held(candidates, wall_ms)
+    filter_held = runtime.metadata.filter_held
+    posts |= await filter_held("pinned_post", channel_ids, wall_ms)
+    pinned |= await filter_held("pin", locations, wall_ms)
+    pinned |= {id for id, channel_id in locations.items() if channel_id in posts}
+    held = await filter_held("message", locations, wall_ms)
+    held_channels = await filter_held("channel", channel_ids, wall_ms) if copies else ()
     for copy in sorted(copies, key=lambda copy: copy.id, reverse=True):
         if copy.id in pinned:
             pinned.add(copy.source_id)
-        if copy.id in held or copy.channel_id in held:
+        if copy.id in held or copy.channel_id in held_channels:
             held.add(copy.source_id)
     return Exemptions(pinned, held)
 

@@ -132,7 +132,7 @@ class UndoCommit(Struct):
         unbanned = {id for id in self.pardoned if draft.bans.get(id) is None}
         extra = await pardon(scope.runtime, scope.snapshot, self.save, unbanned)
         restored = [row.channel_id for row in self.delete if isinstance(row, DeletedChannel)]
-        await postpone_expiry(scope.runtime, scope.guild.id, restored)
+        await postpone_expiry(scope.runtime, scope.guild.id, "channel", restored)
         await scope.commit(
             save=[*self.save, *extra.save],
             delete=self.delete,

@@ -1,6 +1,7 @@
 """Stored retention rules, and the cutoffs that follow from them."""
 
 from collections.abc import Iterable
+from typing import Literal
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -21,6 +22,12 @@ MIN_WALL_MS = 1_767_225_600_000
 
 SERVER = 0
 """The target of the server's rule."""
+
+HoldKind = Literal["message", "channel", "guild", "pin", "pinned_post"]
+"""The subject of a hold. Its ID can't tell, because a thread has the ID of its starter message.
+
+The last two extend a pin that was removed, so they count only under `keep_pins`.
+"""
 
 
 def channel_target(channel_id: int) -> int:

@@ -5,7 +5,7 @@ from typing import Protocol
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
-from hearth.core.moderation.retention.models import RetentionRule
+from hearth.core.moderation.retention.models import HoldKind, RetentionRule
 
 
 class RetentionStore(Protocol):
@@ -47,11 +47,13 @@ class RetentionStore(Protocol):
         """Return whether the server, this guild or one of its channels has a rule."""
         ...
 
-    async def save_retention_holds(self, ids: Collection[int], until_ms: int) -> None:
-        """Exempt messages, channels or guilds from all rules until a time."""
+    async def save_retention_holds(
+        self, kind: HoldKind, ids: Collection[int], until_ms: int
+    ) -> None:
+        """Put content on hold until a time."""
         ...
 
-    async def filter_held(self, ids: Collection[int], wall_ms: int) -> set[int]:
+    async def filter_held(self, kind: HoldKind, ids: Collection[int], wall_ms: int) -> set[int]:
         """Return the IDs that are on hold."""
         ...
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Sequence
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
-from hearth.core.moderation.retention.models import RetentionRule
+from hearth.core.moderation.retention.models import HoldKind, RetentionRule
 from hearth.core.serialization import encode
 from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries import consumers
@@ -96,15 +96,17 @@ class RetentionQueries(BaseQueries):
         statement = "SELECT 1 FROM retention_rules WHERE target_id = 0 OR guild_id = ? LIMIT 1"
         return await self._value(statement, aggregate_id) is not None
 
-    async def save_retention_holds(self, ids: Collection[int], until_ms: int) -> None:
+    async def save_retention_holds(
+        self, kind: HoldKind, ids: Collection[int], until_ms: int
+    ) -> None:
         def write(connection: SqlConnection) -> None:
             for id in ids:
-                consumers.advance(connection, {f"{_HOLD_PREFIX}{id}": until_ms})
+                consumers.advance(connection, {f"{_HOLD_PREFIX}{kind}:{id}": until_ms})
 
         await self._database.write(write)
 
-    async def filter_held(self, ids: Collection[int], wall_ms: int) -> set[int]:
-        names = {f"{_HOLD_PREFIX}{id}": id for id in ids}
+    async def filter_held(self, kind: HoldKind, ids: Collection[int], wall_ms: int) -> set[int]:
+        names = {f"{_HOLD_PREFIX}{kind}:{id}": id for id in ids}
         holds = await self._database.read(lambda connection: consumers.read(connection, [*names]))
         return {names[name] for name, until_ms in holds.items() if wall_ms < until_ms}
 
