@@ -16,7 +16,8 @@ function precompressed(): Plugin {
     closeBundle() {
       const dist = join(import.meta.dirname, "dist");
       for (const name of readdirSync(dist, { recursive: true, encoding: "utf8" })) {
-        if (!/\.(js|css|html|svg|json|webmanifest)$/.test(name)) continue;
+        // The first call waits for davey.
+        if (!/\.(js|css|html|svg|json|webmanifest)$|davey.*\.wasm$/.test(name)) continue;
         const body = readFileSync(join(dist, name));
         writeFileSync(
           join(dist, `${name}.br`),
@@ -52,7 +53,7 @@ function rnnoise(): Plugin {
 }
 
 /** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$|^assets\/prism-/;
+const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-/;
 
 /** Return the files that open the client without a server, and a hash of their content. */
 async function shellOf(assets: [string, string | Uint8Array][]): Promise<{ files: string[]; version: string }> {

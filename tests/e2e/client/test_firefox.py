@@ -17,7 +17,7 @@ from tests.e2e.accessibility.test_screens import AXE
 from tests.e2e.support.browser import SENT_MESSAGES, WebUser
 from tests.e2e.support.firefox import FIREFOX, Firefox, Tab
 from tests.e2e.voice.test_p2p import choose
-from tests.e2e.voice.test_voice import MEDIA, NEAR_HZ, Speaker
+from tests.e2e.voice.test_voice import MEDIA, NEAR_HZ, PRIVACY_CODE, Speaker, shared_code
 from tests.e2e.voice.test_websocket import FORGET_MOTION, NO_MEDIA_PORT, SHOWS_MOTION
 from tests.sfu.support.call import Call
 from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
@@ -181,6 +181,7 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     await ann.until("() => document.querySelector('[data-voice=connected]') !== null")
     await hears(ann, 880)
     await bob.hears(440)
+    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
     # Cameras work both ways. Each viewer gets the layer that fits.
     await bob.page.evaluate("videoSize = { width: 1280, height: 720 }")
     await ann.click("button", "Turn on camera")
@@ -358,6 +359,7 @@ async def test_a_direct_call_works_between_firefox_and_chromium(
     await bob.hears(440)
     await ann.click("button", "Turn on camera")
     await bob.until("document.querySelector('section[aria-label^=\"Call in\"] video')?.videoWidth")
+    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
     await choose(bob, on=False)
     await ann.until("() => connections.slice(1).every((one) => one.connectionState === 'closed')")
     await hears(ann, 880)
@@ -382,6 +384,7 @@ async def test_firefox_falls_back_to_a_websocket(
     await bob.until(SHOWS_MOTION)
     await bob.page.get_by_role("button", name="Turn on camera").click()
     await ann.until(SHOWS_MOTION)
+    assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
     # A hidden tab keeps sending.
     await firefox.tab(beside=ann)
     await ann.until("() => document.hidden")

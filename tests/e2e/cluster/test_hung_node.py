@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser
 
-from tests.e2e.voice.test_voice import Speaker
+from tests.e2e.voice.test_voice import Speaker, shared_code
 from tests.support.cluster.nodes import Node, coordinator, guild_led_by, wait_connected
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.cluster.voice_traffic import run_call, wait_for_audio
@@ -137,3 +137,21 @@ async def test_a_stall_of_another_node_costs_neither_call_nor_session(
         assert await cat.page.evaluate("starts.at(-1)") == "RESUMED"
         await cat.is_in()
         assert await cat.connections() == before
+
+
+async def test_an_encrypted_call_gets_new_keys_on_another_node(
+    browser: Browser, nodes: list[Node]
+) -> None:
+    async with in_call(browser, nodes, haproxy, with_room=False) as (cat, own, _):
+        leader = await coordinator(nodes)
+        (host,) = (node for node in nodes if node is not own and node is not leader)
+        bob = await Speaker.come(browser, own, "bob", 880)
+        await bob.join("Kitchen")
+        await cat.hears(880)
+        code, before = await shared_code(cat, bob), await cat.connections()
+        async with take_down(host, "kill"):
+            await cat.until(f"connections.length > {before}")
+            assert await shared_code(cat, bob) != code
+            await cat.hears(880)
+            await bob.hears(440)
+        await bob.page.context.close()

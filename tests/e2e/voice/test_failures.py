@@ -11,7 +11,7 @@ from playwright.async_api import Browser, expect
 
 from tests.e2e.accessibility.test_screens import Inspector
 from tests.e2e.support.browser import TIMEOUT_MS
-from tests.e2e.voice.test_voice import WAIT_S, Speaker
+from tests.e2e.voice.test_voice import WAIT_S, Speaker, shared_code
 from tests.e2e.voice.test_voice import rooms as rooms
 from tests.support.harness import POLL_INTERVAL_S, Server
 
@@ -288,6 +288,7 @@ async def test_users_without_https_can_only_listen(
     await bob.hears(440)
     room = bob.page.get_by_role("region", name="Call in Kitchen")
     await expect(room.get_by_text("Speaking requires HTTPS.")).to_be_visible()
+    await shared_code(ann, bob)
     # Muting works although this device ignores the volume of a player.
     await bob.voice("Kitchen", "ann").click()
     profile = bob.page.get_by_role("dialog", name="ann's profile")

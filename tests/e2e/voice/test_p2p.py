@@ -10,7 +10,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.voice.test_voice import WAIT_S, Speaker
+from tests.e2e.voice.test_voice import WAIT_S, Speaker, shared_code
 from tests.support.harness import PASSWORD, Client, Server
 
 logger = logging.getLogger(__name__)
@@ -261,6 +261,7 @@ async def test_a_direct_call_switches_to_the_server_without_gaps(
     await panel.get_by_role("button", name="show details").click()
     figures = ann.page.get_by_role("dialog", name="Voice connection")
     await expect(figures).to_contain_text("Peer-to-peer")
+    await shared_code(ann, bob)
     await ann.page.keyboard.press("Escape")
 
     # Share a camera and a screen with audio. The server gets them until the direct connection

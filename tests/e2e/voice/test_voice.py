@@ -131,6 +131,9 @@ NOTE_WORDS = """() => {
 }"""
 """Records all texts of the voice panel from now on."""
 
+PRIVACY_CODE = """() =>
+  document.querySelector('[data-encryption=encrypted] code')?.textContent.replaceAll(' ', '')"""
+
 
 class Speaker(WebUser):
     """A user with a tone as their voice."""
@@ -228,6 +231,16 @@ class Speaker(WebUser):
         return line.get_by_role("list", name="In voice").get_by_role("button").filter(has_text=name)
 
 
+async def shared_code(*users: Speaker) -> str:
+    """Wait until all users show the same privacy code, and return it."""
+    async with asyncio.timeout(WAIT_S):
+        while True:
+            first, *others = [await user.page.evaluate(PRIVACY_CODE) for user in users]
+            if first and all(code == first for code in others):
+                return first
+            await asyncio.sleep(0.1)
+
+
 @pytest_asyncio.fixture(loop_scope="session")
 async def rooms(server: Server, clients: Callable[[str], Client]) -> AsyncIterator[tuple[str, str]]:
     """Return the IDs of the guild's two voice channels."""
@@ -249,6 +262,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await bob.join("Kitchen")
     await ann.hears(880)
     await bob.hears(440)
+    code = await shared_code(ann, bob)
     # Each user sees the other one and who is speaking.
     await expect(ann.voice("Kitchen", "bob")).to_have_attribute("data-speaking", "true")
     await expect(bob.voice("Kitchen", "ann")).to_have_attribute("data-speaking", "true")
@@ -267,7 +281,8 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await ann.hears()
     await ann.page.get_by_role("menuitemcheckbox", name="Mute for everyone", checked=True).click()
     await ann.hears(880)
-    # A moved user continues in the other, empty channel.
+    # A moved user continues in the other, empty channel, without loading encryption again.
+    await bob.page.route("**/assets/dave*", lambda route: route.abort())
     await ann.page.get_by_role("menuitem", name="Move to").click()
     await ann.page.get_by_role("menuitem", name="Attic").click()
     await expect(ann.voice("Attic", "bob")).to_be_visible()
@@ -277,6 +292,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await ann.join("Attic")
     await ann.hears(880)
     await bob.hears(440)
+    assert await shared_code(ann, bob) != code
     # A user who leaves disappears for everyone.
     await bob.page.get_by_role("button", name="Disconnect").click()
     await expect(ann.voice("Attic", "bob")).to_have_count(0)
@@ -563,6 +579,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await ann.hears(880)
+    code = await shared_code(ann, bob)
     # Without the voice gateway, media continues, and the connection is resumed.
     of_voice = "sockets.filter(({ url, readyState }) => url.includes('/voice') && readyState === 1)"
     old = await ann.page.evaluate_handle(f"{of_voice}[0]")
@@ -574,6 +591,7 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await ann.hears(880)
     await bob.hears(440)
     assert await ann.connections() == 1
+    assert await shared_code(ann, bob) == code
     await ann.page.get_by_role("button", name="Turn on camera").click()
     await bob.page.get_by_role("button", name="Share your screen").click()
     seen = ann.page.get_by_role("region", name="Call in Kitchen")

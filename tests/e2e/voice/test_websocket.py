@@ -5,7 +5,7 @@ from playwright.async_api import Browser, expect
 
 from tests.e2e.voice.test_call_view import PEAKS, PLAYERS, hears_level
 from tests.e2e.voice.test_p2p import SCREEN_HZ, SOUNDING_SCREEN
-from tests.e2e.voice.test_voice import Speaker
+from tests.e2e.voice.test_voice import Speaker, shared_code
 from tests.support.harness import Server
 
 NO_MEDIA_PORT = """() => {
@@ -115,6 +115,7 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     # Rejoining resets the backoff between probes, so bob soon finds the port open.
     await bob.leave()
     await bob.join("General")
+    code = await shared_code(ann, bob)
     await bob.page.evaluate("blocked = false")
     await bob.until("connections.at(-1).connectionState === 'connected'")
     for user, route in ((ann, "couldn't reach the server's media port"), (bob, "UDP (fastest)")):
@@ -126,6 +127,7 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
         await user.page.get_by_role("button", name="Turn on camera").click()
     await ann.hears(880)
     await bob.hears(440)
+    assert await shared_code(ann, bob) == code
     await ann.until(SHOWS_MOTION)
     await bob.until(SHOWS_MOTION)
     assert ann.faults == bob.faults == []

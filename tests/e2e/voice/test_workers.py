@@ -10,7 +10,7 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from tests.e2e.support.browser import TIMEOUT_MS
-from tests.e2e.voice.test_voice import Speaker
+from tests.e2e.voice.test_voice import Speaker, shared_code
 from tests.integration.workers.test_workers import leader_pid
 from tests.support.harness import Client, Server
 
@@ -46,4 +46,5 @@ async def test_users_return_to_their_call_after_the_end_of_the_leader(
         await item.is_in()
     await ann.hears(880)
     await bob.hears(440)
+    await shared_code(ann, bob)
     await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)

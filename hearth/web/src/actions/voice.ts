@@ -181,6 +181,7 @@ const listener = (): TalkListener => ({
   microphone: (failure) => store.ownIs({ deafMic: failure }),
   plain: device.setPlainNoise,
   audioBlocked: room.setAudioBlocked,
+  encryption: room.setEncryption,
   probe: async () => (await import("./voiceCheck.ts")).isMediaReachable(),
 });
 

@@ -2,7 +2,7 @@
 import { encodersFor } from "../core/call/quality.ts";
 import type { Id, VoiceState } from "../core/types.ts";
 import { isPrivate, may } from "../store/channels.ts";
-import { myChannel, own, silenced } from "../store/voice.ts";
+import { isStage, myChannel, own, silenced } from "../store/voice.ts";
 import * as device from "../store/voiceDevice.ts";
 import { watchedUsers } from "../store/voiceRoom.ts";
 import type { Sound } from "../voice/sounds.ts";
@@ -42,6 +42,7 @@ export function wishes(): Wishes {
     streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
     encoders: encodersFor(channel, device.streamQuality()),
     direct: device.direct() && channel !== undefined && isPrivate(channel),
+    encryption: channel && isStage(channel) ? null : (channel?.voice_encryption ?? "preferred"),
   };
 }
 

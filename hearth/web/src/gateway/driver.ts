@@ -20,6 +20,8 @@ export class Driver<Payload, Output extends { do: string }> {
   private timer: ReturnType<typeof setTimeout> | undefined;
   /** The socket for the next connection, if one was opened before. */
   early: Opened | null;
+  /** Sees each message before the machine does. */
+  onPayload?: (payload: Payload) => void;
   onBinary?: (data: ArrayBuffer) => void;
 
   /** `other` receives all outputs that are not for the socket. The first connection uses `early`, if there is one. */
@@ -65,9 +67,14 @@ export class Driver<Payload, Output extends { do: string }> {
     const now = () => performance.now();
     mine.onopen = () => mine === this.socket && this.run(this.machine.opened(now()));
     mine.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) =>
-      mine === this.socket && (typeof data === "string" ? this.run(this.machine.receive(JSON.parse(data) as Payload, now())) : this.onBinary?.(data));
+      mine === this.socket && (typeof data === "string" ? this.receive(JSON.parse(data) as Payload) : this.onBinary?.(data));
     mine.onclose = (event) => mine === this.socket && this.run(this.machine.closed(event.code, now()));
     if (mine.readyState === WebSocket.OPEN) queueMicrotask(() => this.catchUp(mine, (early?.frames ?? []) as Payload[]));
+  }
+
+  private receive(payload: Payload): void {
+    this.onPayload?.(payload);
+    this.run(this.machine.receive(payload, performance.now()));
   }
 
   /** Handle what happened on a socket before this driver had it. */

@@ -37,8 +37,6 @@ export const voiceQuality = texts("voiceQuality", {
     unreachable: "WebRTC couldn't reach the server's media port, so this call uses a WebSocket. Video quality is lower.",
     interrupted: "The WebRTC connection dropped, so this call switched to a WebSocket. Video quality is lower.",
   },
-  encrypted: "Encrypted in transit, but not end to end. The server operator could listen in.",
-  encryptedDirect: "Encrypted in transit between your devices. The server sets up the connection.",
   video: "{width} × {height}, {frames} fps, {codec} {rate}",
   mbits: "{number} Mbit/s",
   kbits: "{number} kbit/s",

@@ -3,7 +3,7 @@ import { texts } from "./index.ts";
 
 export const voiceSettings = texts("voiceSettings", {
   title: "Voice and video",
-  about: "These settings apply to this device. Calls are encrypted in transit, but not end to end. The server operator could listen in.",
+  about: "These settings apply to this device. A lock shows when a call is end-to-end encrypted.",
   check: "Test voice connection",
   microphone: "Input device",
   speaker: "Output device",

@@ -2,14 +2,12 @@
 import { createEffect, createUniqueId, For, type JSX, on, Show } from "solid-js";
 import { voiceQuality } from "../i18n/voiceQuality.ts";
 import { own } from "../store/voice.ts";
-import { Icon } from "../ui/Icon.tsx";
+import { encryption } from "../store/voiceRoom.ts";
 import { boxOf, putBeside } from "../ui/beside.ts";
+import { EncryptionDetails, EncryptionLock } from "./call/Encryption.tsx";
 import styles from "./Quality.module.css";
 
 const text = voiceQuality;
-
-/** Return a sentence about encryption. */
-const secrecy = () => (own.quality?.direct ? text.encryptedDirect : text.encrypted);
 
 export const grade = () => own.quality?.grade ?? "good";
 
@@ -40,12 +38,13 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
       [text.unevenness, text.ms({ number: now.jitterMs }), text.grade[now.grades.jitterMs]],
     ];
   };
-  // The panel grows and shrinks with its advice.
-  createEffect(on(() => [own.quality?.way, own.quality?.fallbackReason], () => panel.matches(":popover-open") && place(), { defer: true }));
+  // The panel grows and shrinks with its content.
+  createEffect(on(() => [rows(), own.quality?.way, own.quality?.fallbackReason, encryption()], () => panel.matches(":popover-open") && place(), { defer: true }));
   return (
     <>
       <button ref={button} type="button" class={`${styles.button} ${props.class ?? ""}`} popovertarget={id} aria-haspopup="dialog">
         <Bars />
+        <EncryptionLock />
         <Show when={props.words}>
           <span aria-hidden="true">{state()}</span>
         </Show>
@@ -94,9 +93,7 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
           </Show>
         </dl>
         <Show when={own.quality?.fallbackReason}>{(reason) => <p>{text.fallback[reason()]}</p>}</Show>
-        <p class={styles.foot}>
-          <Icon name="lock" size={14} /> {secrecy()}
-        </p>
+        <EncryptionDetails />
       </div>
     </>
   );

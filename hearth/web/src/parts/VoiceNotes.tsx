@@ -11,6 +11,7 @@ import { audioBlocked, setAudioBlocked } from "../store/voiceRoom.ts";
 import { Button } from "../ui/Button.tsx";
 import { narrow } from "../ui/media.ts";
 import { follow } from "../ui/router.ts";
+import { EncryptionNote } from "./call/Encryption.tsx";
 import styles from "./VoiceNotes.module.css";
 
 /** Return the state of the connection in a few words. */
@@ -66,6 +67,7 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
           </div>
         </Match>
       </Switch>
+      <EncryptionNote class={styles.note} />
       <Show when={audioBlocked()}>
         <div class={styles.note} data-note="audio">
           <p role="alert">

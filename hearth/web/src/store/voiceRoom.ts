@@ -2,6 +2,7 @@
 import { createSignal } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import type { Id } from "../core/types.ts";
+import type { EncryptionStatus } from "../voice/dave/protocol.ts";
 import type { Stream } from "../voice/machine.ts";
 
 interface Room {
@@ -33,6 +34,9 @@ export const screenKey = (userId: Id, index = 0): string => `${userId} ${index}`
 /** Whether the browser needs a user gesture before it plays the call. */
 export const [audioBlocked, setAudioBlocked] = createSignal(false);
 
+/** Null until the connection knows. */
+export const [encryption, setEncryption] = createSignal<EncryptionStatus | null>(null);
+
 /** A message about voice that is shown once. */
 export const [notice, setNotice] = createSignal("", { equals: false });
 
@@ -63,6 +67,7 @@ export function roomEnded(): void {
   interrupted.clear();
   setFigures({});
   setAudioBlocked(false);
+  setEncryption(null);
 }
 
 /** Return the users whose screens the person watches. */

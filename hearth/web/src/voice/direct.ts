@@ -1,5 +1,6 @@
 // The direct connection to the other person of a private call. It exists beside the one to the server (docs/develop/design/voice.md).
 import { type Carried, Counting } from "./counting.ts";
+import type { Encryption } from "./dave/encryption.ts";
 import { EVERY_MS, Handover, type Output } from "./handover.ts";
 import { DIRECT } from "./hearing.ts";
 import type { Counted } from "./quality.ts";
@@ -29,6 +30,8 @@ export function marksOf(sections: RTCRtpTransceiver[]): Marks {
 }
 
 export interface DirectListener {
+  /** The server relays the certificate fingerprints, so DTLS alone isn't end-to-end encryption. */
+  encryption: Pick<Encryption, "protect" | "assign" | "release">;
   say(word: Word): void;
   /** Return the tracks that the person sends now. */
   tracks(): Record<Kind, MediaStreamTrack | null>;
@@ -97,7 +100,7 @@ export class Direct {
     this.timer = setInterval(() => void this.look(), EVERY_MS);
     if (!begin.offers) return;
     for (const kind of KINDS) {
-      this.pc.addTransceiver(isSound(kind) ? "audio" : "video", { direction: "sendrecv" });
+      this.prepare(this.pc.addTransceiver(isSound(kind) ? "audio" : "video"));
     }
     void this.attempt(async () => {
       await this.describe("offer", await this.pc.createOffer());
@@ -163,10 +166,16 @@ export class Direct {
     if (this.pc.signalingState !== (this.offers ? "have-local-offer" : "stable") || this.pc.remoteDescription) return;
     await this.pc.setRemoteDescription({ type, sdp: sdp.replace(/^a=candidate:.*\r?\n/gm, "") });
     if (!this.offers) {
-      this.pc.getTransceivers().forEach((one) => (one.direction = "sendrecv"));
+      this.pc.getTransceivers().forEach((one) => this.prepare(one));
       await this.describe("answer", await this.pc.createAnswer());
     }
     await this.reach(this.early.splice(0));
+  }
+
+  private prepare(transceiver: RTCRtpTransceiver): void {
+    transceiver.direction = "sendrecv";
+    this.listener.encryption.protect(transceiver);
+    this.listener.encryption.assign(transceiver, this.userId);
   }
 
   private async describe(kind: "offer" | "answer", made: RTCSessionDescriptionInit): Promise<void> {
@@ -305,6 +314,7 @@ export class Direct {
           clearInterval(this.timer);
           clearTimeout(this.lotTimer);
           this.pc.onconnectionstatechange = this.pc.onicecandidate = null;
+          for (const transceiver of this.pc.getTransceivers()) this.listener.encryption.release(transceiver);
           this.pc.close();
           this.listener.over();
       }

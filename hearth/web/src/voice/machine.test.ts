@@ -16,7 +16,7 @@ function opened(): Machine {
 function joined(): Machine {
   const machine = opened();
   expect(machine.receive(hello, 20)).toEqual([
-    { do: "send", op: 0, d: { ...identity, video: true, streams: [], max_dave_protocol_version: 0 } },
+    { do: "send", op: 0, d: { ...identity, video: true, streams: [], max_dave_protocol_version: 0, dave_json: true } },
   ]);
   expect(machine.receive(ready, 30)).toEqual([{ do: "state", state: "ready" }, { do: "ready", ready: ready.d }]);
   return machine;

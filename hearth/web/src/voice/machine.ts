@@ -1,6 +1,7 @@
 // The client's side of the voice gateway (version 8), as a pure state machine.
 import type { Wire } from "../gateway/driver.ts";
 import { Line } from "../gateway/line.ts";
+import { callEncryption } from "../i18n/callEncryption.ts";
 import { voice } from "../i18n/voice.ts";
 import type { Told, Word } from "./direct.ts";
 import { NO_ANSWER } from "./failures.ts";
@@ -100,10 +101,12 @@ const MOST_TRIES = 8;
 /** Close codes after which a new token is needed. */
 const RENEW = new Set([4003, 4004, 4006, 4009, 4011]);
 const DISMISSED = 4014;
+export const ENCRYPTION_REQUIRED: Failure = { ...callEncryption.required, again: true };
 const FINAL: Record<number, Failure> = {
   [DISMISSED]: { ...text.dismissed, again: true },
   4012: { ...text.outdated, again: false },
   4016: { ...text.outdated, again: false },
+  4017: ENCRYPTION_REQUIRED,
   4020: { ...text.rejected, again: true },
   4021: { ...text.tooMuch, again: true },
   4022: { ...text.callEnded, again: false },
@@ -112,11 +115,15 @@ const FINAL: Record<number, Failure> = {
 /** One connection to one channel. Times are monotonic milliseconds. `random` returns 0 ≤ x < 1. */
 export class Machine {
   state: State = "waiting";
+  /** The highest DAVE version to announce. */
+  daveVersion = 0;
   private readonly line: Line;
   private readonly url: string;
   private readonly identity: Identity;
   private ready = false;
   private identified = false;
+  /** Whether Identify or Resume was sent on the current socket. */
+  private introduced = false;
   private seq = -1;
   private rev = 0;
   private answerBy: number | null = null;
@@ -131,6 +138,7 @@ export class Machine {
   start(now: number): Output[] {
     if (this.state === "over" || this.line.up) return [];
     if (!this.ready) this.firstBy ??= now + FIRST_MS;
+    this.introduced = false;
     this.line.connecting(now);
     return [...this.turn("connecting"), { do: "connect", url: this.url }];
   }
@@ -254,16 +262,27 @@ export class Machine {
     return [this.send(OP.DIRECT, word)];
   }
 
+  /** Send a step of the key exchange. The server asks again for steps that are lost with a socket. */
+  exchangeKeys(op: number, d: unknown): Output[] {
+    return this.introduced ? [this.send(op, d)] : [];
+  }
+
   /** End the connection. */
   stop(): Output[] {
     return [{ do: "close", code: 1000 }, ...this.end()];
   }
 
+  /** End the connection, but stay in the channel and ask for a new one. */
+  abandon(): Output[] {
+    return [{ do: "close", code: 4000 }, ...this.end(), { do: "renew" }];
+  }
+
   private introduce(): Output {
     const { server_id, session_id, token } = this.identity;
+    this.introduced = true;
     if (this.ready) return { do: "send", op: OP.RESUME, d: { server_id, session_id, token, seq_ack: this.seq } };
     this.identified = true;
-    return { do: "send", op: OP.IDENTIFY, d: { ...this.identity, video: true, streams: [], max_dave_protocol_version: 0 } };
+    return { do: "send", op: OP.IDENTIFY, d: { ...this.identity, video: true, streams: [], max_dave_protocol_version: this.daveVersion, dave_json: true } };
   }
 
   private send(op: number, d: unknown): Output {

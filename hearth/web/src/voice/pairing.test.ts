@@ -20,6 +20,7 @@ class Connection {
 
 const said: Word[] = [];
 const listener: Omit<DirectListener, "failed"> = {
+  encryption: { protect() {}, assign() {}, release() {} },
   say: (word) => void said.push(word),
   tracks: () => ({ microphone: null, sound: null, camera: null, screen: null }),
   mine: () => ({}),

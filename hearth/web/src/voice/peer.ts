@@ -1,6 +1,7 @@
 // The WebRTC connection to the media server: what is sent, what is received, and its statistics.
 import type { Encoders, EncoderSettings } from "../core/call/quality.ts";
 import { type Carried, Counting } from "./counting.ts";
+import type { Encryption } from "./dave/encryption.ts";
 import type { Counted } from "./quality.ts";
 import { askForStereo, receivesOnly } from "./sdp.ts";
 
@@ -30,6 +31,7 @@ export class Peer {
   readonly id = Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
   private readonly pc: RTCPeerConnection;
   private readonly listener: PeerListener;
+  private readonly encryption: Encryption;
   private readonly slots: Record<Kind, RTCRtpTransceiver[]> = { audio: [], video: [] };
   private readonly told = new Set<string>();
   private readonly microphone: RTCRtpTransceiver;
@@ -47,13 +49,14 @@ export class Peer {
   private readonly sounds = new Map<RTCRtpTransceiver, MediaStreamTrack | null>();
   private obeying: Promise<void> = Promise.resolve();
 
-  constructor(iceServers: RTCIceServer[], listener: PeerListener) {
+  constructor(iceServers: RTCIceServer[], encryption: Encryption, listener: PeerListener) {
+    this.encryption = encryption;
     this.listener = listener;
     this.pc = new RTCPeerConnection({ iceServers, bundlePolicy: "max-bundle" });
     this.pc.onconnectionstatechange = () => listener.state(this.pc.connectionState);
-    this.microphone = this.pc.addTransceiver("audio", { direction: "sendonly" });
+    this.microphone = this.addTransceiver("audio", { direction: "sendonly" });
     // Chromium allows layers only in sections of the first offer.
-    this.camera = this.pc.addTransceiver("video", { direction: "sendonly", sendEncodings: LAYERS });
+    this.camera = this.addTransceiver("video", { direction: "sendonly", sendEncodings: LAYERS });
     this.add("audio", AUDIO_SLOTS);
     this.add("video", VIDEO_SLOTS);
   }
@@ -124,10 +127,10 @@ export class Peer {
     const picture = media?.getVideoTracks()[0] ?? null;
     const sound = media?.getAudioTracks()[0] ?? null;
     if (!this.screen && picture) {
-      this.screen = this.pc.addTransceiver(picture, { direction: "sendonly" });
+      this.screen = this.addTransceiver(picture, { direction: "sendonly" });
     } else await this.change(this.screen, picture);
     if (!this.screenSound && sound) {
-      this.screenSound = this.pc.addTransceiver(sound, { direction: "sendonly" });
+      this.screenSound = this.addTransceiver(sound, { direction: "sendonly" });
       this.sounds.set(this.screenSound, sound);
     } else await this.change(this.screenSound, sound);
   }
@@ -169,6 +172,12 @@ export class Peer {
     if (more) await this.negotiate();
   }
 
+  /** Note whose media a section carries. */
+  assign(mid: string, userId: string): void {
+    const slot = [...this.slots.audio, ...this.slots.video].find((one) => one.mid === mid);
+    if (slot) this.encryption.assign(slot, userId);
+  }
+
   /** Return the video of a section. */
   picture(mid: string): MediaStream | null {
     const slot = this.slots.video.find((one) => one.mid === mid);
@@ -208,6 +217,13 @@ export class Peer {
   close(): void {
     this.pc.onconnectionstatechange = null;
     this.pc.close();
+    for (const slot of [...this.slots.audio, ...this.slots.video]) this.encryption.release(slot);
+  }
+
+  private addTransceiver(source: Kind | MediaStreamTrack, init: RTCRtpTransceiverInit): RTCRtpTransceiver {
+    const transceiver = this.pc.addTransceiver(source, init);
+    this.encryption.protect(transceiver);
+    return transceiver;
   }
 
   private async change(one: RTCRtpTransceiver | null, track: MediaStreamTrack | null): Promise<void> {
@@ -245,7 +261,7 @@ export class Peer {
   }
 
   private add(kind: Kind, count: number): void {
-    for (let i = 0; i < count; i += 1) this.slots[kind].push(this.pc.addTransceiver(kind, { direction: "recvonly" }));
+    for (let i = 0; i < count; i += 1) this.slots[kind].push(this.addTransceiver(kind, { direction: "recvonly" }));
   }
 }
 

@@ -7,12 +7,15 @@ const NOTES: Record<Sound, Note[]> = {
   leave: [[587, 0, 0.12], [440, 0.09, 0.2]],
   mute: [[330, 0, 0.1]],
   unmute: [[494, 0, 0.1]],
+  // These two wait for the join or leave sound that usually comes with them.
+  encrypted: [[523, 0.4, 0.1], [784, 0.5, 0.1], [1047, 0.6, 0.25]],
+  unencrypted: [[622, 0.4, 0.16], [440, 0.58, 0.16], [311, 0.76, 0.4]],
   message: [[740, 0, 0.09], [988, 0.07, 0.16]],
   mention: [[659, 0, 0.1], [880, 0.08, 0.1], [1175, 0.16, 0.26]],
   ring: [[523, 0, 0.25], [659, 0.2, 0.25], [784, 0.4, 0.45]],
 };
 
-export type Sound = "join" | "leave" | "mute" | "unmute" | "message" | "mention" | "ring";
+export type Sound = "join" | "leave" | "mute" | "unmute" | "encrypted" | "unencrypted" | "message" | "mention" | "ring";
 
 let context: (AudioContext & { setSinkId?(id: string): Promise<void> }) | null = null;
 

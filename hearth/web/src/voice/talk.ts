@@ -4,13 +4,15 @@ import { Driver, type Wire } from "../gateway/driver.ts";
 import type { Connection } from "../gateway/socket.ts";
 import { Spare } from "../gateway/spare.ts";
 import { voice as text } from "../i18n/voice.ts";
+import { Encryption } from "./dave/encryption.ts";
+import { DAVE_VERSION, type EncryptionStatus } from "./dave/protocol.ts";
 import type { Treatment } from "./devices.ts";
 import { marksOf } from "./direct.ts";
 import { DIRECT, Hearing } from "./hearing.ts";
 import { NO_ANSWER, NO_ROUTE } from "./failures.ts";
 import { Fallback } from "./fallback.ts";
 import { supportsFallback } from "./features.ts";
-import { type Failure, type Identity, Machine, type Output, type Payload, type Stream } from "./machine.ts";
+import { ENCRYPTION_REQUIRED, type Failure, type Identity, Machine, type Output, type Payload, type Stream } from "./machine.ts";
 import { Pairing } from "./pairing.ts";
 import { Peer } from "./peer.ts";
 import { Pictures } from "./pictures.ts";
@@ -38,6 +40,7 @@ export interface TalkListener {
   plain(on: boolean): void;
   /** Whether the browser needs a user gesture before it plays audio. */
   audioBlocked(blocked: boolean): void;
+  encryption(status: EncryptionStatus): void;
   /** Return whether WebRTC can reach the media server. */
   probe(): Promise<boolean>;
 }
@@ -67,6 +70,8 @@ export interface Wishes {
   encoders: Encoders;
   /** Whether a direct connection is allowed, which shows each person the other's IP address. */
   direct: boolean;
+  /** The channel's mode, or null on a stage, which is never encrypted. */
+  encryption: string | null;
 }
 
 /** How long the connection to the media server may take after the answer. */
@@ -105,6 +110,14 @@ export class Talk {
     probe: () => this.listener.probe(),
     reachable: () => this.useWebRtc(),
   });
+  private readonly encryption = new Encryption({
+    send: (op, d) => this.driver.run(this.machine.exchangeKeys(op, d)),
+    status: (status) => this.listener.encryption(status),
+    frame: (event) => this.socket?.transformed(event),
+    crashed: () => this.driver.run(this.machine.abandon()),
+  });
+  /** Null while the library loads. */
+  private canEncrypt: boolean | null = null;
   private readonly endpoint: { url: string; identity: Identity };
   private iceServers: RTCIceServer[] = [];
   private readonly speaking: Speaking;
@@ -138,6 +151,7 @@ export class Talk {
     this.machine = new Machine(url, identity, Math.random);
     this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output));
     this.driver.onBinary = (data) => this.socket?.receive(data);
+    this.driver.onPayload = ({ op, d }) => this.encryption.signal(op, d);
     this.endpoint = { url, identity };
     this.me = identity.user_id;
     this.listener = listener;
@@ -148,7 +162,7 @@ export class Talk {
     this.hearing.useSpeaker(wishes.speaker);
     this.pairing = this.pair();
     listener.phase("connecting");
-    this.driver.run(this.machine.start(performance.now()));
+    void this.connect();
     this.speaking = new Speaking(wishes, {
       track: async (track) => this.transport?.speakWith(track),
       // The server need not be asked whether the person speaks.
@@ -171,6 +185,7 @@ export class Talk {
     this.speaking.wish(wishes);
     if (this.answered) this.transport?.configure(wishes.encoders);
     this.allow();
+    this.enforceEncryption();
   }
 
   /** Note the video on the page: SSRC → pixels. */
@@ -204,6 +219,19 @@ export class Talk {
     return this.socket ?? this.peer;
   }
 
+  private async connect(): Promise<void> {
+    this.canEncrypt = this.wishes.encryption !== null && (await this.encryption.start(this.me, this.endpoint.identity.channel_id));
+    this.machine.daveVersion = this.canEncrypt ? DAVE_VERSION : 0;
+    this.enforceEncryption();
+    this.driver.run(this.machine.start(performance.now()));
+  }
+
+  private enforceEncryption(): void {
+    const required = this.wishes.encryption === "required";
+    this.encryption.require(required);
+    if (required && this.canEncrypt === false) this.fail(ENCRYPTION_REQUIRED);
+  }
+
   private end(): void {
     this.over = true;
     clearTimeout(this.route);
@@ -219,6 +247,7 @@ export class Talk {
     this.transport?.close();
     this.retiredPeer?.close();
     this.socket = null;
+    this.encryption.close();
     this.driver.close();
   }
 
@@ -236,7 +265,7 @@ export class Talk {
 
   private useWebRtc(): void {
     if (this.socket) this.dropTransport();
-    const peer: Peer = new Peer(this.iceServers, {
+    const peer: Peer = new Peer(this.iceServers, this.encryption, {
       offer: (sdp) => {
         if (peer === this.peer && this.machine.state === "ready") this.driver.run(this.machine.offer(sdp, peer.id, performance.now()));
       },
@@ -256,6 +285,7 @@ export class Talk {
       .then(({ SocketTransport }) =>
         SocketTransport.create({
           ...this.endpoint,
+          encryption: this.encryption,
           send: (data) => this.driver.sendBinary(data),
           select: (tracks) => this.machine.state === "ready" && this.driver.run(this.machine.selectWebSocket(tracks, performance.now())),
           heard: (mid, source) => this.hearing.add(mid, source),
@@ -388,7 +418,9 @@ export class Talk {
       this.listener.picture(was, null);
       this.socket?.releasePicture(was);
     }
+    this.peer?.assign(mid, userId);
     if (!userId) return;
+    if (this.socket) this.encryption.assign(ssrc, userId);
     this.pictures.carried.set(mid, ssrc);
     this.look(mid, ssrc);
   }
@@ -411,6 +443,7 @@ export class Talk {
   private pair(): Pairing {
     const other = () => this.pairing.direct?.userId ?? "";
     return new Pairing({
+      encryption: this.encryption,
       say: (word) => this.machine.state === "ready" && this.driver.run(this.machine.direct(word)),
       tracks: () => {
         const { camera, screen } = this.shows;
@@ -482,7 +515,8 @@ export class Talk {
       case "speaking":
         if (output.mid !== null) {
           this.hearing.assign(output.mid, output.userId, output.screen ?? false);
-          this.socket?.assignAudio(output.mid, output.userId ? output.ssrc : undefined);
+          this.socket?.assignAudio(output.mid, output.ssrc, output.userId);
+          this.peer?.assign(output.mid, output.userId);
         }
         if (output.userId && output.userId !== this.me && !this.pairing.hears(output.userId)) this.listener.speaking(output.userId, (output.flags & 1) !== 0);
         return;

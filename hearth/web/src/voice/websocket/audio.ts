@@ -1,7 +1,6 @@
 // Encodes and decodes Opus with WebCodecs. A codec closes itself on an error, and the next packet replaces it.
 import type { Decoded } from "./audio.worklet.ts";
-import { audioLevel, type Frame, payloadOf, SILENT_LEVEL, TYPE } from "./frames.ts";
-import type { Lane } from "./lane.ts";
+import { audioLevel, type Frame, type FrameSink, payloadOf, SILENT_LEVEL, TYPE } from "./frames.ts";
 import { OPUS_RATE, PACKET_SAMPLES } from "./resampler.ts";
 
 const PACKET_US = 20_000;
@@ -18,7 +17,7 @@ export class AudioSender {
   track: MediaStreamTrack | null = null;
   private readonly context: AudioContext;
   private readonly id: number;
-  private readonly lane: Lane;
+  private readonly lane: FrameSink;
   private readonly capture: AudioWorkletNode;
   private source: MediaStreamAudioSourceNode | null = null;
   private encoder: AudioEncoder | null = null;
@@ -30,7 +29,7 @@ export class AudioSender {
   private silentPackets = 0;
 
   /** `tick` runs every 20 ms on the audio clock, which a hidden tab doesn't throttle. */
-  constructor(context: AudioContext, id: number, lane: Lane, tick?: () => void) {
+  constructor(context: AudioContext, id: number, lane: FrameSink, tick?: () => void) {
     this.context = context;
     this.id = id;
     this.lane = lane;

@@ -19,6 +19,12 @@ export interface Frame {
   payload: Uint8Array;
 }
 
+/** The destination of an encoder's frames. */
+export interface FrameSink {
+  send(frame: Omit<Frame, "serial">, now: number): void;
+  backlogMs(now: number): number;
+}
+
 /** Serialize a frame. Missing fields are zero, and counters wrap. */
 export function encodeFrame(frame: Partial<Frame>): ArrayBuffer {
   const bytes = new Uint8Array(HEADER_BYTES + (frame.payload?.length ?? 0));

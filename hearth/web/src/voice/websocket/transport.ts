@@ -2,6 +2,8 @@
 import type { Encoders } from "../../core/call/quality.ts";
 import { Driver } from "../../gateway/driver.ts";
 import type { Carried } from "../counting.ts";
+import type { Encryption } from "../dave/encryption.ts";
+import type { FrameEvent } from "../dave/protocol.ts";
 import type { Identity, Payload, PublishedTrack } from "../machine.ts";
 import { keepPlaying } from "../playback/resume.ts";
 import type { Counted } from "../quality.ts";
@@ -9,7 +11,7 @@ import { microphoneContext } from "../suppressor.ts";
 import { AudioReceiver, AudioSender, OPUS } from "./audio.ts";
 // oxlint-disable-next-line import/default -- Vite generates this export.
 import workletUrl from "./audio.worklet.ts?worker&url";
-import { TYPE } from "./frames.ts";
+import { type Frame, type FrameSink, TYPE } from "./frames.ts";
 import { Lane } from "./lane.ts";
 import { CAMERA, SCREEN, VideoReceiver, VideoSender } from "./video.ts";
 import { type Output, VideoSocket } from "./videoSocket.ts";
@@ -18,6 +20,8 @@ import { type Output, VideoSocket } from "./videoSocket.ts";
 export interface SocketHost {
   url: string;
   identity: Identity;
+  /** Its results go to `transformed`. */
+  encryption: Encryption;
   send(data: ArrayBuffer): void;
   /** Tell the server what we publish. Its answer goes to `setOpen`. */
   select(tracks: PublishedTrack[]): void;
@@ -54,11 +58,12 @@ export class SocketTransport {
     this.context = context;
     this.host = host;
     this.releaseContext = keepPlaying(context);
+    const encrypting = (lane: Lane): FrameSink => ({ send: (frame) => host.encryption.encrypt(frame), backlogMs: (now) => lane.backlogMs(now) });
     this.senders = {
-      audio: new AudioSender(context, TRACK_ID.audio, this.audioLane, () => this.tick()),
-      screen_audio: new AudioSender(context, TRACK_ID.screen_audio, this.audioLane),
-      video: new VideoSender(TRACK_ID.video, CAMERA, this.videoLane),
-      screen: new VideoSender(TRACK_ID.screen, SCREEN, this.videoLane),
+      audio: new AudioSender(context, TRACK_ID.audio, encrypting(this.audioLane), () => this.tick()),
+      screen_audio: new AudioSender(context, TRACK_ID.screen_audio, encrypting(this.audioLane)),
+      video: new VideoSender(TRACK_ID.video, CAMERA, encrypting(this.videoLane)),
+      screen: new VideoSender(TRACK_ID.screen, SCREEN, encrypting(this.videoLane)),
     };
     this.videoSocket = new VideoSocket(host.url, host.identity, Math.random);
     this.videoDriver = new Driver<Payload, Output>(this.videoSocket, ({ attached }) => {
@@ -126,9 +131,15 @@ export class SocketTransport {
   }
 
   /** Note whose audio a slot carries. */
-  assignAudio(mid: string, ssrc: number | undefined): void {
-    for (const [previous, slot] of this.audioSlots) if (slot === mid) this.audioSlots.delete(previous);
-    if (ssrc !== undefined) this.audioSlots.set(ssrc, mid);
+  assignAudio(mid: string, ssrc: number | undefined, userId: string): void {
+    for (const [previous, slot] of this.audioSlots) {
+      if (slot !== mid || (userId && previous === ssrc)) continue;
+      this.audioSlots.delete(previous);
+      this.host.encryption.release(previous);
+    }
+    if (ssrc === undefined || !userId) return;
+    this.audioSlots.set(ssrc, mid);
+    this.host.encryption.assign(ssrc, userId);
   }
 
   /** Return a stream's video, and decode it until `releasePicture`. */
@@ -141,12 +152,26 @@ export class SocketTransport {
   releasePicture(ssrc: number): void {
     this.videoReceivers.get(ssrc)?.receiver.close();
     this.videoReceivers.delete(ssrc);
+    this.host.encryption.release(ssrc);
   }
 
   /** Handle a binary message from the main socket. */
   receive(data: ArrayBuffer): void {
     const frame = this.audioLane.receive(data, performance.now());
-    const mid = frame?.type === TYPE.AUDIO && this.audioSlots.get(frame.source);
+    if (frame?.type === TYPE.AUDIO && this.audioSlots.has(frame.source)) this.host.encryption.decrypt(frame);
+  }
+
+  /** Send or play a frame that has passed through encryption. */
+  transformed(event: FrameEvent): void {
+    if (event.type === "keyframe") return this.videoLane.requestKeyframe(event.source);
+    const isAudio = event.frame.type === TYPE.AUDIO;
+    if (event.type === "encrypted") (isAudio ? this.audioLane : this.videoLane).send(event.frame, performance.now());
+    else if (isAudio) this.play(event.frame);
+    else this.videoReceivers.get(event.frame.source)?.receiver.receive(event.frame);
+  }
+
+  private play(frame: Frame): void {
+    const mid = this.audioSlots.get(frame.source);
     if (!mid) return;
     let receiver = this.audioReceivers.get(mid);
     if (!receiver) {
@@ -205,7 +230,7 @@ export class SocketTransport {
 
   private receiveVideo(data: ArrayBuffer): void {
     const frame = this.videoLane.receive(data, performance.now());
-    if (frame?.type === TYPE.VIDEO) this.videoReceivers.get(frame.source)?.receiver.receive(frame);
+    if (frame?.type === TYPE.VIDEO && this.videoReceivers.has(frame.source)) this.host.encryption.decrypt(frame);
     if (frame?.type !== TYPE.KEYFRAME_REQUEST) return;
     for (const sender of this.videoSenders) if (sender.id === frame.source) sender.needsKeyframe = true;
   }

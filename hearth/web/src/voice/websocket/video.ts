@@ -1,7 +1,6 @@
 // Encodes and decodes video with WebCodecs. A codec closes itself on an error, and the next keyframe replaces it.
 import { describeVideo } from "../counting.ts";
-import { type Frame, payloadOf, TYPE, VIDEO_FLAG } from "./frames.ts";
-import type { Lane } from "./lane.ts";
+import { type Frame, type FrameSink, payloadOf, TYPE, VIDEO_FLAG } from "./frames.ts";
 
 interface Profile {
   pixels: number;
@@ -14,7 +13,8 @@ export const SCREEN: Profile = { pixels: 1600 * 900, frameRate: 10, bitrate: 1_2
 
 const MIN_BITRATE = 100_000;
 const ADAPT_INTERVAL_MS = 3_000;
-const MAX_FRAME_BYTES = 512 * 1024;
+/** The server's limit, less room for the encryption trailer. */
+const MAX_FRAME_BYTES = 511 * 1024;
 const MAX_DECODE_QUEUE = 15;
 const KEYFRAME_RETRY_MS = 1_000;
 const CODECS = { VP8: "vp8", H264: "avc1.42e034" };
@@ -27,7 +27,7 @@ export class VideoSender {
   needsKeyframe = true;
   readonly id: number;
   private readonly profile: Profile;
-  private readonly lane: Lane;
+  private readonly lane: FrameSink;
   private readonly element = document.createElement("video");
   private readonly canvas = new OffscreenCanvas(2, 2);
   private encoder: VideoEncoder | null = null;
@@ -39,7 +39,7 @@ export class VideoSender {
   private adaptAt = 0;
   private skippedFrames = 0;
 
-  constructor(id: number, profile: Profile, lane: Lane) {
+  constructor(id: number, profile: Profile, lane: FrameSink) {
     this.id = id;
     this.profile = profile;
     this.bitrate = profile.bitrate;

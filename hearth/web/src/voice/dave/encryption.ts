@@ -1,0 +1,115 @@
+// The page's side of end-to-end encryption: routes one connection's signaling and media to the worker.
+import type { Frame } from "../websocket/frames.ts";
+import { acquireWorker, releaseWorker } from "./loader.ts";
+import { DAVE_OP, type EncryptionStatus, type FrameEvent, type FromWorker, type OutgoingFrame, type Policy, type ToWorker, type TransformOptions } from "./protocol.ts";
+
+export interface EncryptionListener {
+  send(op: number, d: unknown): void;
+  status(status: EncryptionStatus): void;
+  frame(event: FrameEvent): void;
+  /** The worker has failed, and no media passes until the connection is replaced. */
+  crashed(): void;
+}
+
+const SIGNALS = new Set(Object.values(DAVE_OP));
+
+let connectionCount = 0;
+
+/** Unless `start` succeeds, media passes unchanged. */
+export class Encryption {
+  private readonly listener: EncryptionListener;
+  private readonly id = (connectionCount += 1);
+  private worker: Worker | null = null;
+  /** Until then, the worker's messages belong to an earlier connection. */
+  private started = false;
+  private closed = false;
+  private required = false;
+  private readonly slots = new WeakMap<RTCRtpTransceiver, string>();
+  private slotCount = 0;
+
+  constructor(listener: EncryptionListener) {
+    this.listener = listener;
+  }
+
+  /** Load the library, and return whether this browser can encrypt. */
+  async start(userId: string, channelId: string): Promise<boolean> {
+    const worker = await acquireWorker();
+    if (!worker || this.closed) return false;
+    this.worker = worker;
+    worker.onmessage = ({ data }: MessageEvent<FromWorker>) => this.closed || this.dispatch(data);
+    worker.onerror = () => this.closed || this.listener.crashed();
+    this.post({ type: "start", connectionId: this.id, userId, channelId });
+    this.require(this.required);
+    return true;
+  }
+
+  /** Refuse unencrypted media, whatever the voice gateway says. */
+  require(required: boolean): void {
+    this.required = required;
+    this.post({ type: "signal", signal: { required } });
+  }
+
+  /** Observe a message from the voice gateway. */
+  signal(op: number, d: unknown): void {
+    if (SIGNALS.has(op)) this.post({ type: "signal", signal: { op, d } });
+    if (this.worker || op !== DAVE_OP.POLICY) return;
+    const { reason, user_ids: userIds } = d as Policy;
+    this.listener.status({ state: "unencrypted", code: "", reason, userIds });
+  }
+
+  /** Route a new transceiver through the worker. Chromium bypasses a transform that is set in a later task. */
+  protect(transceiver: RTCRtpTransceiver): void {
+    const { worker } = this;
+    if (!worker) return;
+    const { sender, receiver, direction } = transceiver;
+    const transform = (slot?: string) => new RTCRtpScriptTransform(worker, { connectionId: this.id, isVideo: receiver.track.kind === "video", slot } satisfies TransformOptions);
+    if (direction !== "recvonly") sender.transform = transform();
+    if (direction === "sendonly") return;
+    this.slotCount += 1;
+    this.slots.set(transceiver, `rtc${this.id}.${this.slotCount}`);
+    receiver.transform = transform(this.slots.get(transceiver));
+  }
+
+  /** Note whose key decrypts a transceiver, or an SSRC on the WebSocket. */
+  assign(source: RTCRtpTransceiver | number, userId: string): void {
+    this.post({ type: "owner", slot: this.slotOf(source), userId });
+  }
+
+  release(source: RTCRtpTransceiver | number): void {
+    this.post({ type: "release", slot: this.slotOf(source) });
+  }
+
+  encrypt(frame: OutgoingFrame): void {
+    if (this.worker) this.post({ type: "encrypt", frame });
+    else this.listener.frame({ type: "encrypted", frame });
+  }
+
+  decrypt(frame: Frame): void {
+    if (this.worker) this.post({ type: "decrypt", slot: this.slotOf(frame.source), frame });
+    else this.listener.frame({ type: "decrypted", frame });
+  }
+
+  /** Discard the keys. */
+  close(): void {
+    if (this.closed) return;
+    this.post({ type: "stop" });
+    this.closed = true;
+    releaseWorker();
+  }
+
+  private slotOf(source: RTCRtpTransceiver | number): string {
+    return typeof source === "number" ? `ws${source}` : (this.slots.get(source) ?? "");
+  }
+
+  private post(message: ToWorker): void {
+    if (!this.closed) this.worker?.postMessage(message);
+  }
+
+  private dispatch(message: FromWorker): void {
+    if (message.type === "started") this.started = message.connectionId === this.id;
+    else if (!this.started || message.type === "loaded") return;
+    else if (message.type === "send") this.listener.send(message.op, message.d);
+    else if (message.type === "status") this.listener.status(message.status);
+    else this.listener.frame(message);
+  }
+}

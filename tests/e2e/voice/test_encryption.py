@@ -1,0 +1,216 @@
+"""End-to-end encrypted calls: bots, downgrades, failures and packet loss."""
+
+import asyncio
+import json
+import re
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from itertools import pairwise
+from pathlib import Path
+from shutil import copytree
+
+import av
+import pytest
+from playwright.async_api import Browser, Locator, expect
+
+from tests.e2e.voice.test_voice import NEAR_HZ, WAIT_S, Speaker, shared_code
+from tests.e2e.voice.test_websocket import FORGET_MOTION, SHOWS_MOTION
+from tests.sfu.support.network import LossyRelay
+from tests.support.cli import hearth
+from tests.support.dave.library_bots import library_bot, opus_tone
+from tests.support.harness import Server
+
+pytestmark = pytest.mark.slow
+
+RECORD_ALERTS = """() => {
+  window.notes = [];
+  window.OscillatorNode = class extends OscillatorNode {
+    constructor(context, options) { super(context, options); notes.push(options.frequency); }
+  };
+  window.announced = '';
+  const toasts = document.querySelector('[popover][aria-live]');
+  new MutationObserver(() => announced += toasts.textContent).observe(toasts, { childList: true });
+}"""
+
+BAD_NETWORK = """() => {
+  window.RTCPeerConnection = class extends RTCPeerConnection {
+    async setRemoteDescription({ type, sdp }) {
+      return super.setRemoteDescription({ type, sdp: await reroute(sdp) });
+    }
+  };
+  window.WebSocket = class extends WebSocket {
+    set onmessage(handler) {
+      super.onmessage = ({ data }) => {
+        const message = JSON.parse(data);
+        if ([29, 30].includes(message.op) && !window.corrupted) {
+          window.corrupted = true;
+          message.d.data = message.d.data.slice(0, 40);
+        }
+        handler({ data: JSON.stringify(message) });
+      };
+    }
+  };
+}"""
+"""Sends media through `reroute`, and truncates the first commit or welcome."""
+
+
+@pytest.fixture
+def tls_server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
+    """Start a server with TLS, which voice libraries require."""
+    data = Path(copytree(seeded_data, tmp_path / "data"))
+    files = json.loads(hearth("admin", "--data", data, "cert", "--json").stdout)
+    server = Server(data, HEARTH_TLS_CERTIFICATE=files["certificate"], HEARTH_TLS_KEY=files["key"])
+    yield server.start()
+    assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()
+
+
+def lock(user: Speaker) -> Locator:
+    panel = user.page.get_by_role("region", name="Voice", exact=True)
+    return panel.get_by_role("img", name="End-to-end encrypted")
+
+
+def note(user: Speaker, kind: str = "encryption") -> Locator:
+    return user.page.locator(f"[data-note={kind}]")
+
+
+async def set_mode(user: Speaker, label: str) -> None:
+    await user.page.get_by_role("link", name="General, voice").click(button="right")
+    await user.page.get_by_role("menuitem", name="Edit channel").click()
+    select = user.page.get_by_role("combobox", name="End-to-end encryption")
+    await select.select_option(label=label)
+    await user.page.get_by_role("button", name="Save").click()
+    await expect(select).to_have_count(0)
+
+
+def pitch(packets: list[bytes]) -> float:
+    """Return the frequency of a tone in Opus packets, by counting zero crossings."""
+    decoder = av.AudioCodecContext.create("opus", "r")
+    samples = [
+        sample
+        for packet in packets
+        for frame in decoder.decode(av.Packet(packet))
+        for sample in memoryview(bytes(frame.planes[0])).cast("f")[: frame.samples]
+    ]
+    return sum(a < 0 <= b for a, b in pairwise(samples)) * 48_000 / max(1, len(samples))
+
+
+@pytest.mark.timeout(300)
+async def test_browsers_and_bots_share_a_code_and_hear_each_other(
+    tls_server: Server, browser: Browser
+) -> None:
+    ann = await Speaker.come(browser, tls_server, "ann", 440, ignore_https_errors=True)
+    bob = await Speaker.come(browser, tls_server, "bob", 880, ignore_https_errors=True)
+    await ann.join("General")
+    await bob.join("General")
+    await shared_code(ann, bob)
+    await bob.page.evaluate(RECORD_ALERTS)
+    guild, channel = map(int, ann.page.url.split("/")[-2:])
+    ca = tls_server.data / "tls/ca.pem"
+    jukebox, radio = (tls_server.bot(name, "ann", guild) for name in ("jukebox", "radio"))
+
+    async with library_bot("discord.js", jukebox, channel, ca, opus_tone(600)) as listener:
+        # By default, a bot pauses encryption, which everyone sees and hears.
+        await listener.report()
+        await bob.until("announced.includes('no longer end-to-end encrypted. The bot jukebox')")
+        await bob.until("notes.includes(311)")
+        await expect(note(ann)).to_contain_text("The bot jukebox is in the call.")
+        await expect(lock(ann)).to_have_count(0)
+        await bob.hears(440, 600)
+
+        await set_mode(ann, "Required")
+        await bob.until("announced.includes('now end-to-end encrypted') && notes.includes(1047)")
+        await expect(lock(ann)).to_be_visible()
+        async with library_bot("disnake", radio, channel, ca, opus_tone(1200)) as player:
+            await player.report()
+            await ann.hears(600, 880, 1200)
+            await bob.hears(440, 600, 1200)
+            async with asyncio.timeout(WAIT_S):
+                while True:
+                    codes = {(await bot.report()).privacy_code for bot in (listener, player)}
+                    if codes == {await shared_code(ann, bob)}:
+                        break
+                    await asyncio.sleep(0.1)
+            unheard = {440, 880, 1200}
+            async with asyncio.timeout(WAIT_S):
+                while unheard:
+                    await asyncio.sleep(0.3)
+                    for heard in map(pitch, (await listener.report()).heard.values()):
+                        unheard = {hertz for hertz in unheard if abs(hertz - heard) > NEAR_HZ}
+
+        await set_mode(ann, "When possible")
+        await expect(note(bob)).to_contain_text("jukebox")
+    assert ann.faults == bob.faults == []
+
+
+@pytest.mark.timeout(300)
+async def test_encryption_fails_closed_and_recovers(server: Server, browser: Browser) -> None:
+    ann = await Speaker.come(browser, server, "ann", 440)
+    bob = await Speaker.come(
+        browser, server, "bob", 880, permissions=["clipboard-read", "clipboard-write"]
+    )
+    await ann.join("General")
+    await ann.page.get_by_role("button", name="Turn on camera").click()
+    await expect(lock(ann)).to_be_visible()
+
+    # A browser that can't load the library pauses encryption, unless the channel requires it.
+    await bob.page.route("**/davey*.wasm", lambda route: route.abort())
+    await bob.join("General")
+    await expect(note(ann)).to_contain_text("bob uses a browser or app that can't encrypt")
+    await expect(note(bob)).to_contain_text("Your browser couldn't start encryption")
+    await bob.hears(440)
+    await set_mode(ann, "Required")
+    await expect(note(bob, "failure")).to_contain_text("requires end-to-end encryption")
+    await expect(lock(ann)).to_be_visible()
+
+    await bob.page.unroute_all()
+    await bob.page.route("**/dave.worker*", lambda route: route.abort())
+    async with bob.page.expect_request("**/dave.worker*"):
+        await bob.page.get_by_role("button", name="Try again").click()
+    await expect(note(bob, "failure")).to_contain_text("requires end-to-end encryption")
+    await bob.page.unroute_all()
+
+    with ExitStack() as stack:
+        relays: list[LossyRelay] = []
+
+        def reroute(sdp: str) -> str:
+            pattern = r"(?im)^(a=candidate:\S+ 1 udp \S+) \S+ (\d+)"
+            if not relays:
+                port = int(re.findall(pattern, sdp)[0][1])
+                relays.append(stack.enter_context(closing(LossyRelay(("127.0.0.1", port), 1))))
+            sdp = re.sub(r"(?im)^a=candidate:\S+ 1 tcp .*\n", "", sdp)
+            return re.sub(pattern, rf"\1 127.0.0.1 {relays[0].address[1]}", sdp)
+
+        await bob.page.expose_function("reroute", reroute)
+        await bob.page.evaluate(BAD_NETWORK)
+        await bob.page.get_by_role("button", name="Try again").click()
+        await bob.is_in()
+        (relay,) = relays
+        relay.up.loss = relay.down.loss = 0.1
+        await bob.until(SHOWS_MOTION)
+        async with asyncio.timeout(WAIT_S):
+            while relay.down.lost < 20:  # noqa: ASYNC110
+                await asyncio.sleep(0.1)
+        await bob.page.evaluate(FORGET_MOTION)
+        await bob.until(SHOWS_MOTION)
+        await ann.hears(880)
+        await bob.hears(440)
+        code = await shared_code(ann, bob)
+        assert await bob.page.evaluate("corrupted")
+
+        room = bob.page.get_by_role("region", name="Call in General")
+        details = bob.page.get_by_role("dialog", name="Voice connection")
+        for width in (1440, 390):
+            await bob.page.set_viewport_size({"width": width, "height": 800})
+            await room.get_by_role("button", name="show details").press("Enter")
+            await expect(details).to_be_in_viewport(ratio=1)
+            await details.get_by_role("button", name="Copy privacy code").click()
+            await details.evaluate("panel => panel.hidePopover()")
+        assert (await bob.page.evaluate("navigator.clipboard.readText()")).replace(" ", "") == code
+
+        # The client ignores a downgrade of this channel, even from its own server.
+        await ann.page.evaluate("""sockets.findLast(({ url }) => url.includes('/voice')).onmessage(
+          { data: JSON.stringify({ op: 102, d: { mode: 'off', encrypted: false } }) })""")
+        await expect(note(ann)).to_contain_text("Audio and video are paused")
+        await bob.hears()
+    assert ann.faults == []
