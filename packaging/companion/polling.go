@@ -108,7 +108,8 @@ func (p poller) capture(label string) ([]key, error) {
 			if combination == nil {
 				fmt.Println("  Got it. Now let go.")
 			}
-			combination = fresh
+			added := without(fresh, combination)
+			combination = append(without(fresh, added), added...) // Shows as Ctrl + M, not M + Ctrl.
 		} else if len(fresh) == 0 && slices.Contains(combination, escapeKey) {
 			return nil, nil
 		} else if len(fresh) == 0 && len(combination) > 0 {

@@ -1,20 +1,22 @@
 """Voice remotes in real calls: a phone, and the companion on X11."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from shutil import copytree
 
 import pytest
 from playwright.async_api import Browser, expect
 
+from hearth.net.rest.trust_page import CA_FILE
 from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
-from tests.e2e.voice.test_voice import Speaker, rooms
+from tests.e2e.voice.test_encryption import pitch, set_mode
+from tests.e2e.voice.test_voice import NEAR_HZ, WAIT_S, Speaker, shared_code
 from tests.support.companion import build_companion, open_desktop
-from tests.support.harness import Client, Server
+from tests.support.dave.library_bots import library_bot, opus_tone
+from tests.support.harness import Client, Server, reserve_port
 
-__all__ = ["rooms"]
-
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("rooms")]
+pytestmark = pytest.mark.slow
 
 SILENT = "tones().length === 0"
 
@@ -64,8 +66,8 @@ async def test_a_phone_is_a_talk_button(
     await phone.reload()
     await expect(phone.get_by_text("Ready for calls")).to_be_visible()
     assert await phone.evaluate("wakeLocks") == 1
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
+    await ann.join("General")
+    await bob.join("General")
     touch = await context.new_cdp_session(phone)
 
     async def finger(kind: str) -> None:
@@ -101,10 +103,25 @@ async def test_a_phone_is_a_talk_button(
     assert ann.faults == bob.faults == []
 
 
+@pytest.fixture
+def private_ca_server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
+    """Start a server whose CA the companion knows only from the pairing link."""
+    server = Server(
+        Path(copytree(seeded_data, tmp_path / "data")),
+        HEARTH_TLS_ISSUER="own",
+        HEARTH_TLS_NAMES="127.0.0.1",
+        HEARTH_TLS_REDIRECT=f"127.0.0.1:{reserve_port()}",
+    )
+    yield server.start()
+    assert server.stop() == 0
+    assert "Traceback" not in server.log.read_text()
+
+
 @pytest.mark.timeout(600)
-async def test_a_minimized_browser_talks_by_a_global_key(
-    server: Server, browser: Browser, tmp_path: Path
+async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
+    private_ca_server: Server, browser: Browser, tmp_path: Path
 ) -> None:
+    server = private_ca_server
     built = await asyncio.to_thread(build_companion, server.data / "companion")
     async with (
         open_desktop(tmp_path) as desktop,
@@ -116,16 +133,17 @@ async def test_a_minimized_browser_talks_by_a_global_key(
             env=desktop.env,
         ) as windowed,
     ):
-        ann = await Speaker.come(windowed, server, "ann", 440)
-        bob = await Speaker.come(browser, server, "bob", 880)
+        ann = await Speaker.come(windowed, server, "ann", 440, ignore_https_errors=True)
+        bob = await Speaker.come(browser, server, "bob", 880, ignore_https_errors=True)
         link = await start_pairing(ann)
         path = await ann.page.get_by_role("link", name="Download for Linux").get_attribute("href")
         assert await (await ann.page.request.get(server.url + path)).body() == built.read_bytes()
         companion = desktop.start(built)
         companion.type(link)
         await finish_pairing(ann)
-        await ann.join("Kitchen")
-        await bob.join("Kitchen")
+        await set_mode(ann, "Required")
+        await ann.join("General")
+        await bob.join("General")
 
         window = await desktop.xdotool("search --sync --onlyvisible --class chromium")
         await desktop.xdotool(f"windowminimize --sync {window}")
@@ -155,6 +173,25 @@ async def test_a_minimized_browser_talks_by_a_global_key(
         await bob.until(SILENT)
 
         await desktop.xdotool("keydown 29")
+        guild, channel = map(int, bob.page.url.split("/")[-2:])
+        account, ca = server.bot("jukebox", "ann", guild), server.data / CA_FILE
+        async with library_bot("discord.js", account, channel, ca, opus_tone(600)) as bot:
+            await bot.report()
+            await ann.hears(600, 880)
+            await bob.hears(440, 600)
+            unheard = {440, 880}
+            async with asyncio.timeout(2 * WAIT_S):
+                # This also discards the frames that the bot received before it had the keys.
+                while True:
+                    if (await bot.report()).privacy_code == await shared_code(ann, bob):
+                        break
+                    await asyncio.sleep(0.1)
+                while unheard:
+                    await asyncio.sleep(0.3)
+                    report = await bot.report()
+                    for heard in map(pitch, report.heard.values()):
+                        unheard = {hertz for hertz in unheard if abs(hertz - heard) > NEAR_HZ}
+
         await bob.hears(440)
         await desktop.xdotool("keydown F9")
         await bob.until(SILENT)

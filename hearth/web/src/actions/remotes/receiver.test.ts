@@ -1,0 +1,48 @@
+import { beforeEach, expect, test } from "vitest";
+import type { RemoteAction } from "../../core/remotes/signals.ts";
+import { apply } from "../../store/index.ts";
+import { began, connectionIs } from "../../store/session.ts";
+import { own, ownIs } from "../../store/voice.ts";
+import { setSounds } from "../../store/voiceDevice.ts";
+import { setMuted } from "../voice.ts";
+import { wishes } from "../voiceTalk.ts";
+import "./receiver.ts";
+
+let clock = 0;
+
+function signal(...actions: RemoteAction[]): void {
+  for (const action of actions) apply("VOICE_REMOTE_SIGNAL", { remote_id: "1", auth_session_id_hash: "here", action, sent_at_ms: (clock += 1) });
+}
+
+const state = () => ({ held: wishes().remoteUntil > 0, muted: own.selfMute, deafened: own.selfDeaf });
+
+beforeEach(() => {
+  setSounds(false);
+  began("token");
+  apply("AUTH_SESSION_CHANGE", { auth_session_id_hash: "here" });
+  connectionIs("ready");
+  ownIs({ phase: "connected" });
+  setMuted(false);
+  signal("release");
+});
+
+test("the tab with the call obeys", () => {
+  signal("press", "mute", "mute", "deafen");
+  expect(state()).toEqual({ held: true, muted: true, deafened: true });
+  signal("release", "undeafen");
+  expect(state()).toEqual({ held: false, muted: true, deafened: false });
+  signal("unmute");
+  expect(own.selfMute).toBe(false);
+});
+
+test("other tabs ignore signals", () => {
+  ownIs({ phase: "none" });
+  signal("press", "toggle_mute", "toggle_deafen");
+  expect(state()).toEqual({ held: false, muted: false, deafened: false });
+});
+
+test("signals that a resume replays only silence", () => {
+  connectionIs("connecting");
+  signal("press", "toggle_mute", "toggle_mute", "deafen", "undeafen", "unmute");
+  expect(state()).toEqual({ held: false, muted: true, deafened: true });
+});
