@@ -266,6 +266,11 @@ METRICS = {
     "echo.android": MetricLabel(
         "voice", "HTTPS only, simulated Android: 100% / 150% volume", "echo loss", "dB"
     ),
+    "dave.gap": MetricLabel("voice", "encrypted call of 25", "audio gap per join or leave", "ms"),
+    "dave.join": MetricLabel(
+        "voice", "encrypted call of 25", "click to first sound / unencrypted", "×"
+    ),
+    "dave.cpu": MetricLabel("voice", "encrypted call of 25", "CPU per packet / unencrypted", "×"),
     "ring": MetricLabel("voice", "a user starts speaking", "sound to speaking indicator", "ms"),
     "taken": MetricLabel(
         "voice", "permission to speak is revoked", "longest time until silence", "ms"

@@ -1,6 +1,6 @@
 """The media server alone, controlled by lines of JSON, for perf/scenarios/voice/forwarding.py.
 
-sfu_server.py PORT LOUDEST; each line {"room", "user", "offer"} gets the reply {"answer"}.
+sfu_server.py PORT LOUDEST; each line {"room", "user", "offer", "frames"} gets the reply {"answer"}.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ async def serve(port: int, loudest: int) -> None:
     while line := await reader.readline():
         request = json.loads(line)
         may = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
-        peer = sfu.join(request["room"], request["user"], may)
+        peer = sfu.join(request["room"], request["user"], may._replace(frames=request["frames"]))
         print(json.dumps({"answer": await peer.offer(request["offer"])}), flush=True)
     sfu.close()
 

@@ -18,6 +18,7 @@ from typing import Any, Protocol
 import aiohttp
 import uvloop
 
+from hearth.core.voice.ports import FramePolicy
 from hearth.util.addresses import local_ipv4
 from perf.support.harness import (
     BUILD,
@@ -75,12 +76,16 @@ class HearthSfu:
         pass
 
     async def join(
-        self, peer: TestPeer, room: int = 1, lead: Callable[[str], str] = str
+        self,
+        peer: TestPeer,
+        room: int = 1,
+        lead: Callable[[str], str] = str,
+        frames: FramePolicy = "plain",
     ) -> TestPeer:
         """Connect one user. `lead` adds the address to the answer."""
         self.users += 1
         assert self.server.child.stdin is not None
-        request = {"room": room, "user": self.users, "offer": peer.offer()}
+        request = {"room": room, "user": self.users, "offer": peer.offer(), "frames": frames}
         self.server.child.stdin.write(json.dumps(request) + "\n")
         peer.answered(lead(json.loads(self.server.line(30))["answer"]))
         await asyncio.wait_for(peer.connected.wait(), 30)
