@@ -148,6 +148,8 @@ async def test_an_encrypted_call_is_forwarded_and_survives_a_move(nodes: list[No
                 await asyncio.gather(user.reconnect(), bot.reconnect())
                 await wait_for_group(user, bot)
                 await user.tell(bot, b"near")
+                await bot.respond((26, b"malformed"))
+                assert "invalid key" in (await bot.client.event("MESSAGE_CREATE"))["content"]
                 return user.ready["ip"] == call.near.host
         return False
 

@@ -265,6 +265,17 @@ def test_a_response_that_was_lost_before_a_resume_is_requested_again(op: int) ->
     assert call.expelled == {}
 
 
+def test_endless_resumes_cause_few_key_changes() -> None:
+    call = Call(2)
+    call.faults[3] = withhold(23)
+    call.join(3)
+    for _ in range(30):
+        call.run(limits.RESUME_GRACE_S)
+        call.group.resume(3, call.now)
+    call.check(1, 2)
+    assert call.group.epoch < 20
+
+
 def without_path(data: bytes) -> bytes:
     parsed = parse_commit_welcome(data)
     end = data.index(parsed.references[-1]) + 32

@@ -281,6 +281,7 @@ class DaveGroup:
             if now >= client.reset_at:
                 client.missed_transitions += now < client.resync_at
                 client.resync_at, client.packages_owed = inf, 0
+                self._reputation.record_reset(client.user_id, now)
                 self._request_package(client, now)
         if self._round is not None:
             self._advance_round(self._round, now)
