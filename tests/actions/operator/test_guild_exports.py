@@ -81,6 +81,8 @@ async def lively(app: AppHarness) -> int:
     staff_id = await make("create_guild_channel", staff, **at)
     talk = await make("create_guild_channel", {"name": "talk", "rate_limit_per_user": 1}, **at)
     await run("create_guild_channel", {"name": "Stage", "type": 13}, **at)
+    encrypted = {"name": "Vault", "type": 2, "voice_encryption": "required"}
+    await run("create_guild_channel", encrypted, **at)
     tags = {"available_tags": [{"name": "glaze", "emoji_name": "🔥"}], "default_sort_order": 1}
     forum = await run("create_guild_channel", {"name": "help", "type": 15, **tags}, **at)
     emoji = await make("create_guild_emoji", {"name": "spin", "image": data_uri(animation())}, **at)
