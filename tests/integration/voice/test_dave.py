@@ -107,9 +107,13 @@ async def test_the_mode_can_change_during_a_call(talk: VoiceGuild) -> None:
     assert (await old.own_state())["channel_id"] is None
     await wait_for_group(ann, await bot.reconnect())
     await bot.tell(ann, b"secret")
-    await set_mode(talk, "off")
+    ann.told.clear()
+    await set_mode(talk, "preferred")
     await until(lambda: not ann.dave.roster)
-    assert ann.status["reason"] == "off"
+    await set_mode(talk, "off")
+    await until(lambda: ann.status["reason"] == "off")
+    # Encryption does not return for the moment in which the bot reconnects.
+    assert [told["d"]["reason"] for told in ann.told if told["op"] == 102] == ["bot", "off"]
 
 
 async def test_a_bot_without_dave_is_rejected_and_its_owner_told_once(talk: VoiceGuild) -> None:

@@ -25,7 +25,7 @@ FOUNDING_TIMEOUT_S = 10.0
 
 TRANSITION_TIMEOUT_S = 2.0
 READY_TIMEOUT_S = 15.0
-"""A client that does not confirm a transition starts over. The second time in a row, it is out."""
+"""A client that does not confirm a transition starts over. A second miss in a row removes it."""
 
 KEY_PACKAGE_TIMEOUT_S = 30.0
 """Generous, because browsers first download their MLS library, and nobody waits for them."""
@@ -120,7 +120,7 @@ class DaveGroup:
             client.resync_at = now + RESUME_GRACE_S
 
     def downgrade(self) -> None:
-        """End the group. Nobody is awaited, so that nobody can keep a newcomer from hearing."""
+        """End the group without awaiting confirmations, so a slow client can't delay a newcomer."""
         transition = {"transition_id": self._next_transition_id()}
         for user_id in self._clients:
             self._send(user_id, messages.PREPARE_TRANSITION, {**transition, "protocol_version": 0})

@@ -22,6 +22,9 @@ logger = logging.getLogger(__name__)
 PLAINTEXT_GRACE_S = 3.0
 """Libraries send plain frames until their first transition is executed."""
 
+RECONNECT_GRACE_S = 5.0
+"""A call stays unencrypted for this long while its bots reconnect after a downgrade."""
+
 MAX_EXPECTED_RESPONSES = 256
 
 
@@ -53,6 +56,7 @@ class RoomEncryption:
         self._introduced: set[Participant] = set()
         """The participants that have been told the protocol version."""
         self._group: DaveGroup | None = None
+        self._upgrade_at = -inf
         self._timer: asyncio.TimerHandle | None = None
 
     @property
@@ -128,6 +132,7 @@ class RoomEncryption:
             elif is_switch and participant in self._introduced and not participant.dave_json:
                 # discord.py ignores an upgrade, and Pycord a downgrade.
                 self._host.reconnect(participant)
+                self._upgrade_at = self._now() + RECONNECT_GRACE_S
             else:
                 if self.status.frames != before.frames:
                     self._host.apply_permissions(participant)
@@ -169,6 +174,9 @@ class RoomEncryption:
             self._timer = asyncio.get_running_loop().call_later(delay_s, self._advance)
 
     def _advance(self) -> None:
+        if not self.status.encrypted and (delay_s := self._upgrade_at - self._now()) > 0:
+            self._schedule(delay_s)
+            return
         self._update_status()
         if (group := self._group) is not None:
             now = self._now()
