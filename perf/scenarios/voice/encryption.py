@@ -37,9 +37,13 @@ SETTLE_S = 0.8
 Samples = dict[str, list[float]]
 """One value per round, by mode."""
 
-METER_JS = """() => {
+RAW_MICROPHONE_JS = """() => {
   for (const [key, value] of [['echo', false], ['noise', 'none'], ['gain', false]])
     localStorage.setItem(`hearth.voice.${key}`, JSON.stringify(value));
+}"""
+"""Speech processing would remove the test tone."""
+
+METER_JS = """() => {
   let clickedAt, receiver, quietMs = 0;
   addEventListener('pointerdown', () => { clickedAt = performance.now(); }, true);
   const { promise, resolve } = Promise.withResolvers();
@@ -81,7 +85,7 @@ class BrowserCall:
         self._channel = self._accounts = 0
         self._mode = "off"
         self._crowd: list[DaveCaller] = []
-        self.frames: dict[str, bytes] = {}
+        self.frames = {"off": bytes(AUDIO_BYTES)}
         """An audio frame as it is sent in each mode."""
 
     async def open(self, participants: int) -> None:
@@ -89,7 +93,7 @@ class BrowserCall:
         body = {"name": "Kitchen", "type": 2, "voice_encryption": self._mode}
         created = await self._owner.post(f"/guilds/{self._guild}/channels", body)
         self._channel = int(created.body["id"])
-        speaker = await Speaker.come(self._browser, self._server, "speaker", 440, METER_JS)
+        speaker = await Speaker.come(self._browser, self._server, "speaker", 440, RAW_MICROPHONE_JS)
         await speaker.join("Kitchen")
         for _ in range(participants - 2):
             await self._add_caller()
@@ -126,7 +130,8 @@ class BrowserCall:
         await listener.join("Kitchen")
         first_sound_ms = await asyncio.wait_for(listener.page.evaluate("firstSoundMs"), 30)
         await self._settle(browsers=2)
-        self.frames[mode] = self._crowd[0].dave.encrypt(bytes(AUDIO_BYTES))
+        if mode == "required":
+            self.frames[mode] = self._crowd[0].dave.encrypt(self.frames["off"])
         gaps_ms: list[float] = []
         for change in (self._remove_caller, self._add_caller):
             before = await listener.page.evaluate("interruptedMs()")
