@@ -33,6 +33,9 @@ func (a app) relay(ctx context.Context) error {
 		senders = append(senders, sender)
 		running.Go(func() { sender.run(ctx) })
 	}
+	if len(senders) == 0 && len(a.config.Servers) > 0 {
+		return errors.New("no token is readable. Unlock your keyring, or pair again")
+	}
 	return a.input.watch(ctx, func(event keyEvent) {
 		for _, sender := range senders {
 			select {

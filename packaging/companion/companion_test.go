@@ -92,13 +92,15 @@ func TestSignalsThroughAnOutageStallsAndRevocation(t *testing.T) {
 		receive(t, network).respond(404, "a proxy's page")
 		receive(t, network).respond(200, `{"time_ms": 1000, "on_time": false}`)
 		s.events <- keyEvent{talk, true}
-		expect("press", 1000)
+		slow := expect("press", 1000)
 		expect("press", 1500)
+		slow.respond(200, `{"time_ms": 1010, "on_time": true}`)
+		expect("press", 2000)
 		s.events <- keyEvent{talk, false}
-		expect("release", 1501)
+		expect("release", 2001)
 		s.events <- keyEvent{mute, true}
 		s.events <- keyEvent{mute, false}
-		expect("toggle_mute", 1502).respond(404, `{"code": 990050}`)
+		expect("toggle_mute", 2002).respond(404, `{"code": 990050}`)
 		s.events <- keyEvent{talk, true}
 		time.Sleep(time.Minute)
 		equal(t, len(network), 0)

@@ -13,7 +13,7 @@ import (
 var version = "dev"
 
 func main() {
-	background := flag.Bool("background", false, "run without a window or menu, for autostart")
+	background := flag.Bool("background", false, "run without the menu, for autostart")
 	x11 := flag.Bool("x11", false, "on Wayland, watch keys through Xwayland instead of the desktop portal")
 	dir := flag.String("config", "", "keep the settings in this `directory`")
 	showVersion := flag.Bool("version", false, "print the version")

@@ -21,6 +21,7 @@ type receipt struct {
 	OnTime  bool  `json:"on_time"`
 	signal  string
 	started time.Time
+	sentMs  int64
 	err     error
 }
 
@@ -84,14 +85,19 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
+// serverTimeMs uses the wall clock, because the monotonic one stops while the computer sleeps.
+func (s *sender) serverTimeMs() int64 {
+	return s.serverMs + time.Now().UnixMilli() - s.syncedAt.UnixMilli()
+}
+
 func (s *sender) send(ctx context.Context, signal string) {
 	if s.revoked {
 		return
 	}
 	result := receipt{signal: signal, started: time.Now()}
 	s.nextPing = result.started.Add(pingInterval)
-	// This uses the wall clock, because the monotonic one stops while the computer sleeps.
-	s.lastSentMs = max(s.lastSentMs+1, s.serverMs+result.started.UnixMilli()-s.syncedAt.UnixMilli())
+	s.lastSentMs = max(s.lastSentMs+1, s.serverTimeMs())
+	result.sentMs = s.lastSentMs
 	body := map[string]any{"token": s.token, "action": signal, "sent_at_ms": s.lastSentMs}
 	go func() {
 		result.err = s.client.post("/voice/remote-signals", body, &result)
@@ -117,7 +123,10 @@ func (s *sender) record(result receipt) {
 	case result.err != nil:
 		s.setStatus("not connected, retrying", " ("+result.err.Error()+")")
 	default:
-		s.serverMs, s.syncedAt = result.TimeMs, time.Now()
+		// Only a response that contradicts the estimate replaces it.
+		if result.TimeMs < result.sentMs || result.TimeMs > s.serverTimeMs() {
+			s.serverMs, s.syncedAt = result.TimeMs, time.Now()
+		}
 		if !result.OnTime {
 			s.lastSentMs = 0
 		}

@@ -104,7 +104,7 @@ async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> R
     )
 
 
-@operation("POST", "/voice/remotes", rate=Rate(10, per=60), any_leader=True)
+@operation("POST", "/voice/remotes", rate=Rate(60, per=60), any_leader=True)
 async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteTokenObject:
     """Exchange a pairing code for a token that can only talk, mute and deafen."""
     runtime = scope.runtime
@@ -148,9 +148,8 @@ async def send_voice_remote_signal(
     sent_at_ms = arrived_at_ms if body.sent_at_ms is None else body.sent_at_ms
     on_time = abs(now_ms - sent_at_ms) <= MAX_SIGNAL_AGE_MS
     # A late signal may close the microphone, but never open it.
-    if body.action in _SILENCING_ACTIONS or (on_time and body.action != "ping"):
+    action = body.action if on_time else body.action.removeprefix("toggle_")
+    if action in _SILENCING_ACTIONS or (on_time and action != "ping"):
         session, at_ms = session_id_hash(remote.login), sent_at_ms if on_time else now_ms
-        runtime.notify_user(
-            VoiceRemoteSignal(remote.user_id, remote.id, session, body.action, at_ms)
-        )
+        runtime.notify_user(VoiceRemoteSignal(remote.user_id, remote.id, session, action, at_ms))
     return RemoteReceiptObject(time_ms=now_ms, on_time=on_time)

@@ -75,7 +75,7 @@ async def test_remotes_guesses_and_signals_are_limited(app: AppHarness) -> None:
         return 200
 
     guess = {"code": "x", "name": "PC"}
-    assert [await status("pair_voice_remote", guess) for _ in range(11)] == [400] * 10 + [429]
+    assert [await status("pair_voice_remote", guess) for _ in range(61)] == [400] * 60 + [429]
     assert [await status(SIGNAL, first) for _ in range(31)] == [200] * 30 + [429]
     assert await status(SIGNAL, second) == 200
 
@@ -84,6 +84,7 @@ async def test_a_late_signal_can_only_silence(app: AppHarness) -> None:
     press, now_ms = await pair(app, await register(app, "dan")), app.leader.wall_ms()
     silencing = ["release", "mute", "deafen"]
     actions = [*silencing, "press", "unmute", "undeafen", "toggle_mute", "toggle_deafen"]
+    late = [*silencing, "mute", "deafen"]
     for age_ms, on_time in ((1500, True), (1501, False), (-1501, False)):
         app.commits.clear()
         for action in (*actions, "ping"):
@@ -91,7 +92,7 @@ async def test_a_late_signal_can_only_silence(app: AppHarness) -> None:
             receipt = await call_with_token(app, None, SIGNAL, body)
             assert receipt == {"time_ms": now_ms, "on_time": on_time}
         events = [event for commit in app.commits for event in commit.events]
-        assert [event.action for event in events] == (actions if on_time else silencing)
+        assert [event.action for event in events] == (actions if on_time else late)
         assert {event.sent_at_ms for event in events} == {now_ms - age_ms * on_time}
 
 

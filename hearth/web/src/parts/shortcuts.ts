@@ -4,6 +4,7 @@ import { read, readGuild } from "../actions/messages.ts";
 import { setDeafened, setMuted } from "../actions/voice.ts";
 import { type Command, commandOf } from "../core/keys.ts";
 import type { Channel, Id } from "../core/types.ts";
+import { claimToggle } from "../core/remotes/duplicates.ts";
 import { channelTree, isVoice, privateList } from "../store/channels.ts";
 import { chosenKeys } from "../store/keys.ts";
 import { pane, panel, place, setPane, setPanel } from "../store/place.ts";
@@ -54,8 +55,8 @@ export function useShortcuts(guildId: () => Id | null, channel: () => Channel | 
   const commands: { [name in Command]?: () => void } = {
     go: () => setSwitching(!switching()),
     list: () => openDialog({ kind: "keys" }),
-    mute: () => setMuted(!(muted() || deafened())),
-    deafen: () => setDeafened(!deafened()),
+    mute: () => claimToggle("mute", "shortcut") && setMuted(!(muted() || deafened())),
+    deafen: () => claimToggle("deafen", "shortcut") && setDeafened(!deafened()),
     search: () => {
       setPanel("search");
       document.querySelector<HTMLElement>("[data-search] input")?.focus();

@@ -1,4 +1,5 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
+import { claimToggle } from "../../core/remotes/duplicates.ts";
 import type { RemoteAction } from "../../core/remotes/signals.ts";
 import { apply } from "../../store/index.ts";
 import { began, connectionIs } from "../../store/session.ts";
@@ -9,6 +10,12 @@ import { wishes } from "../voiceTalk.ts";
 import "./receiver.ts";
 
 let clock = 0;
+vi.useFakeTimers();
+
+function wait(ms: number): void {
+  clock += ms;
+  vi.advanceTimersByTime(ms);
+}
 
 function signal(...actions: RemoteAction[]): void {
   for (const action of actions) apply("VOICE_REMOTE_SIGNAL", { remote_id: "1", auth_session_id_hash: "here", action, sent_at_ms: (clock += 1) });
@@ -17,6 +24,7 @@ function signal(...actions: RemoteAction[]): void {
 const state = () => ({ held: wishes().remoteUntil > 0, muted: own.selfMute, deafened: own.selfDeaf });
 
 beforeEach(() => {
+  wait(5000);
   setSounds(false);
   began("token");
   apply("AUTH_SESSION_CHANGE", { auth_session_id_hash: "here" });
@@ -45,4 +53,23 @@ test("signals that a resume replays only silence", () => {
   connectionIs("connecting");
   signal("press", "toggle_mute", "toggle_mute", "deafen", "undeafen", "unmute");
   expect(state()).toEqual({ held: false, muted: true, deafened: true });
+});
+
+test("a key that is also the page's shortcut toggles once", () => {
+  setMuted(claimToggle("mute", "shortcut"));
+  signal("toggle_mute");
+  expect(own.selfMute).toBe(true);
+  wait(1500);
+  signal("toggle_mute");
+  expect([own.selfMute, claimToggle("mute", "shortcut")]).toEqual([false, false]);
+});
+
+test("a stalled connection's backlog only silences, but a changed clock is accepted", () => {
+  setMuted(true);
+  vi.advanceTimersByTime(5000);
+  signal("toggle_mute", "press");
+  expect(state()).toEqual({ held: false, muted: true, deafened: false });
+  wait(4000);
+  signal("toggle_mute", "press");
+  expect(state()).toEqual({ held: true, muted: false, deafened: false });
 });

@@ -1,5 +1,6 @@
 // Applies the signals of paired remotes to this tab's call. Loaded with the first call.
-import { PRESS_MS, RemoteKeys, type RemoteSignal } from "../../core/remotes/signals.ts";
+import { claimToggle } from "../../core/remotes/duplicates.ts";
+import { DelayDetector, PRESS_MS, RemoteKeys, type RemoteSignal } from "../../core/remotes/signals.ts";
 import { addStore } from "../../store/index.ts";
 import { session } from "../../store/session.ts";
 import { own } from "../../store/voice.ts";
@@ -7,14 +8,15 @@ import { setDeafened, setMuted } from "../voice.ts";
 import { holdRemotely } from "../voiceTalk.ts";
 
 const keys = new RemoteKeys();
+const delays = new DelayDetector();
 const updateHold = () => holdRemotely(keys.heldUntil(performance.now()));
 
 function receive({ remote_id, auth_session_id_hash, action, sent_at_ms }: RemoteSignal): void {
   // Otherwise anyone with another login to the account could open this microphone.
   if (auth_session_id_hash !== session.authSessionHash) return;
   const inCall = own.phase !== "none" && own.phase !== "failed";
-  // A resumed connection replays old signals, which may only silence.
-  const isLive = session.connection === "ready";
+  // A stalled or resumed connection delivers old signals, which may only silence.
+  const isLive = !delays.isLate(sent_at_ms, Date.now()) && session.connection === "ready";
   if (action === "press" || action === "release") {
     keys.update(remote_id, action === "press" && inCall && isLive, sent_at_ms, performance.now());
     updateHold();
@@ -26,8 +28,8 @@ function receive({ remote_id, auth_session_id_hash, action, sent_at_ms }: Remote
   const change = (set: (on: boolean) => void, on: boolean) => (on || isLive) && set(on);
   if (action === "mute" || action === "unmute") change(setMuted, action === "mute");
   else if (action === "deafen" || action === "undeafen") change(setDeafened, action === "deafen");
-  else if (action === "toggle_mute") change(setMuted, !(own.selfMute || own.selfDeaf));
-  else if (action === "toggle_deafen") change(setDeafened, !own.selfDeaf);
+  else if (action === "toggle_mute" && claimToggle("mute", "remote")) change(setMuted, !(own.selfMute || own.selfDeaf));
+  else if (action === "toggle_deafen" && claimToggle("deafen", "remote")) change(setDeafened, !own.selfDeaf);
 }
 
 addStore({ reducers: { VOICE_REMOTE_SIGNAL: receive } });

@@ -41,7 +41,8 @@ export class RemoteSender {
     try {
       const body = { token: this.token, action, sent_at_ms: this.lastSentAt };
       const receipt = await requestOnce<{ time_ms: number; on_time: boolean }>("/api/v10/voice/remote-signals", body);
-      this.offsetMs = receipt.time_ms - Date.now();
+      // A slow response is a poor sample, so only one that contradicts the estimate replaces it.
+      if (receipt.time_ms < body.sent_at_ms || receipt.time_ms > Date.now() + this.offsetMs) this.offsetMs = receipt.time_ms - Date.now();
       if (!receipt.on_time) this.lastSentAt = 0;
       this.onState(receipt.on_time || action === "ping" ? "ready" : "offline");
     } catch (error) {

@@ -32,3 +32,17 @@ export class RemoteKeys {
     return until > now ? until : 0;
   }
 }
+
+/** Detects signals that a stalled gateway connection has held back, by comparing them with the fastest one so far. */
+export class DelayDetector {
+  private minOffset = Infinity;
+  private lateSince: number | null = null;
+
+  isLate(sentAt: number, wall: number): boolean {
+    const offset = wall - sentAt;
+    // A backlog arrives at once. If the delay lasts, a clock has changed.
+    if (offset < this.minOffset || (this.lateSince !== null && wall - this.lateSince > 2 * PRESS_MS)) this.minOffset = offset;
+    this.lateSince = offset - this.minOffset > PRESS_MS ? (this.lateSince ?? wall) : null;
+    return this.lateSince !== null;
+  }
+}
