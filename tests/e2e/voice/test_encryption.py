@@ -3,7 +3,7 @@
 import asyncio
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from itertools import pairwise
 from pathlib import Path
@@ -18,7 +18,7 @@ from tests.e2e.voice.test_websocket import FORGET_MOTION, SHOWS_MOTION
 from tests.sfu.support.network import LossyRelay
 from tests.support.cli import hearth
 from tests.support.dave.library_bots import library_bot, opus_tone
-from tests.support.harness import Server
+from tests.support.harness import Client, Server
 
 pytestmark = pytest.mark.slow
 
@@ -52,6 +52,12 @@ BAD_NETWORK = """() => {
   };
 }"""
 """Sends media through `reroute`, and truncates the first commit or welcome."""
+
+HIDE_USER = """(user_id) => {
+  const d = { user_id, guild_id: location.pathname.split('/')[2], channel_id: null };
+  const data = JSON.stringify({ op: 0, t: 'VOICE_STATE_UPDATE', s: null, d });
+  sockets.findLast(({ url }) => url.includes('/gateway')).onmessage({ data });
+}"""
 
 
 @pytest.fixture
@@ -144,7 +150,9 @@ async def test_browsers_and_bots_share_a_code_and_hear_each_other(
 
 
 @pytest.mark.timeout(300)
-async def test_encryption_fails_closed_and_recovers(server: Server, browser: Browser) -> None:
+async def test_encryption_fails_closed_and_recovers(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(
         browser, server, "bob", 880, permissions=["clipboard-read", "clipboard-write"]
@@ -207,6 +215,11 @@ async def test_encryption_fails_closed_and_recovers(server: Server, browser: Bro
             await details.get_by_role("button", name="Copy privacy code").click()
             await details.evaluate("panel => panel.hidePopover()")
         assert (await bob.page.evaluate("navigator.clipboard.readText()")).replace(" ", "") == code
+
+        # A key holder whom the server hides from the participant list is noticed.
+        await ann.page.evaluate(HIDE_USER, (await clients("bob").get("/users/@me")).body["id"])
+        await expect(note(ann)).to_contain_text("isn't listed in this call can decrypt it")
+        await expect(lock(ann)).to_have_count(0)
 
         # The client ignores a downgrade of this channel, even from its own server.
         await ann.page.evaluate("""sockets.findLast(({ url }) => url.includes('/voice')).onmessage(

@@ -42,6 +42,7 @@ export function wishes(): Wishes {
     streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
     encoders: encodersFor(channel, device.streamQuality()),
     direct: device.direct() && channel !== undefined && isPrivate(channel),
+    channelId: own.channelId,
     encryption: channel && isStage(channel) ? null : (channel?.voice_encryption ?? "preferred"),
   };
 }

@@ -3,6 +3,7 @@ import type { Encoders } from "../core/call/quality.ts";
 import { Driver, type Wire } from "../gateway/driver.ts";
 import type { Connection } from "../gateway/socket.ts";
 import { Spare } from "../gateway/spare.ts";
+import { callEncryption } from "../i18n/callEncryption.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { Encryption } from "./dave/encryption.ts";
 import { DAVE_VERSION, type EncryptionStatus } from "./dave/protocol.ts";
@@ -72,6 +73,7 @@ export interface Wishes {
   direct: boolean;
   /** The channel's mode, or null on a stage, which is never encrypted. */
   encryption: string | null;
+  channelId: string | null;
 }
 
 /** How long the connection to the media server may take after the answer. */
@@ -114,7 +116,7 @@ export class Talk {
     send: (op, d) => this.driver.run(this.machine.exchangeKeys(op, d)),
     status: (status) => this.listener.encryption(status),
     frame: (event) => this.socket?.transformed(event),
-    crashed: () => this.driver.run(this.machine.abandon()),
+    crashed: (repeatedly) => (repeatedly ? this.fail({ ...callEncryption.crashed, again: true }) : this.driver.run(this.machine.abandon())),
   });
   /** Null while the library loads. */
   private canEncrypt: boolean | null = null;
@@ -227,6 +229,8 @@ export class Talk {
   }
 
   private enforceEncryption(): void {
+    // While the user switches channels, the wishes already describe the next one.
+    if (this.wishes.channelId !== this.endpoint.identity.channel_id) return;
     const required = this.wishes.encryption === "required";
     this.encryption.require(required);
     if (required && this.canEncrypt === false) this.fail(ENCRYPTION_REQUIRED);

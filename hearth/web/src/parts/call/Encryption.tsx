@@ -1,11 +1,11 @@
 // Shows whether the call is end-to-end encrypted: the lock, the privacy code, and an alert when that changes.
-import { createEffect, createRoot, For, type JSX, Show, untrack } from "solid-js";
+import { createEffect, createMemo, createRoot, createSignal, For, type JSX, onCleanup, Show, untrack } from "solid-js";
 import { playSound } from "../../actions/voiceTalk.ts";
 import { callEncryption as text } from "../../i18n/callEncryption.ts";
 import { language } from "../../i18n/index.ts";
 import { nameIn } from "../../store/guilds.ts";
-import { myId } from "../../store/session.ts";
-import { own } from "../../store/voice.ts";
+import { myId, session } from "../../store/session.ts";
+import { own, voiceOf } from "../../store/voice.ts";
 import { encryption } from "../../store/voiceRoom.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -13,12 +13,35 @@ import { Icon } from "../../ui/Icon.tsx";
 import { say } from "../../ui/toast.tsx";
 import styles from "./Encryption.module.css";
 
-const state = () => encryption()?.state ?? "blocked";
+/** Keys and voice states travel separately, so they disagree briefly after each join or leave. */
+const SETTLE_MS = 5_000;
+
+/** Return a signal that is true once a condition has held for a while. */
+function lasting(condition: () => boolean | undefined): () => boolean {
+  return createRoot(() => {
+    const holds = createMemo(condition);
+    const [settled, setSettled] = createSignal(false);
+    createEffect(() => {
+      setSettled(false);
+      if (!holds()) return;
+      const timer = setTimeout(() => setSettled(true), SETTLE_MS);
+      onCleanup(() => clearTimeout(timer));
+    });
+    return settled;
+  });
+}
+
+const isUnlisted = (userId: string) => voiceOf(own.guildId ?? own.channelId, userId)?.channel_id !== own.channelId;
+const isExposed = lasting(() => own.phase === "connected" && session.connection === "ready" && encryption()?.state === "encrypted" && encryption()?.userIds.some(isUnlisted));
+const isKeying = lasting(() => encryption()?.awaitsKeys);
+const state = () => (isExposed() ? "exposed" : isKeying() ? "keying" : (encryption()?.state ?? "blocked"));
 const codeGroups = () => encryption()?.code.match(/\d{5}/g) ?? [];
 
 function explanation(): string {
   const status = encryption();
   if (!status) return "";
+  if (isExposed()) return text.exposedHint;
+  if (isKeying()) return text.keyingHint;
   const { reason, userIds } = status;
   if (status.state === "encrypted") return status.code ? text.codeHint : text.noCode;
   if (status.state === "blocked") return text.blockedHint;
@@ -30,14 +53,14 @@ function explanation(): string {
 
 // The alert outlives every view of the call, and spans reconnects and moves.
 createRoot(() =>
-  createEffect((previous?: "encrypted" | "unencrypted") => {
+  createEffect((previous?: ReturnType<typeof state>) => {
     const current = state();
     if (own.phase === "none") return undefined;
-    if (current === "blocked") return previous;
+    if (current === "blocked" || current === "keying") return previous;
     if (previous && current !== previous) {
       untrack(() => {
-        playSound(current);
-        say(current === "encrypted" ? text.turnedOn : `${text.turnedOff} ${explanation()}`, current === "unencrypted");
+        playSound(current === "encrypted" ? current : "unencrypted");
+        say(current === "encrypted" ? text.turnedOn : `${text.turnedOff} ${explanation()}`, current !== "encrypted");
       });
     }
     return current;

@@ -8,12 +8,15 @@ export interface EncryptionListener {
   status(status: EncryptionStatus): void;
   frame(event: FrameEvent): void;
   /** The worker has failed, and no media passes until the connection is replaced. */
-  crashed(): void;
+  crashed(repeatedly: boolean): void;
 }
 
+/** A second crash within this time ends the call, since each rejoin changes everyone's keys. */
+const CRASH_WINDOW_MS = 120_000;
 const SIGNALS = new Set(Object.values(DAVE_OP));
 
 let connectionCount = 0;
+let crashedAt = -Infinity;
 
 /** Unless `start` succeeds, media passes unchanged. */
 export class Encryption {
@@ -37,7 +40,11 @@ export class Encryption {
     if (!worker || this.closed) return false;
     this.worker = worker;
     worker.onmessage = ({ data }: MessageEvent<FromWorker>) => this.closed || this.dispatch(data);
-    worker.onerror = () => this.closed || this.listener.crashed();
+    worker.onerror = () => {
+      if (this.closed) return;
+      this.listener.crashed(performance.now() - crashedAt < CRASH_WINDOW_MS);
+      crashedAt = performance.now();
+    };
     this.post({ type: "start", connectionId: this.id, userId, channelId });
     this.require(this.required);
     return true;

@@ -26,7 +26,10 @@ export interface EncryptionStatus {
   /** The group's 30 digits, or "" without a group. */
   code: string;
   reason: Policy["reason"];
+  /** The users who hold the keys, or those who prevent encryption. */
   userIds: string[];
+  /** Whether others are connected, but we share no keys with them yet. */
+  awaitsKeys?: boolean;
 }
 
 /** A transform without a slot encrypts. */

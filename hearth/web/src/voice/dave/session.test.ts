@@ -72,6 +72,8 @@ test("members share a code, and play only authentic frames, once", () => {
   const [ann, bob] = group();
   expect(ann.status?.code).toMatch(/^\d{30}$/);
   expect(bob.status).toEqual(ann.status);
+  expect(ann.status).toMatchObject({ userIds: ["1", "2"], awaitsKeys: false });
+  expect([[], ["2"]].map((others) => new Member("1", others).status?.awaitsKeys)).toEqual([false, true]);
   const frame = ann.speak();
   expect(frame.join()).not.toContain("7,7,7,7,7,7");
   expect(bob.hear("3", frame)).toBeNull();

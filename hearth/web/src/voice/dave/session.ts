@@ -53,7 +53,7 @@ export class Session {
     if (!this.mls && !this.downgrade) return false;
     const status: EncryptionStatus = this.downgrade
       ? { state: this.allowsPlaintext ? "unencrypted" : "blocked", code: "", ...this.downgrade }
-      : { state: "encrypted", code: this.mls?.voicePrivacyCode ?? "", reason: null, userIds: [] };
+      : { state: "encrypted", code: this.mls?.voicePrivacyCode ?? "", reason: null, userIds: this.mls?.ready ? this.mls.getUserIds() : [], awaitsKeys: !this.mls?.ready && this.present.size > 1 };
     if (JSON.stringify(status) === this.reported) return false;
     this.reported = JSON.stringify(status);
     this.emit({ type: "status", status });
