@@ -107,8 +107,12 @@ async def test_browsers_and_bots_share_a_code_and_hear_each_other(
 ) -> None:
     ann = await Speaker.come(browser, tls_server, "ann", 440, ignore_https_errors=True)
     bob = await Speaker.come(browser, tls_server, "bob", 880, ignore_https_errors=True)
+    # These browsers load their MLS library only once the channel needs it.
+    await set_mode(ann, "Off")
     await ann.join("General")
     await bob.join("General")
+    assert not any("dave" in worker.url for worker in bob.page.workers)
+    await set_mode(ann, "When possible")
     await shared_code(ann, bob)
     await bob.page.evaluate(RECORD_ALERTS)
     guild, channel = map(int, ann.page.url.split("/")[-2:])
@@ -157,9 +161,12 @@ async def test_encryption_fails_closed_and_recovers(
     bob = await Speaker.come(
         browser, server, "bob", 880, permissions=["clipboard-read", "clipboard-write"]
     )
+    await set_mode(ann, "Off")
     await ann.join("General")
     await ann.page.get_by_role("button", name="Turn on camera").click()
-    await expect(lock(ann)).to_be_visible()
+    await set_mode(ann, "Required")
+    await expect(lock(ann)).to_be_visible(timeout=WAIT_S * 1000)
+    await set_mode(ann, "When possible")
 
     # A browser that can't load the library pauses encryption, unless the channel requires it.
     await bob.page.route("**/davey*.wasm", lambda route: route.abort())

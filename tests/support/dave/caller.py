@@ -83,7 +83,8 @@ class DaveCaller(VoiceBot):
             message = json.loads(frame.data)
             if message["op"] in (25, 27, 29, 30):
                 assert self.dave_json
-                message["d"] = b64decode(message["d"]["data"])
+                fields = {name: b64decode(value) for name, value in message["d"].items()}
+                message["d"] = fields if "proposals" in fields else fields["data"]
         else:
             self.code = frame.data if frame.type is aiohttp.WSMsgType.CLOSE else None
             return None

@@ -1,8 +1,11 @@
 """A sans-I/O DAVE client on top of davey, the MLS library of discord.py and discord.js."""
 
+from contextlib import suppress
 from typing import Any
 
 import davey
+
+from hearth.net.voice.dave.mls import vector
 
 Response = tuple[int, Any]
 """An opcode, with MLS data or JSON fields."""
@@ -46,6 +49,11 @@ class DaveClient:
                 kinds = davey.ProposalsOperationType
                 result = session.process_proposals(kinds.revoke if d[0] else kinds.append, d[1:])
                 return [(28, result.commit + (result.welcome or b""))] if result else []
+            elif op == 29 and isinstance(d, dict):
+                with suppress(ValueError):  # As in `storeProposals` of the web client.
+                    unterminated = vector(d["proposals"] + b"\0")
+                    session.process_proposals(davey.ProposalsOperationType.append, unterminated)
+                return self.receive(op, d["data"])
             elif op in (29, 30):
                 self.transition_id = int.from_bytes(d[:2])
                 (session.process_commit if op == 29 else session.process_welcome)(d[2:])

@@ -14,6 +14,8 @@ from hearth.net.voice.dave.mls import MlsError, parse_commit_welcome, parse_key_
 from tests.support.dave.session import DaveClient, Response
 
 CHANNEL = 7
+LIBRARY = 7
+"""This user signals like a bot library. The others are browsers, and 1 is the least active."""
 
 Fault = Callable[[int, Any], list[Response]]
 """Replaces a client's response."""
@@ -24,7 +26,9 @@ class Call:
 
     def __init__(self, size: int) -> None:
         self.now = self.wake_at = 0.0
-        self.group = DaveGroup(CHANNEL, lambda user, op, d: self.inbox[user].append((op, d)))
+        self.group = DaveGroup(
+            CHANNEL, lambda user, op, d: self.inbox[user].append((op, d)), activity=float
+        )
         self.clients: dict[int, DaveClient] = {}
         self.inbox: dict[int, deque[Response]] = {}
         self.outbox: dict[int, deque[Response]] = {}
@@ -38,7 +42,9 @@ class Call:
     def join(self, user: int) -> None:
         self.clients[user] = DaveClient(user, CHANNEL)
         self.inbox[user], self.outbox[user] = deque(), deque()
-        self.group.join(user, self.now, prepare_epoch=True)
+        self.group.join(user, self.now, is_browser=user != LIBRARY)
+        if user == LIBRARY:
+            self.outbox[user] += self.clients[user].reset()
 
     def leave(self, user: int) -> DaveClient:
         del self.inbox[user], self.outbox[user]
@@ -130,6 +136,32 @@ def test_simultaneous_changes_share_one_commit() -> None:
     call.check(*call.clients, without=leaver)
 
 
+def test_only_the_least_active_browser_and_libraries_commit() -> None:
+    call = Call(8)
+    call.log.clear()
+    leaver = call.leave(1)
+    call.join(9)
+    call.run()
+    assert {user for user, op, _ in call.log if op in (28, 31)} == {2, LIBRARY}
+    call.check(*call.clients, without=leaver)
+
+
+@pytest.mark.parametrize("leaves", [False, True])
+def test_others_step_in_for_the_chosen_committer(leaves: bool) -> None:
+    call = Call(4)
+    call.faults[1] = withhold(28)
+    call.join(5)
+    call.run()
+    if leaves:
+        call.leave(1)
+    call.run(0 if leaves else limits.COMMITTER_TIMEOUT_S)
+    call.check(*call.clients)
+    call.join(6)
+    call.run()
+    call.check(*call.clients)
+    assert call.count(24) == 6
+
+
 @pytest.mark.parametrize("seed", range(8))
 def test_any_interleaving_converges(seed: int) -> None:
     random, call, leavers = Random(seed), Call(3), list[DaveClient]()
@@ -208,7 +240,7 @@ def test_a_leavers_key_is_retired_even_if_nobody_commits() -> None:
     call = Call(3)
     call.faults = {1: withhold(28), 2: withhold(28)}
     call.leave(3)
-    call.run(limits.ROUND_TIMEOUT_S)
+    call.run(limits.COMMITTER_TIMEOUT_S + limits.ROUND_TIMEOUT_S)
     assert not call.clients[1].roster | call.clients[2].roster
 
 

@@ -5,7 +5,7 @@ a time, and the next covers all joins and leaves since. Call `advance` after any
 again at the time that it returns.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from math import inf
 
@@ -38,13 +38,14 @@ COMMIT_BYTES_PER_LEAF = 2048
 
 _APPEND, _REVOKE = b"\0", b"\1"
 
-Send = Callable[[int, int, bytes | dict[str, int]], None]
+Send = Callable[[int, int, bytes | Mapping[str, int | bytes]], None]
 """Takes a user ID, an opcode, and MLS data or JSON fields. It must not call the group."""
 
 
 @dataclass(slots=True, eq=False)
 class _Client:
     user_id: int
+    is_browser: bool
     leaf_index: int | None = None
     """None until it is a member."""
     package: KeyPackage | None = None
@@ -75,6 +76,9 @@ class _Round:
         adds = (add for client, (add, _) in self.adds.items() if client is not committer)
         return [*self.removes.values(), *adds]
 
+    def encode_for(self, committer: _Client) -> bytes:
+        return b"".join(proposal.data for proposal in self.proposals_for(committer))
+
 
 @dataclass(slots=True)
 class _Transition:
@@ -84,10 +88,15 @@ class _Transition:
 
 
 class DaveGroup:
-    """The delivery service and external sender of one encrypted call."""
+    """The delivery service and external sender of one encrypted call.
 
-    def __init__(self, channel_id: int, send: Send) -> None:
+    Making a commit briefly stalls a browser's media, so only the one with the lowest `activity` is
+    asked at first.
+    """
+
+    def __init__(self, channel_id: int, send: Send, activity: Callable[[int], float]) -> None:
         self.epoch = 0
+        self._activity = activity
         self._send = send
         self._sender = mls.ExternalSender(channel_id.to_bytes(8))
         self._clients: dict[int, _Client] = {}
@@ -101,10 +110,10 @@ class DaveGroup:
 
     # Membership
 
-    def join(self, user_id: int, now: float, *, prepare_epoch: bool) -> None:
-        """Admit a client. Without `prepare_epoch`, opcode 4 has asked for its key package."""
-        client = self._clients[user_id] = _Client(user_id)
-        self._request_package(client, now, prepare_epoch=prepare_epoch)
+    def join(self, user_id: int, now: float, *, is_browser: bool) -> None:
+        """Admit a client. Opcode 4 has already asked a bot library for its key package."""
+        client = self._clients[user_id] = _Client(user_id, is_browser)
+        self._request_package(client, now, prepare_epoch=is_browser)
 
     def leave(self, user_id: int, now: float) -> None:
         """Remove a client, if it is present."""
@@ -184,7 +193,7 @@ class DaveGroup:
     def _restart(self, now: float) -> None:
         """Replace the group. Clients that have seen nothing of it keep their key packages."""
         members = self._members()
-        involved = members if self._round is None else self._round.asked
+        involved = members if self.epoch or self._round is None else self._round.asked
         self.epoch, self._leaves, self._round = 0, {}, None
         for client in involved:
             self._request_package(client, now)
@@ -320,9 +329,13 @@ class DaveGroup:
         }
         removes = {index: self._sender.propose_remove(self.epoch, index) for index in stale}
         self._round = _Round(adds, removes, now)
-        # Members need the proposals to process the commit. A new group needs only one founder.
-        for client in members or [min(adds, key=self._suspicion)]:
+        # Bot libraries need the proposals to process the commit, and always respond with their own.
+        libraries = [member for member in members if not member.is_browser]
+        for client in dict.fromkeys([min(members or adds, key=self._rank), *libraries]):
             self._ask(self._round, client, now)
+
+    def _rank(self, client: _Client) -> tuple[int, int, float]:
+        return self._suspicion(client), len(client.unconfirmed), self._activity(client.user_id)
 
     def _suspicion(self, client: _Client) -> int:
         return self._reputation.suspicion(client.user_id)
@@ -330,7 +343,7 @@ class DaveGroup:
     def _ask(self, round_: _Round, client: _Client, now: float) -> None:
         round_.asked.append(client)
         round_.asked_at = now
-        proposals = b"".join(proposal.data for proposal in round_.proposals_for(client))
+        proposals = round_.encode_for(client)
         self._send(client.user_id, messages.PROPOSALS, _APPEND + mls.vector(proposals))
 
     def _advance_round(self, round_: _Round, now: float) -> None:
@@ -341,7 +354,13 @@ class DaveGroup:
             if is_late or not self.epoch or self._suspicion(best) == trusted:
                 self._accept(round_, best, now)
         elif self.epoch:
-            if now >= round_.asked_at + ROUND_TIMEOUT_S:
+            unasked = [member for member in self._members() if member not in round_.asked]
+            if unasked and (is_late or not round_.asked):
+                for client in round_.asked:
+                    self._reputation.suspect(client.user_id, now)
+                for client in unasked:
+                    self._ask(round_, client, now)
+            elif now >= round_.asked_at + ROUND_TIMEOUT_S:
                 self._restart(now)
         elif unasked := [client for client in round_.adds if client not in round_.asked]:
             if is_late:
@@ -371,13 +390,15 @@ class DaveGroup:
         # Nobody waits twice for the same client.
         prompt = {c for c in recipients if not c.unconfirmed and not c.missed_transitions}
         self._transition = _Transition(recipients, prompt, now + TRANSITION_TIMEOUT_S)
-        for clients, op, data in (
-            (members, messages.ANNOUNCE_COMMIT, commit.commit),
-            (added, messages.WELCOME, commit.welcome),
-        ):
-            for client in clients:
-                client.unconfirmed[transition_id] = now + READY_TIMEOUT_S
-                self._send(client.user_id, op, transition_id.to_bytes(2) + data)
+        for client in recipients:
+            client.unconfirmed[transition_id] = now + READY_TIMEOUT_S
+        announcement = transition_id.to_bytes(2) + commit.commit
+        with_proposals = {"data": announcement, "proposals": round_.encode_for(committer)}
+        for client in members:
+            data = announcement if client in round_.asked else with_proposals
+            self._send(client.user_id, messages.ANNOUNCE_COMMIT, data)
+        for client in added:
+            self._send(client.user_id, messages.WELCOME, transition_id.to_bytes(2) + commit.welcome)
 
     def _set_leaf(self, client: _Client, index: int, leaf: LeafNode) -> None:
         self._leaves[index] = leaf

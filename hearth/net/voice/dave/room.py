@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from math import inf
 from typing import TYPE_CHECKING, Protocol
 
@@ -127,7 +127,9 @@ class RoomEncryption:
             return
         is_switch = self.status.encrypted != before.encrypted
         for participant in everyone:
-            if self.status.encrypted and not participant.supports_dave:
+            if before.mode == "off" and participant.dave_json and not participant.supports_dave:
+                self._host.reconnect(participant)  # It had no reason to load its MLS library.
+            elif self.status.encrypted and not participant.supports_dave:
                 self._host.expel(participant, "unsupported")
             elif is_switch and participant in self._introduced and not participant.dave_json:
                 # discord.py ignores an upgrade, and Pycord a downgrade.
@@ -149,11 +151,18 @@ class RoomEncryption:
         if self._group is None:
             from hearth.net.voice.dave.group import DaveGroup  # It loads `cryptography`.
 
-            self._group = DaveGroup(self._channel.id, self._send)
-        self._group.join(participant.user_id, self._now(), prepare_epoch=participant.dave_json)
+            self._group = DaveGroup(self._channel.id, self._send, self._activity)
+        self._group.join(participant.user_id, self._now(), is_browser=participant.dave_json)
         self._schedule(0)
 
-    def _send(self, user_id: int, op: int, data: bytes | dict[str, int]) -> None:
+    def _activity(self, user_id: int) -> float:
+        """Rank how noticeable a pause in a participant's media would be."""
+        participant = self.participants[user_id]
+        if participant.speaking or participant.is_sharing_screen:
+            return inf
+        return participant.permissions.audio_in + participant.permissions.audio_out
+
+    def _send(self, user_id: int, op: int, data: bytes | Mapping[str, int | bytes]) -> None:
         participant = self.participants[user_id]
         if (
             op in messages.REQUEST_OPCODES

@@ -14,7 +14,7 @@ import { obstacle } from "../voice/features.ts";
 import type { Failure } from "../voice/machine.ts";
 import type { TalkListener } from "../voice/talk.ts";
 import { command, connection } from "./session.ts";
-import { ask, currentTalk, differs, playSound, replaceTalk, wishes } from "./voiceTalk.ts";
+import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
 
 const ASK_MS = 10_000;
@@ -71,6 +71,7 @@ export function join(channel: Channel): void {
   if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
   void loadTalk();
+  if (encryptionMode(channel) !== "off") void import("../voice/dave/loader.ts").then(({ preloadWorker }) => preloadWorker());
   const guildId = channel.guild_id ?? null;
   const { phase, guildId: was } = store.own;
   if (phase !== "none" && was !== guildId) leave();

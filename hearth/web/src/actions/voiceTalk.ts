@@ -1,6 +1,6 @@
 // The person's current voice connection, what it is told about the device, and the push-to-talk key.
 import { encodersFor } from "../core/call/quality.ts";
-import type { Id, VoiceState } from "../core/types.ts";
+import type { Channel, Id, VoiceState } from "../core/types.ts";
 import { isPrivate, may } from "../store/channels.ts";
 import { isStage, myChannel, own, silenced } from "../store/voice.ts";
 import * as device from "../store/voiceDevice.ts";
@@ -24,6 +24,8 @@ export function replaceTalk(next: Talk | null): Talk | null {
   return before;
 }
 
+export const encryptionMode = (channel?: Channel): string => (channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred"));
+
 /** Return how the person wants to speak and hear now. */
 export function wishes(): Wishes {
   const channel = myChannel();
@@ -43,7 +45,7 @@ export function wishes(): Wishes {
     encoders: encodersFor(channel, device.streamQuality()),
     direct: device.direct() && channel !== undefined && isPrivate(channel),
     channelId: own.channelId,
-    encryption: channel && isStage(channel) ? null : (channel?.voice_encryption ?? "preferred"),
+    encryption: encryptionMode(channel),
   };
 }
 

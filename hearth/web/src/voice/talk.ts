@@ -71,8 +71,8 @@ export interface Wishes {
   encoders: Encoders;
   /** Whether a direct connection is allowed, which shows each person the other's IP address. */
   direct: boolean;
-  /** The channel's mode, or null on a stage, which is never encrypted. */
-  encryption: string | null;
+  /** The channel's mode. On a stage it's always "off". */
+  encryption: string;
   channelId: string | null;
 }
 
@@ -118,8 +118,7 @@ export class Talk {
     frame: (event) => this.socket?.transformed(event),
     crashed: (repeatedly) => (repeatedly ? this.fail({ ...callEncryption.crashed, again: true }) : this.driver.run(this.machine.abandon())),
   });
-  /** Null while the library loads. */
-  private canEncrypt: boolean | null = null;
+  private mlsLibrary: "loading" | "loaded" | "failed" | "skipped" = "loading";
   private readonly endpoint: { url: string; identity: Identity };
   private iceServers: RTCIceServer[] = [];
   private readonly speaking: Speaking;
@@ -164,7 +163,6 @@ export class Talk {
     this.hearing.useSpeaker(wishes.speaker);
     this.pairing = this.pair();
     listener.phase("connecting");
-    void this.connect();
     this.speaking = new Speaking(wishes, {
       track: async (track) => this.transport?.speakWith(track),
       // The server need not be asked whether the person speaks.
@@ -177,6 +175,7 @@ export class Talk {
       },
       plain: (on) => listener.plain(on),
     });
+    void this.connect();
   }
 
   /** Apply what the person wants. */
@@ -222,8 +221,9 @@ export class Talk {
   }
 
   private async connect(): Promise<void> {
-    this.canEncrypt = this.wishes.encryption !== null && (await this.encryption.start(this.me, this.endpoint.identity.channel_id));
-    this.machine.daveVersion = this.canEncrypt ? DAVE_VERSION : 0;
+    if (this.wishes.encryption === "off") this.mlsLibrary = "skipped";
+    else this.mlsLibrary = (await this.encryption.start(this.me, this.endpoint.identity.channel_id)) ? "loaded" : "failed";
+    this.machine.daveVersion = this.mlsLibrary === "loaded" ? DAVE_VERSION : 0;
     this.enforceEncryption();
     this.driver.run(this.machine.start(performance.now()));
   }
@@ -233,7 +233,9 @@ export class Talk {
     if (this.wishes.channelId !== this.endpoint.identity.channel_id) return;
     const required = this.wishes.encryption === "required";
     this.encryption.require(required);
-    if (required && this.canEncrypt === false) this.fail(ENCRYPTION_REQUIRED);
+    if (!required || this.over) return;
+    if (this.mlsLibrary === "failed") this.fail(ENCRYPTION_REQUIRED);
+    if (this.mlsLibrary === "skipped") this.driver.run(this.machine.abandon());
   }
 
   private end(): void {

@@ -2,7 +2,7 @@
 import { TYPE, VIDEO_FLAG } from "../websocket/frames.ts";
 import { type Davey, instantiate } from "./davey.ts";
 import { CODEC, videoCodec } from "./frames.ts";
-import type { Bytes, FromWorker, ToWorker, TransformOptions } from "./protocol.ts";
+import { type Bytes, DAVE_VERSION, type FromWorker, type ToWorker, type TransformOptions } from "./protocol.ts";
 import { Receiver } from "./receiver.ts";
 import { Session } from "./session.ts";
 
@@ -34,7 +34,9 @@ function handle(message: ToWorker, now: number): void {
   switch (message.type) {
     case "load":
       davey = instantiate(message.module);
-      return post({ type: "loaded" });
+      post({ type: "loaded" });
+      // WebAssembly is compiled on first use. Get that done while the page connects.
+      return void new davey.DAVESession(DAVE_VERSION, "1", "1").getSerializedKeyPackage();
     case "start":
       connectionId = message.connectionId;
       session = new Session(davey, message.userId, message.channelId, post);

@@ -46,6 +46,13 @@ export async function acquireWorker(): Promise<Worker | null> {
   }
 }
 
+/** Start loading ahead of a connection. */
+export function preloadWorker(): void {
+  if (current) return;
+  void acquireWorker();
+  releaseWorker();
+}
+
 export function releaseWorker(): void {
   clearTimeout(idleTimer);
   idleTimer = setTimeout(discard, IDLE_TIMEOUT_MS);

@@ -1,4 +1,4 @@
-// DAVE's opcodes (docs/develop/voice.md), and the messages between the page and its encryption worker.
+// DAVE's opcodes (docs/develop/dave.md), and the messages between the page and its encryption worker.
 import type { Frame } from "../websocket/frames.ts";
 
 export const DAVE_VERSION = 1;

@@ -51,22 +51,49 @@ class Member {
   }
 }
 
-/** Sign an add proposal for a new group, as the server does. */
-function propose(founder: Member, joiner: Member): void {
-  const content = [0, 1, 0, 1, ...vector(uint64(5)), ...uint64(0), 2, 0, 0, 0, 0, 0, 2, 0, 1, ...joiner.last(OP.KEY_PACKAGE)];
+/** Sign an add proposal as the server does, and return it. */
+function propose(committer: Member, joiner: Member, epoch = 0): number[] {
+  const content = [0, 1, 0, 1, ...vector(uint64(5)), ...uint64(epoch), 2, 0, 0, 0, 0, 0, 2, 0, 1, ...joiner.last(OP.KEY_PACKAGE)];
   const signature = sign("sha256", Uint8Array.of(...vector([...Buffer.from("MLS 1.0 FramedContentTBS")]), ...vector(content)), serverKey.privateKey);
-  founder.receive(OP.PROPOSALS, base64([0, ...vector([...content, ...vector([...signature])])]));
+  const proposal = [...content, ...vector([...signature])];
+  committer.receive(OP.PROPOSALS, base64([0, ...vector(proposal)]));
+  return proposal;
+}
+
+/** Deliver a member's commit and welcome, and return the commit. */
+function announce(committer: Member, joiner: Member): { data: string } {
+  const both = committer.last(OP.COMMIT_WELCOME);
+  // A commit ends with two 32-byte tags, and a welcome starts with its cipher suite.
+  const split = both.findIndex((_, i) => both[i - 66] === 32 && both[i - 33] === 32 && both[i] === 0 && both[i + 1] === 2 && both[i + 2] === 0x40);
+  const commit = base64([0, 1, ...both.slice(0, split)]);
+  committer.receive(OP.COMMIT, commit);
+  joiner.receive(OP.WELCOME, base64([0, 1, ...both.slice(split)]));
+  return commit;
 }
 
 function group(ann = new Member("1", ["2"]), bob = new Member("2", ["1"])): [Member, Member] {
   propose(ann, bob);
-  const both = ann.last(OP.COMMIT_WELCOME);
-  // A commit ends with two 32-byte tags, and a welcome starts with its cipher suite.
-  const split = both.findIndex((_, i) => both[i - 66] === 32 && both[i - 33] === 32 && both[i] === 0 && both[i + 1] === 2 && both[i + 2] === 0x40);
-  ann.receive(OP.COMMIT, base64([0, 1, ...both.slice(0, split)]));
-  bob.receive(OP.WELCOME, base64([0, 1, ...both.slice(split)]));
+  announce(ann, bob);
   return [ann, bob];
 }
+
+test.each([true, false])("a member follows another's commit only for a known user (known: %s)", (isKnown) => {
+  const [ann, bob] = group(new Member("1", ["2", "3"]), new Member("2", isKnown ? ["1", "3"] : ["1"]));
+  const cat = new Member("3", ["1", "2"]);
+  const proposals = base64(propose(ann, cat, 1)).data;
+  bob.sent.length = 0;
+  bob.receive(OP.COMMIT, { ...announce(ann, cat), proposals });
+  expect(bob.sent.map(({ op }) => op)).toEqual(isKnown ? [OP.TRANSITION_READY] : [OP.INVALID_COMMIT, OP.KEY_PACKAGE]);
+  expect(cat.hear("2", bob.speak())).toEqual(isKnown ? SPEECH : SILENCE);
+});
+
+test("an unencrypted call shows video that happens to end like ciphertext", () => {
+  const ann = new Member("1", ["2"]);
+  const frame = Uint8Array.of(...SPEECH, 20, 0xfa, 0xfa);
+  expect(ann.session.decrypt("2", true, frame, 0)).toBeNull();
+  ann.receive(OP.POLICY, DOWNGRADE);
+  expect(ann.session.decrypt("2", true, frame, 0)).toBe(frame);
+});
 
 test("members share a code, and play only authentic frames, once", () => {
   const [ann, bob] = group();

@@ -7,9 +7,17 @@ import { type Bytes, DAVE_OP as OP, DAVE_VERSION, type EncryptionStatus, type Po
 const RETENTION_MS = 10_000;
 /** Failed handshakes in a row after which the connection is replaced. */
 const MAX_FAILURES = 5;
+const APPEND = 0;
 
-const decode = (d: unknown): Bytes => Uint8Array.from(atob((d as { data: string }).data), (char) => char.charCodeAt(0));
+const decode = (d: unknown, field = "data"): Bytes => Uint8Array.from(atob((d as Record<string, string>)[field] ?? ""), (char) => char.charCodeAt(0));
 const encode = (bytes: Iterable<number>) => ({ data: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")) });
+
+/** Prefix at least 64 bytes with their length (RFC 9420, section 2.1.2). */
+function vector(bytes: number[]): Bytes {
+  const { length } = bytes;
+  const prefix = length < 1 << 14 ? [0x40 | (length >> 8), length] : [0x80 | (length >> 24), length >> 16, length >> 8, length];
+  return Uint8Array.from([...prefix, ...bytes]);
+}
 
 /** Return null if davey rejects its input. A trap propagates, because it leaves the module in an unknown state. */
 function attempt<T>(work: () => T): T | null {
@@ -72,6 +80,8 @@ export class Session {
   decrypt(userId: string | undefined, isVideo: boolean, frame: Bytes, now: number): Bytes | null {
     if (!isEncrypted(frame)) return this.allowsPlaintext || (!isVideo && isSilence(frame)) ? frame : null;
     if (this.retired && now > this.retired.expiresAt) this.retired = null;
+    // One plain video frame in 70,000 ends like an encrypted one.
+    if (isVideo && this.allowsPlaintext && !this.retired) return frame;
     const open = (mls?: MlsSession | null) => (userId && mls?.ready ? attempt(() => mls.decrypt(userId, Number(isVideo), pooled(frame))) : null);
     return open(this.mls) ?? open(this.retired?.mls);
   }
@@ -112,6 +122,7 @@ export class Session {
         return this.step((mls) => this.commit(mls, decode(d)), now);
       case OP.COMMIT:
       case OP.WELCOME:
+        this.storeProposals(decode(d, "proposals"));
         return this.step((mls) => this.enterEpoch(mls, op, decode(d)), now);
     }
   }
@@ -131,6 +142,14 @@ export class Session {
   private commit(mls: MlsSession, data: Bytes): void {
     const { commit, welcome } = mls.processProposals(data[0] ?? 0, data.slice(1), [...this.present]);
     if (commit) this.send(OP.COMMIT_WELCOME, encode([...commit, ...(welcome ?? [])]));
+  }
+
+  /**
+   * Accept the proposals of another member's commit. davey would also make a commit, which stalls
+   * all media, but a stray byte at the end stops it short. If it rejects a proposal, the commit fails.
+   */
+  private storeProposals(proposals: Bytes): void {
+    if (proposals.length) attempt(() => this.mls?.processProposals(APPEND, vector([...proposals, 0]), [...this.announced]));
   }
 
   /** davey switches the sending key at once, so there is nothing left to do when the server executes the transition. */
