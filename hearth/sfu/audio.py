@@ -22,6 +22,7 @@ _REPORT_LIFETIME_S = 12.0
 """How long a listener's loss report is valid. Browsers send one every five seconds."""
 
 _UNKNOWN_LEVEL = 40
+_MAX_LATE_PACKETS = 2048
 
 
 class BotTransport(Protocol):
@@ -98,6 +99,7 @@ class AudioTrack:
         self.packets = 0
         self.octets = 0
         self._plaintext_packets = 0
+        self._skipped_after: int | None = None
         self.rewriter = SequenceRewriter(OPUS_HZ)
         self._live: list[ReceiveSlot] = []
         self._fanouts: list[tuple[int, PacketLayout, Fanout]] = []
@@ -125,11 +127,13 @@ class AudioTrack:
         policy = self.publisher.permissions.frames
         if payload[-3:] in AUDIO_TRAILERS:
             if policy == "plain":
-                return  # A listener without DAVE would play it as noise.
+                self._skip_packet()  # A listener without DAVE would play it as noise.
+                return
         elif policy == "encrypted" and payload != OPUS_SILENCE:
             self._plaintext_packets += 1
             if self._plaintext_packets % PLAINTEXT_REPORT_PACKETS == 0:
                 self.publisher.report_plaintext()
+            self._skip_packet()
             return
         audio_level = _UNKNOWN_LEVEL if level is None else level
         if audio_level < self.peak:
@@ -137,6 +141,12 @@ class AudioTrack:
             if audio_level <= SPEECH_LEVEL and not self.publisher.voice.speaking:
                 self.publisher.started_speaking(self, now)
         sequence, timestamp = self.rewriter.rewrite(source, sequence, timestamp, now)
+        if self._skipped_after is not None:
+            ahead = (sequence - self._skipped_after) % SEQUENCE_MODULUS
+            if not 0 < ahead < SEQUENCE_MODULUS // 2:
+                return  # A late packet would reuse a number, and with it an SRTP nonce.
+            if ahead > _MAX_LATE_PACKETS:
+                self._skipped_after = None
         if self.changed:
             if sequence != self.rewriter.last:
                 # Only the newest packet triggers recomputing the receivers.
@@ -193,6 +203,11 @@ class AudioTrack:
         self._frame_viewers = []
         self._bots = ()
         self.changed = True
+
+    def _skip_packet(self) -> None:
+        """Leave no gap for a dropped packet, because listeners would count it as lost."""
+        self._skipped_after = self.rewriter.last
+        self.rewriter.restart()
 
     def _choose_receivers(self, sequence: int) -> None:
         """Decide who gets the packets from number `sequence` on."""

@@ -51,6 +51,10 @@ class SequenceRewriter:
         self.last_timestamp = 0
         self._received_at = 0.0
 
+    def restart(self) -> None:
+        """Give the next packet the number after `last`, whatever its own number is."""
+        self._source = None
+
     def rewrite(self, source: int, sequence: int, timestamp: int, now: float) -> tuple[int, int]:
         """Return the room's sequence number and timestamp for a packet of SSRC `source`."""
         clock = int(now * self._clock)

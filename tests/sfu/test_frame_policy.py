@@ -47,3 +47,20 @@ async def test_only_encrypted_video_frames_arrive(call: Call) -> None:
         for trailer in (TRAILER, TRAILER, b"plain", b"plain", TRAILER):
             publisher.show(frame + trailer, flags)
         assert [message.payload for message in viewer.video] == [frame + TRAILER] * 3
+
+
+@virtual
+async def test_dropped_audio_does_not_count_as_packet_loss(call: Call) -> None:
+    speaker, listener = Caller(call, 1), Caller(call, 2)
+    for start, permissions, allowed, dropped in (
+        (0, REQUIRED, b"sound" + TRAILER, b"sound"),
+        (8, ALL_PERMISSIONS._replace(frames="plain"), b"sound", b"sound" + TRAILER),
+    ):
+        speaker.peer.set_permissions(permissions)
+        listener.audio.clear()
+        # Packet 4 is too late for a number of its own, and packet 6 is really lost.
+        for index in (0, 1, 2, 3, 5, 4, 7):
+            payload = dropped if index in (2, 3) else allowed
+            speaker.say(payload, age_s=-0.02 * (start + index) - 0.01)
+        first = listener.audio[0].sequence
+        assert [message.sequence - first for message in listener.audio] == [0, 1, 2, 4]
