@@ -98,6 +98,7 @@ export function EncryptionDetails(): JSX.Element {
         <Icon name={state() === "encrypted" ? "lock" : "warning"} size={16} /> {text[state()]}
       </p>
       <Show when={codeGroups().length}>
+        <p aria-hidden="true">{text.code}</p>
         <div class={styles.code} role="group" aria-label={text.code}>
           <code>
             <For each={codeGroups()}>{(group) => <span>{group} </span>}</For>
