@@ -33,6 +33,8 @@ from tests.support.harness import Server
 PARTICIPANTS = 25
 MODES = ["required", "off"]
 SETTLE_S = 0.8
+DRAIN_S = 5.0
+"""Audio that waited for its key fills the jitter buffer, which would hide a gap."""
 
 Samples = dict[str, list[float]]
 """One value per round, by mode."""
@@ -132,6 +134,7 @@ class BrowserCall:
         await self._settle(browsers=2)
         if mode == "required":
             self.frames[mode] = self._crowd[0].dave.encrypt(self.frames["off"])
+        await asyncio.sleep(DRAIN_S)
         gaps_ms: list[float] = []
         for change in (self._remove_caller, self._add_caller):
             before = await listener.page.evaluate("interruptedMs()")
