@@ -9,6 +9,7 @@ import { myId, session } from "../store/session.ts";
 import * as store from "../store/voice.ts";
 import * as device from "../store/voiceDevice.ts";
 import * as room from "../store/voiceRoom.ts";
+import { preloadWorker } from "../voice/dave/loader.ts";
 import { NO_ANSWER, NO_ROUTE } from "../voice/failures.ts";
 import { obstacle } from "../voice/features.ts";
 import type { Failure } from "../voice/machine.ts";
@@ -71,7 +72,7 @@ export function join(channel: Channel): void {
   if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
   void loadTalk();
-  if (encryptionMode(channel) !== "off") void import("../voice/dave/loader.ts").then(({ preloadWorker }) => preloadWorker());
+  if (encryptionMode(channel) !== "off") preloadWorker();
   const guildId = channel.guild_id ?? null;
   const { phase, guildId: was } = store.own;
   if (phase !== "none" && was !== guildId) leave();

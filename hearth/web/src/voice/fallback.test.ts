@@ -21,6 +21,16 @@ test("a connection in time is kept until it breaks", async () => {
   expect([expired.mock.calls.length, fallback.reason]).toEqual([1, "interrupted"]);
 });
 
+test.each([[20, 600], [200, 800], [Infinity, 1_000]])("with a round trip of %d ms, ICE gets %d ms", (roundTripMs, graceMs) => {
+  const { fallback, expired } = create();
+  fallback.setRoundTrip(roundTripMs);
+  fallback.connecting();
+  vi.advanceTimersByTime(graceMs - 1);
+  expect(expired).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(1);
+  expect(expired).toHaveBeenCalledOnce();
+});
+
 test.each([true, false])("an outage of the whole network doesn't count (WebRTC recovers: %s)", async (recovers) => {
   const { fallback, expired } = create();
   vi.stubGlobal("fetch", () => Promise.reject(new Error("offline")));

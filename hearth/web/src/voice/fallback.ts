@@ -14,6 +14,9 @@ export interface FallbackListener {
 
 /** How long ICE may take. A retry gets longer, because a probe has found a path that may be slow. */
 const GRACE_MS = { first: 1_000, interrupted: 2_000, retry: 6_000 };
+/** Without a relay, ICE finds a path within this many round trips, even over TCP. */
+const ICE_ROUND_TRIPS = 4;
+const MIN_GRACE_MS = 600;
 const PING_TIMEOUT_MS = 3_000;
 const PING_RETRY_MS = 500;
 const FIRST_PROBE_MS = 2_000;
@@ -25,11 +28,17 @@ export class Fallback {
   reason: FallbackReason = "unreachable";
   private readonly listener: FallbackListener;
   private stage: keyof typeof GRACE_MS = "first";
+  private readonly graceMs = { ...GRACE_MS };
   private probeMs = FIRST_PROBE_MS;
   private timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(listener: FallbackListener) {
     this.listener = listener;
+  }
+
+  /** Shorten the first grace period for a nearby server that has no relay. */
+  setRoundTrip(ms: number): void {
+    this.graceMs.first = Math.min(GRACE_MS.first, Math.max(MIN_GRACE_MS, ICE_ROUND_TRIPS * ms));
   }
 
   /** Start the grace period of a WebRTC connection, unless it's running. */
@@ -60,7 +69,7 @@ export class Fallback {
     this.timer = setTimeout(() => {
       this.stop();
       this.listener.expired();
-    }, GRACE_MS[this.stage]);
+    }, this.graceMs[this.stage]);
   }
 
   /** Delay the grace period while the whole network is down. A WebSocket wouldn't help, and WebRTC recovers by itself. */

@@ -117,6 +117,8 @@ export class Machine {
   state: State = "waiting";
   /** The highest DAVE version to announce. */
   daveVersion = 0;
+  /** The time from Identify to Ready. */
+  handshakeMs = Infinity;
   private readonly line: Line;
   private readonly url: string;
   private readonly identity: Identity;
@@ -158,6 +160,7 @@ export class Machine {
         return [this.introduce()];
       case OP.READY:
         this.ready = true;
+        if (this.answerBy !== null) this.handshakeMs = now - (this.answerBy - ANSWER_MS);
         this.answerBy = this.firstBy = null;
         this.line.tries = 0;
         return [...this.turn("ready"), { do: "ready", ready: d as Ready }];

@@ -24,6 +24,8 @@ export class Microphone {
   private readonly listener: MicrophoneListener;
   private source: MediaStreamAudioSourceNode | null = null;
   private media: MediaStream | null = null;
+  /** The node ahead of the gate, if any. */
+  private input: AudioNode | null = null;
   /** Created at first use. Null if it does not work. */
   private suppressor: Promise<AudioWorkletNode | null> | null = null;
   private rule: Rule | null = null;
@@ -65,11 +67,20 @@ export class Microphone {
     this.release();
     void this.context.resume();
     this.media = next;
-    this.source = this.context.createMediaStreamSource(next);
-    this.source.connect(suppressor ?? this.gate);
+    this.input = suppressor;
+    this.connect(next);
     this.listener.plain(strong && !suppressor);
     const track = next.getAudioTracks()[0];
     if (track) track.onended = () => this.media === next && this.listener.ended();
+  }
+
+  /** Discard the input that queued up while the audio thread was busy. Browsers never catch up by themselves. */
+  dropBacklog(): void {
+    if (!this.media || this.context.state !== "running") return;
+    if (!navigator.userAgent.includes("Firefox/")) return this.connect(this.media);
+    // Firefox queues per device, so the device has to be opened again.
+    this.release();
+    this.listener.ended();
   }
 
   /** The device in use. It differs from the chosen one while that is unplugged. */
@@ -89,6 +100,12 @@ export class Microphone {
     this.track.stop();
     this.releaseContext();
     void this.context.close();
+  }
+
+  private connect(media: MediaStream): void {
+    this.source?.disconnect();
+    this.source = this.context.createMediaStreamSource(media);
+    this.source.connect(this.input ?? this.gate);
   }
 
   private suppressing(): Promise<AudioWorkletNode | null> {

@@ -6,6 +6,8 @@ import type { Wishes } from "./talk.ts";
 
 /** With this threshold everything is sent. */
 export const LOWEST_DB = -80;
+/** Dropping a backlog can clip a syllable, so it waits this long for a pause. */
+const PAUSE_WAIT_MS = { min: 2_000, max: 5_000 };
 
 export interface SpeakingListener {
   /** Send this track from now on. */
@@ -29,6 +31,7 @@ export class Speaking {
   private readonly forgetDevices = onDevices(() => (this.missed || this.usesFallback()) && this.retry());
   private sent = false;
   private over = false;
+  private disturbedAt = Infinity;
 
   constructor(wishes: Wishes, listener: SpeakingListener) {
     this.wishes = wishes;
@@ -50,6 +53,11 @@ export class Speaking {
   retry(): void {
     this.wanted = "";
     void this.open();
+  }
+
+  /** Note that the audio thread was busy, which leaves the microphone lagging. */
+  disturbed(): void {
+    this.disturbedAt = performance.now();
   }
 
   close(): void {
@@ -100,6 +108,10 @@ export class Speaking {
   }
 
   private opened(open: boolean): void {
+    if (performance.now() - this.disturbedAt > (open ? PAUSE_WAIT_MS.max : PAUSE_WAIT_MS.min)) {
+      this.disturbedAt = Infinity;
+      this.mic?.dropBacklog();
+    }
     if (open === this.sent) return;
     this.sent = open;
     this.listener.sends(open);

@@ -308,6 +308,7 @@ export class Talk {
     socket.start(this.speaking.track, this.shows.camera, this.shows.screen);
     this.awaitRoute(ANSWER_MS, NO_ANSWER);
     this.fallback.engaged();
+    this.speaking.disturbed();
     return true;
   }
 
@@ -500,6 +501,7 @@ export class Talk {
         this.ssrc = output.ready.ssrc;
         if (this.gateway && output.ready.experiments?.includes("cluster")) this.watch(this.gateway);
         this.iceServers = output.ready.ice_servers ?? [];
+        if (!this.iceServers.length) this.fallback.setRoundTrip(this.machine.handshakeMs);
         this.counting = setInterval(() => void this.count(), COUNT_MS);
         return this.useWebRtc();
       case "selected":

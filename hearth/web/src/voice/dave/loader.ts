@@ -8,12 +8,13 @@ const LOAD_TIMEOUT_MS = 25_000;
 const IDLE_TIMEOUT_MS = 300_000;
 
 const rules: { createScriptURL(url: string): string } = { createScriptURL: () => workerUrl };
-const policy = (window.trustedTypes?.createPolicy("hearth-dave", rules) as typeof rules | undefined) ?? rules;
 
+let policy: typeof rules | undefined;
 let current: { worker: Worker; ready: Promise<unknown> } | null = null;
 let idleTimer: ReturnType<typeof setTimeout> | undefined;
 
 function spawn(): NonNullable<typeof current> {
+  policy ??= (window.trustedTypes?.createPolicy("hearth-dave", rules) as typeof rules | undefined) ?? rules;
   const worker = new Worker(policy.createScriptURL(workerUrl), { type: "module" });
   worker.addEventListener("error", () => current?.worker === worker && discard());
   const ready = new Promise((resolve, reject) => {
