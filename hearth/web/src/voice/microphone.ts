@@ -78,7 +78,8 @@ export class Microphone {
   dropBacklog(): void {
     if (!this.media || this.context.state !== "running") return;
     if (!navigator.userAgent.includes("Firefox/")) return this.connect(this.media);
-    // Firefox queues per device, so the device has to be opened again.
+    // Firefox queues per device, so the device has to be opened again. That would wait for focus, or prompt on a phone.
+    if (!document.hasFocus() || navigator.userAgent.includes("Android")) return;
     this.release();
     this.listener.ended();
   }

@@ -308,7 +308,6 @@ export class Talk {
     socket.start(this.speaking.track, this.shows.camera, this.shows.screen);
     this.awaitRoute(ANSWER_MS, NO_ANSWER);
     this.fallback.engaged();
-    this.speaking.disturbed();
     return true;
   }
 
@@ -328,6 +327,7 @@ export class Talk {
 
   /** Handle the server's answer, on either transport. */
   private negotiated(): void {
+    if (!this.answered) this.speaking.disturbed();
     this.answered = true;
     this.transport?.configure(this.wishes.encoders);
     this.announce();
