@@ -2,13 +2,14 @@
 
 import json
 import os
+import time
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 from pathlib import Path
 
 from playwright.async_api import Browser, Page, async_playwright
 
-from perf.support.harness import BenchmarkError
+from perf.support.harness import BenchmarkError, progress
 from perf.support.tunnel.link import SERVER_IP
 from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.e2e.support.firefox import Firefox, Tab
@@ -112,7 +113,9 @@ class Callers:
         """Share Chromium's screen, and wait until Firefox shows it."""
         await self._page.evaluate(SCREEN_JS)
         await self._page.get_by_role("button", name="Share your screen").click()
-        await self._tab.until(WATCH_JS)
+        started = time.monotonic()
+        await self._tab.until(WATCH_JS, within=60)
+        progress(f"  first picture after {time.monotonic() - started:.0f} s")
 
 
 @asynccontextmanager

@@ -25,6 +25,9 @@ PLAINTEXT_GRACE_S = 3.0
 RECONNECT_GRACE_S = 5.0
 """A call stays unencrypted for this long while its bots reconnect after a downgrade."""
 
+LEAVE_DELAY_S = 0.5
+"""Browsers are busy redrawing the call after a leave, and a key that they get late causes a gap."""
+
 MAX_EXPECTED_RESPONSES = 256
 
 
@@ -57,6 +60,7 @@ class RoomEncryption:
         """The participants that have been told the protocol version."""
         self._group: DaveGroup | None = None
         self._upgrade_at = -inf
+        self._advance_at = inf
         self._timer: asyncio.TimerHandle | None = None
 
     @property
@@ -82,12 +86,15 @@ class RoomEncryption:
                 self._join_group(participant)
 
     def remove(self, participant: Participant) -> None:
-        """Remove a participant. All leaves in one turn of the event loop share a key change."""
+        """Remove a participant. Leaves in quick succession share a key change."""
         del self.participants[participant.user_id]
         self._introduced.discard(participant)
         if self._group is not None:
             self._group.leave(participant.user_id, self._now())
-        self._schedule(0 if self.participants else inf)
+        if not self.participants:
+            self._schedule(inf)
+        else:
+            self._schedule(min(LEAVE_DELAY_S, self._advance_at - self._now()))
 
     def set_channel(self, channel: Channel) -> None:
         """Apply the channel's mode."""
@@ -177,6 +184,7 @@ class RoomEncryption:
             participant.send_binary(op, data)
 
     def _schedule(self, delay_s: float) -> None:
+        self._advance_at = self._now() + delay_s
         if self._timer is not None:
             self._timer.cancel()
         if delay_s < inf:
