@@ -79,7 +79,7 @@ export class Microphone {
     if (!this.media || this.context.state !== "running") return;
     if (!navigator.userAgent.includes("Firefox/")) return this.connect(this.media);
     // Firefox queues per device, so the device has to be opened again. That would wait for focus, or prompt on a phone.
-    if (!document.hasFocus() || navigator.userAgent.includes("Android")) return;
+    if (!document.hasFocus() || /android/i.test(navigator.userAgent)) return;
     this.release();
     this.listener.ended();
   }
