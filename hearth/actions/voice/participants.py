@@ -7,6 +7,7 @@ from math import inf
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.voice.reconnect import replace_voice_token
 from hearth.actions.voice.states import move_to_channel
 from hearth.core.errors import (
     INVALID_TOKEN,
@@ -160,7 +161,7 @@ async def set_streaming(scope: SystemAggregateScope) -> None:
 
 @operation(name="readmit_voice", commits=True)
 async def readmit_voice(scope: SystemAggregateScope) -> None:
-    """Let `user_id` reconnect after the connection `session_id` has crashed."""
+    """Let `user_id` replace the connection `session_id`, which may still be `closing`."""
     state = _state_or_defer(scope, "readmit_voice")
     if state is None or state.session_id != scope.params["session_id"]:
         return
@@ -168,7 +169,8 @@ async def readmit_voice(scope: SystemAggregateScope) -> None:
         apply_voice_changes(
             scope.runtime, scope.aggregate, [(state, replace(state, self_stream=False))]
         )
-    scope.publish(issue_voice_token(scope.runtime, scope.aggregate, state))
+    issue = replace_voice_token if scope.params.get("closing") else issue_voice_token
+    scope.publish(issue(scope.runtime, scope.aggregate, state))
 
 
 @operation(name="pass_voice", commits=True)

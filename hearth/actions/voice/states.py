@@ -6,6 +6,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_texts
+from hearth.actions.voice.reconnect import replace_voice_token
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     MISSING_ACCESS,
@@ -137,9 +138,8 @@ def join_channel(
             apply_voice_changes(runtime, aggregate, [(before, after)])
         return
     after = _apply_restrictions(scope.snapshot, after, runtime.wall_ms())
-    apply_voice_changes(
-        runtime, aggregate, [(before, after)], issue_voice_token(runtime, aggregate, after)
-    )
+    issue = replace_voice_token if same_session else issue_voice_token
+    apply_voice_changes(runtime, aggregate, [(before, after)], issue(runtime, aggregate, after))
 
 
 def _apply_restrictions(snapshot: Snapshot, state: VoiceState, wall_ms: int) -> VoiceState:
@@ -172,7 +172,7 @@ def move_to_channel(
     )
     after = _apply_restrictions(snapshot, after, runtime.wall_ms())
     apply_voice_changes(
-        runtime, aggregate, [(state, after)], issue_voice_token(runtime, aggregate, after)
+        runtime, aggregate, [(state, after)], replace_voice_token(runtime, aggregate, after)
     )
 
 

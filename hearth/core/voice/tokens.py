@@ -5,6 +5,9 @@ import re
 
 from hearth.core.voice.models import VoiceState
 
+RECONNECT_GAP_S = 0.5
+"""Separates close code 4014 from a new token. discord.py can miss a token that arrives with it."""
+
 _FORMAT = re.compile(r"([\w-]{1,64})\.(\d{1,20})\.(\d{1,20})\.\w+", re.ASCII)
 
 

@@ -68,8 +68,7 @@ class VoiceConnection(VoiceSocket):
 
     def on_message(self, message: WebSocketMessage) -> None:
         """Handle one complete message."""
-        if not self._dismissed:
-            self._handle_output(self.parse(message))
+        self._handle_output(self.parse(message))
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Release the participant, so that the client can resume."""
@@ -82,13 +81,7 @@ class VoiceConnection(VoiceSocket):
         """Close the socket. The client can resume if its participant still exists."""
         if not self.transport.is_closing():
             self._detach()
-            # Work that fails because of the disconnect must not end the call with another code.
-            super().close(protocol.DISCONNECTED if self._dismissed else code)
-
-    def dismiss(self) -> None:
-        """Detach from the participant now, and close the socket shortly."""
-        self._detach()
-        super().dismiss()
+            super().close(code)
 
     def on_close_frame(self, code: int) -> None:
         """Handle the client's close code. After 1000, 1001 and 4014 it cannot resume."""
@@ -190,8 +183,6 @@ class VoiceConnection(VoiceSocket):
 
     async def process(self, request: HandshakeStep | VoiceUpdate) -> None:
         """Handle a step of the handshake, or a message that has waited for one."""
-        if self._dismissed:
-            return
         if isinstance(request, VoiceIdentify):
             await self._identify(request)
         elif isinstance(request, VoiceResume):

@@ -14,6 +14,7 @@ from hearth.core.errors import ApiError
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import STARTUP_GRACE_S, VoiceNode
+from hearth.core.voice.tokens import RECONNECT_GAP_S
 from hearth.net.gateway.websocket.frames import (
     BINARY,
     CLOSE,
@@ -95,6 +96,7 @@ class ProxiedVoiceSocket(VoiceSocket):
         self._handshake: VoiceIdentify | VoiceResume | None = None
         self._upstream = _Upstream(transport, encode_preamble(client), self.dismiss)
         self._task: asyncio.Task[None] | None = None
+        self._dismissed = False
         self.node = ""
         """The ID of the node with the room, once it is known."""
         proxy.sockets.add(self)
@@ -162,6 +164,11 @@ class ProxiedVoiceSocket(VoiceSocket):
             )
         else:
             self.close(protocol.GOING_AWAY)
+
+    def dismiss(self) -> None:
+        """Close with code 4014 soon. If the room has moved, a new token is already on its way."""
+        self._dismissed = True
+        asyncio.get_running_loop().call_later(RECONNECT_GAP_S, self.close, protocol.DISCONNECTED)
 
     def on_close_frame(self, code: int) -> None:
         """Forward the client's close code, and acknowledge it immediately."""

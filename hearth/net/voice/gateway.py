@@ -272,9 +272,13 @@ class VoiceGateway:
         """
         participant.is_sharing_screen = False
         self.hang_up(participant)
-        self._dismiss(participant)
+        self._disconnect(participant, DISCONNECTED)
         self._call(
-            "readmit_voice", participant.aggregate_id, participant.user_id, participant.session_id
+            "readmit_voice",
+            participant.aggregate_id,
+            participant.user_id,
+            participant.session_id,
+            closing=1,
         )
 
     def _set_streaming(self, participant: Participant, on: bool) -> None:
@@ -293,16 +297,6 @@ class VoiceGateway:
         if participant.connection is not None:
             connection, participant.connection = participant.connection, None
             connection.close(code)
-
-    def _dismiss(self, participant: Participant) -> None:
-        """Remove a user who is about to get a new token, and close their socket."""
-        # In a cluster, the node that forwards the socket delays the close code.
-        if participant.is_browser or self.node or participant.connection is None:
-            self._disconnect(participant, DISCONNECTED)
-            return
-        self._remove(participant)
-        connection, participant.connection = participant.connection, None
-        connection.dismiss()
 
     def _remove(self, participant: Participant) -> None:
         """Remove a participant and its peer. Idempotent."""
@@ -457,7 +451,7 @@ class VoiceGateway:
                 participant, CALL_TERMINATED if snapshot.guild is None else DISCONNECTED
             )
         elif (state.channel_id, state.node) != (participant.channel_id, self.node):
-            self._dismiss(participant)
+            self._disconnect(participant, DISCONNECTED)
         else:
             participant.permissions, participant.vad = self._resolve_permissions(snapshot, state)
             self.apply_permissions(participant)

@@ -33,10 +33,6 @@ class ParticipantConnection(Protocol):
         """Close the socket with a code."""
         ...
 
-    def dismiss(self) -> None:
-        """Close the socket with code 4014, after the client has had time to get a new token."""
-        ...
-
 
 class BinaryMessage(bytes):
     """A buffered message that must be replayed in a binary frame."""

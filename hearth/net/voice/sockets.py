@@ -24,9 +24,6 @@ from hearth.net.voice.protocol import (
     VoiceProtocol,
 )
 
-DISMISS_DELAY_S = 0.5
-"""Delay of close code 4014. discord.py can miss a new token that arrives together with it."""
-
 
 class VoiceSocket(WebSocketConnection):
     """One client's socket after the WebSocket upgrade. `scale` multiplies its rate limit."""
@@ -38,7 +35,6 @@ class VoiceSocket(WebSocketConnection):
     def __init__(self, transport: asyncio.Transport, clock: Clock, scale: float) -> None:
         super().__init__(transport, protocol.MAX_SDP_BYTES + protocol.MAX_MESSAGE_BYTES)
         self._clock = clock
-        self._dismissed = False
         self.protocol = VoiceProtocol(
             clock.now(), rate_limit=max(1, int(protocol.RATE_LIMIT * scale))
         )
@@ -93,11 +89,6 @@ class VoiceSocket(WebSocketConnection):
         if not self.transport.is_closing():
             self.transport.write(close_frame(code, protocol.CLOSE_REASONS.get(code, "")))
             self.transport.close()
-
-    def dismiss(self) -> None:
-        """Close with code 4014 soon. Clients with a new token close the socket themselves."""
-        self._dismissed = True
-        asyncio.get_running_loop().call_later(DISMISS_DELAY_S, self.close, protocol.DISCONNECTED)
 
     def on_close_frame(self, code: int) -> None:
         """Acknowledge the client's close frame."""

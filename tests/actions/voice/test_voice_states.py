@@ -1,11 +1,14 @@
 """Voice states: joining, limits, moving, muting and stages; their events and their end."""
 
 import asyncio
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
+from hearth.actions.voice import reconnect
+from hearth.actions.voice.participants import VoiceToken
 from hearth.core.errors import (
     MISSING_ACCESS,
     MISSING_PERMISSIONS,
@@ -20,6 +23,7 @@ from hearth.core.errors import (
 )
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P
+from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.permissions import STAGE_MODERATOR, media_permissions
 from hearth.runtime.dispatch import dispatch
@@ -508,3 +512,35 @@ async def test_a_member_gets_a_new_token_after_losing_the_media_server(app: AppH
     # The screen share has ended, and the member is still in the channel.
     after = (await states(app))[BOB]
     assert after == replace(state, self_stream=False)
+
+
+@pytest.mark.parametrize("cause", ["moderator", "own request", "closed socket", "two moves"])
+async def test_a_bot_gets_its_new_token_after_its_socket_has_closed(
+    app: AppHarness, cause: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    closed = asyncio.Event()
+    monkeypatch.setattr(reconnect, "asyncio", SimpleNamespace(sleep=lambda _: closed.wait()))
+    bot = User(id=1004, username="music", bot=True)
+    await app.leader_of(bot.id).save([bot], aggregate_id=bot.id)
+    await app.join(bot.id)
+    talk, other = await channel(app), await channel(app)
+    await send_voice_state(app, bot.id, talk)
+    assert app.take_events() == JOINED
+    if cause in ("moderator", "two moves"):
+        await app.call("update_guild_member", ANN, {"channel_id": other}, user_id=bot.id, **WHERE)
+    if cause in ("own request", "two moves"):
+        await send_voice_state(app, bot.id, talk if cause == "two moves" else other)
+    state = (await states(app))[bot.id]
+    if cause == "closed socket":
+        at = {"home_id": GUILD, "user_id": bot.id, "session_id": state.session_id, "closing": 1}
+        await dispatch(app.entry, OPERATIONS["readmit_voice"], SYSTEM, at)
+        await asyncio.sleep(0)
+    assert events(app, "VOICE_SERVER_UPDATE") == []
+    closed.set()
+    await app.leader.tasks.wait("voice-token")
+    (update,) = events(app, "VOICE_SERVER_UPDATE")
+    token = VoiceToken(bot.id, state.session_id, update.token)
+    entered = await dispatch(
+        app.entry, OPERATIONS["enter_voice"], SYSTEM, {"home_id": GUILD}, token
+    )
+    assert entered.value == state.channel_id

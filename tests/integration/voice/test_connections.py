@@ -23,7 +23,6 @@ class FakeSocket:
 
     def __init__(self) -> None:
         self.code: int | None = None
-        self.late = False
         self.said: list[bytes] = []
 
     def write(self, data: bytes) -> None:
@@ -31,9 +30,6 @@ class FakeSocket:
 
     def close(self, code: int) -> None:
         self.code = code
-
-    def dismiss(self) -> None:
-        self.code, self.late = 4014, True
 
 
 class VoiceEnv:
@@ -155,7 +151,7 @@ async def test_idle_users_move_to_the_afk_channel(voice_env: VoiceEnv) -> None:
     await voice_env.wait(20)
     assert voice_env.places == {BOB: AWAY}
     # The client gets a new token and can connect to the AFK channel, where nobody can speak.
-    assert (line.code, line.late) == (4014, True)
+    assert line.code == 4014
     result = dict(bob.take())
     token = result["VOICE_SERVER_UPDATE"]["token"]
     again, _ = await voice_env.enter(VoiceIdentify(GUILD_ID, BOB, participant.session_id, token))
