@@ -71,8 +71,8 @@ class Call:
                 self.leave(user)
 
     def advance(self) -> None:
-        for user in self.group.overdue(self.now):
-            self.expelled[user] = "timeout"
+        for user, problem in self.group.offenders(self.now).items():
+            self.expelled[user] = problem
             self.leave(user)
         self.wake_at = self.group.advance(self.now)
 
@@ -228,6 +228,30 @@ def test_a_withheld_message_removes_only_its_sender(ops: tuple[int, ...]) -> Non
     call.check(1, 2)
 
 
+@pytest.mark.parametrize("user", [1, LIBRARY])
+@pytest.mark.parametrize("commit", ["withheld", "late", "lost"])
+def test_only_a_withheld_commit_removes_its_sender(user: int, commit: str) -> None:
+    call, delayed = Call(8), list[Response]()
+
+    def delay(op: int, d: Any) -> list[Response]:
+        if op != 28:
+            return [(op, d)]
+        delayed.append((op, d))
+        return []
+
+    call.faults[user] = delay
+    leaver = call.leave(8)
+    call.run(limits.COMMIT_TIMEOUT_S - 1)
+    call.check(*call.clients, without=leaver)
+    if commit == "late":
+        call.outbox[user] += delayed
+    elif commit == "lost":
+        call.group.resume(user, call.now)
+    call.run(60)
+    assert call.expelled == ({user: "timeout"} if commit == "withheld" else {})
+    call.check(*call.clients)
+
+
 def test_a_silent_founder_is_passed_over() -> None:
     call = Call(1)
     call.faults[1] = withhold(28)
@@ -258,15 +282,16 @@ def test_a_key_package_that_members_reject_is_left_out() -> None:
     assert call.expelled == {}
 
 
-@pytest.mark.parametrize("size", [3, 5])
-def test_an_invalid_commit_costs_its_sender_the_next_turn(size: int) -> None:
+@pytest.mark.parametrize("size", [3, 4, 8])
+def test_a_commit_that_two_or_more_reject_unanimously_removes_its_sender(size: int) -> None:
     call = Call(size)
     call.faults[1] = edit_commit(corrupt)
     leaver = call.leave(size)
     call.run(limits.COMMITTER_TIMEOUT_S)
     call.check(*call.clients, without=leaver)
     assert call.count(31, 2)
-    assert call.expelled == {}
+    call.run(60)
+    assert call.expelled == ({1: "malformed"} if size > 3 else {})
 
 
 def test_false_reports_hurt_only_the_liars() -> None:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from math import inf
 
+from hearth.core.voice.encryption import EncryptionProblem
 from hearth.net.voice.dave import messages, mls
 from hearth.net.voice.dave.messages import PROTOCOL_VERSION, DaveMessage
 from hearth.net.voice.dave.mls import CommitWelcome, KeyPackage, LeafNode, Proposal, require
@@ -29,6 +30,9 @@ READY_TIMEOUT_S = 15.0
 
 KEY_PACKAGE_TIMEOUT_S = 30.0
 """Generous, because browsers first download their MLS library, and nobody waits for them."""
+
+COMMIT_TIMEOUT_S = 30.0
+"""Starts once another member has committed the same proposals, which proves them valid."""
 
 RESUME_GRACE_S = 2.0
 """Responses that are still missing this long after a resume were lost with the old socket."""
@@ -52,6 +56,9 @@ class _Client:
     packages_owed: int = 0
     """Each reset yields one package and voids the earlier ones, so only the last is usable."""
     package_deadline: float = inf
+    commit_deadline: float | None = None
+    """None unless it owes a commit."""
+    commit_rejected: bool = False
     unconfirmed: dict[int, float] = field(default_factory=dict[int, float])
     """Transition ID → the deadline for opcode 23."""
     missed_transitions: int = 0
@@ -61,6 +68,11 @@ class _Client:
     @property
     def reset_at(self) -> float:
         return min([self.resync_at, *self.unconfirmed.values()])
+
+    @property
+    def expel_at(self) -> float:
+        last_chances = self.unconfirmed.values() if self.missed_transitions else ()
+        return min(self.package_deadline, self.commit_deadline or inf, *last_chances)
 
 
 @dataclass(slots=True)
@@ -106,6 +118,8 @@ class DaveGroup:
         self._transition: _Transition | None = None
         self._transition_id = 0
         self._committer_id = 0
+        self._verifiers: set[_Client] = set()
+        """The last commit's other recipients that have not reported it."""
         self._reputation = Reputation()
 
     # Membership
@@ -124,8 +138,10 @@ class DaveGroup:
 
     def resume(self, user_id: int, now: float) -> None:
         """Record that a client has a new socket."""
-        client = self._clients.get(user_id)
-        if client is not None and (client.packages_owed or client.unconfirmed):
+        if (client := self._clients.get(user_id)) is None:
+            return
+        client.commit_deadline = None
+        if client.packages_owed or client.unconfirmed:
             client.resync_at = now + RESUME_GRACE_S
 
     def downgrade(self) -> None:
@@ -140,14 +156,13 @@ class DaveGroup:
         """Return since when a client has been able to encrypt, or infinity."""
         return self._clients[user_id].keyed_at if user_id in self._clients else inf
 
-    def overdue(self, now: float) -> list[int]:
-        """Return the clients that withhold a message. The caller must make them `leave`."""
-        return [
-            user_id
+    def offenders(self, now: float) -> dict[int, EncryptionProblem]:
+        """Return the clients that withheld or corrupted a message. They must `leave`."""
+        return {
+            user_id: "malformed" if client.commit_rejected else "timeout"
             for user_id, client in self._clients.items()
-            if now >= client.package_deadline
-            or (client.missed_transitions and now >= min(client.unconfirmed.values(), default=inf))
-        ]
+            if client.commit_rejected or now >= client.expel_at
+        }
 
     def _members(self) -> list[_Client]:
         return [client for client in self._clients.values() if client.leaf_index is not None]
@@ -167,6 +182,7 @@ class DaveGroup:
     def _withdraw(self, client: _Client, now: float) -> None:
         """Discard a client's MLS state. The next round removes its leaf."""
         client.leaf_index, client.package, client.keyed_at = None, None, inf
+        client.commit_deadline = None
         client.unconfirmed.clear()
         if self._transition is not None:
             self._transition.waiting.discard(client)
@@ -242,6 +258,7 @@ class DaveGroup:
 
     def _receive_commit(self, client: _Client, commit: CommitWelcome) -> None:
         require(commit.group_id == self._sender.group_id, "another group's commit")
+        client.commit_deadline = None
         round_ = self._round
         if round_ is None or client not in round_.asked or commit.epoch != self.epoch:
             return
@@ -273,11 +290,14 @@ class DaveGroup:
             self._transition.waiting.discard(client)
 
     def _receive_report(self, client: _Client, transition_id: int, now: float) -> None:
-        """Handle opcode 31. It may be a lie, so only its sender loses its place in the group."""
+        """Handle opcode 31. It may be a lie, so only unanimous reports remove the committer."""
         if client.leaf_index is not None:
             self._reputation.suspect(client.user_id, now)
             if transition_id == self._transition_id:
                 self._reputation.suspect(self._committer_id, now)
+                if self._verifiers == {client} and self._committer_id in self._clients:
+                    self._clients[self._committer_id].commit_rejected = True
+                self._verifiers.discard(client)
         self._reputation.record_reset(client.user_id, now)
         self._expect_package(client, now)
 
@@ -310,7 +330,7 @@ class DaveGroup:
             timeouts = COMMITTER_TIMEOUT_S, ROUND_TIMEOUT_S, FOUNDING_TIMEOUT_S
             times += [self._round.asked_at + timeout for timeout in timeouts]
         for user_id, client in self._clients.items():
-            times += [client.package_deadline, client.reset_at, self._reputation.admit_at(user_id)]
+            times += [client.expel_at, client.reset_at, self._reputation.admit_at(user_id)]
         return min((time for time in times if time > now), default=inf)
 
     def _propose(self, now: float) -> None:
@@ -343,6 +363,7 @@ class DaveGroup:
     def _ask(self, round_: _Round, client: _Client, now: float) -> None:
         round_.asked.append(client)
         round_.asked_at = now
+        client.commit_deadline = client.commit_deadline or inf
         proposals = round_.encode_for(client)
         self._send(client.user_id, messages.PROPOSALS, _APPEND + mls.vector(proposals))
 
@@ -385,8 +406,13 @@ class DaveGroup:
         for client, index in zip(added, free, strict=False):
             self._set_leaf(client, index, self._leaf_of(client))
         self.epoch, self._round, self._committer_id = self.epoch + 1, None, committer.user_id
+        for client in round_.asked:
+            if client.commit_deadline == inf:
+                client.commit_deadline = now + COMMIT_TIMEOUT_S
 
         recipients, transition_id = members + added, self._next_transition_id()
+        # Between two clients, it is one's word against the other's.
+        self._verifiers = {*recipients} - {committer} if len(recipients) > 2 else set()
         # Nobody waits twice for the same client.
         prompt = {c for c in recipients if not c.unconfirmed and not c.missed_transitions}
         self._transition = _Transition(recipients, prompt, now + TRANSITION_TIMEOUT_S)

@@ -197,6 +197,6 @@ class RoomEncryption:
         self._update_status()
         if (group := self._group) is not None:
             now = self._now()
-            for user_id in group.overdue(now):
-                self._host.expel(self.participants[user_id], "timeout")
+            for user_id, problem in group.offenders(now).items():
+                self._host.expel(self.participants[user_id], problem)
             self._schedule(group.advance(now) - now)
