@@ -22,12 +22,15 @@ async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
         yield created
 
 
-async def join(talk: VoiceGuild, *, bot: bool = False, version: int = 1) -> DaveCaller:
+async def join(
+    talk: VoiceGuild, *, bot: bool = False, version: int = 1, dave_json: bool = False
+) -> DaveCaller:
     """Connect a bot or a web client. With version 0, either is too old for DAVE."""
     env = talk.guild_env
     client = env.bot() if bot else env.member("caller")
     await client.connect()
-    caller = DaveCaller(client, env.guild, dave_json=bool(version) and not bot, version=version)
+    dave_json |= bool(version) and not bot
+    caller = DaveCaller(client, env.guild, dave_json=dave_json, version=version)
     talk.bots.append(caller)
     await caller.join(talk.channel)
     return await caller.connect()
@@ -114,6 +117,15 @@ async def test_the_mode_can_change_during_a_call(talk: VoiceGuild) -> None:
     await until(lambda: ann.status["reason"] == "off")
     # Encryption does not return for the moment in which the bot reconnects.
     assert [told["d"]["reason"] for told in ann.told if told["op"] == 102] == ["bot", "off"]
+
+
+async def test_a_browser_reconnects_to_load_its_library_and_is_not_blamed(talk: VoiceGuild) -> None:
+    await set_mode(talk, "off")
+    ann, bob = await join(talk), await join(talk, version=0, dave_json=True)
+    await set_mode(talk, "preferred")
+    assert await bob.close_code() == 4014
+    await until(lambda: ann.status["encrypted"])
+    assert [told["d"]["reason"] for told in ann.told if told["op"] == 102] == ["off", None]
 
 
 async def test_a_bot_without_dave_is_rejected_and_its_owner_told_once(talk: VoiceGuild) -> None:

@@ -9,7 +9,7 @@ from math import inf
 from typing import TYPE_CHECKING, Protocol
 
 from hearth.core.guilds.channels import Channel
-from hearth.core.voice.encryption import EncryptionProblem, encryption_status
+from hearth.core.voice.encryption import EncryptionProblem, encryption_mode, encryption_status
 from hearth.net.voice.dave import messages
 from hearth.net.voice.dave.messages import DaveMessage
 from hearth.net.voice.participants import Participant
@@ -98,9 +98,14 @@ class RoomEncryption:
 
     def set_channel(self, channel: Channel) -> None:
         """Apply the channel's mode."""
-        if channel is not self._channel:
-            self._channel = channel
-            self._update_status()
+        if channel is self._channel:
+            return
+        self._channel = channel
+        if self.status.mode == "off" and encryption_mode(channel) != "off":
+            for participant in list(self.participants.values()):
+                if participant.dave_json and not participant.supports_dave:
+                    self._host.reconnect(participant)  # It had no reason to load its MLS library.
+        self._update_status()
 
     def resume(self, participant: Participant) -> None:
         """Recover from responses that were lost with a participant's socket."""
@@ -134,9 +139,7 @@ class RoomEncryption:
             return
         is_switch = self.status.encrypted != before.encrypted
         for participant in everyone:
-            if before.mode == "off" and participant.dave_json and not participant.supports_dave:
-                self._host.reconnect(participant)  # It had no reason to load its MLS library.
-            elif self.status.encrypted and not participant.supports_dave:
+            if self.status.encrypted and not participant.supports_dave:
                 self._host.expel(participant, "unsupported")
             elif is_switch and participant in self._introduced and not participant.dave_json:
                 # discord.py ignores an upgrade, and Pycord a downgrade.
