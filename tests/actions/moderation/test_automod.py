@@ -259,10 +259,11 @@ async def test_private_threads_stay_out_of_alerts_audit_log_and_dry_run(app: App
 
 async def test_spam_mentions_and_presets_are_blocked(app: AppHarness) -> None:
     await rule(app, trigger_type=3)
-    await rule(app, trigger_type=4, trigger_metadata={"presets": [1]})
     await rule(app, trigger_type=5, trigger_metadata={"mention_total_limit": 1})
     code = (await app.call("create_channel_invite", ANN, channel_id=TEXT))["code"]
     await say(app, BOB, f"@everyone https://a.test/invite/{code}")
+    # Only now, because a random code can contain a swear word.
+    await rule(app, trigger_type=4, trigger_metadata={"presets": [1]})
     texts = ("@everyone https://a.test/invite/other", "bullshit", f"<@{ANN}> <@&{MODS}>")
     refusals = [await blocked(app, BOB, text) for text in texts]
     assert [rejection["automod"]["trigger_type"] for rejection in refusals] == [3, 4, 5]
