@@ -14,6 +14,21 @@ import (
 type app struct {
 	config *config
 	input  input
+	tokens *tokenStore
+}
+
+// loadTokens returns the number of servers that are usable.
+func (a app) loadTokens() (loaded int) {
+	for i, server := range a.config.Servers {
+		token, err := a.tokens.load(server)
+		if err != nil {
+			fmt.Printf("Skipped %s: %v. Restart to retry, or pair again.\n", server.Origin, err)
+			continue
+		}
+		a.config.Servers[i].token = token
+		loaded++
+	}
+	return loaded
 }
 
 // relay sends the keys to all servers until ctx ends or the keys become unreadable.
@@ -24,17 +39,12 @@ func (a app) relay(ctx context.Context) error {
 	defer cancel()
 	var senders []*sender
 	for _, server := range a.config.Servers {
-		token, err := server.loadToken()
-		if err != nil {
-			report("%s: can't read the token (%v). Unlock your keyring and restart, or pair again.", server.Origin, err)
+		if server.token == "" {
 			continue
 		}
-		sender := newSender(newClient(server.Origin, server.CA), token)
+		sender := newSender(newClient(server.Origin, server.CA), server.token)
 		senders = append(senders, sender)
 		running.Go(func() { sender.run(ctx) })
-	}
-	if len(senders) == 0 && len(a.config.Servers) > 0 {
-		return errors.New("no token is readable. Unlock your keyring, or pair again")
 	}
 	return a.input.watch(ctx, func(event keyEvent) {
 		for _, sender := range senders {
@@ -50,10 +60,14 @@ func (a app) runInBackground() error {
 	if len(a.config.Servers) == 0 || !a.input.hasKeys() {
 		return errors.New("setup isn't finished. Start Hearth Companion once without --background")
 	}
+	if a.loadTokens() == 0 {
+		return errors.New("no token is readable. Unlock your keyring, or pass the passphrase on standard input")
+	}
 	return a.relay(context.Background())
 }
 
 func (a app) runMenu() error {
+	a.loadTokens()
 	for len(a.config.Servers) == 0 {
 		if err := a.addServer(); err != nil {
 			return err
@@ -64,7 +78,6 @@ func (a app) runMenu() error {
 			return err
 		}
 	}
-	commands := map[string]func() error{"add": a.addServer, "remove": a.removeServer, "keys": a.input.chooseKeys}
 	for {
 		ctx, stop := context.WithCancel(context.Background())
 		var running sync.WaitGroup
@@ -73,18 +86,26 @@ func (a app) runMenu() error {
 				report("The keys stopped working: %v. Restart Hearth Companion.", err)
 			}
 		})
-		answer, err := prompt("\nLeave this window open while you play. To change something, type a command and press Enter:\n" +
-			"  keys    choose other keys\n  add     pair with a server\n  remove  forget a server\n  quit\n")
+		command := a.readCommand()
 		stop()
 		running.Wait()
-		answer = strings.ToLower(answer)
-		if err != nil || answer == "quit" {
+		if command == nil {
 			return nil
 		}
-		if command := commands[answer]; command != nil {
-			if err := command(); err != nil {
-				return err
-			}
+		if err := command(); err != nil {
+			return err
+		}
+	}
+}
+
+// readCommand returns nil to quit. It skips other input, so that a stray Enter doesn't interrupt the keys.
+func (a app) readCommand() func() error {
+	commands := map[string]func() error{"add": a.addServer, "remove": a.removeServer, "keys": a.input.chooseKeys, "quit": nil}
+	for {
+		answer, err := prompt("\nLeave this window open while you play. To change something, type a command and press Enter:\n" +
+			"  keys    choose other keys\n  add     pair with a server\n  remove  forget a server\n  quit\n")
+		if command, known := commands[strings.ToLower(answer)]; known || err != nil {
+			return command
 		}
 	}
 }
@@ -107,8 +128,8 @@ func (a app) addServer() error {
 	if strings.HasPrefix(server.Origin, "http:") {
 		fmt.Println("This server doesn't use HTTPS, so others on the network could read the token.")
 	}
-	if server.moveTokenToKeyring() != nil {
-		fmt.Println("No keyring is available, so the token is stored in", a.config.path)
+	if err := a.tokens.store(&server); err != nil {
+		return fmt.Errorf("%w, so it wasn't saved. Pair again", err)
 	}
 	a.config.remove(server.Origin)
 	a.config.Servers = append(a.config.Servers, server)

@@ -8,12 +8,9 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/zalando/go-keyring"
 )
 
 func check(t *testing.T, err error) {
@@ -107,6 +104,20 @@ func TestSignalsThroughAnOutageStallsAndRevocation(t *testing.T) {
 	})
 }
 
+func TestAPressDoesNotSurviveSleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := make(fakeNetwork, 100)
+		s := newSender(client{"http://hearth.test", &http.Client{Transport: network}}, "token")
+		s.held = true
+		for _, action := range []string{"press", "ping"} {
+			s.tick(t.Context())
+			equal(t, receive(t, network).Action, action)
+			time.Sleep(time.Hour)
+		}
+		equal(t, s.held, false)
+	})
+}
+
 type fakeKeyboard chan []key
 
 func (f fakeKeyboard) pressed([]key) ([]key, error) { return <-f, nil }
@@ -141,7 +152,7 @@ func TestChoosingKeysSkipsHeldAndConflictingOnes(t *testing.T) {
 	equal(t, fmt.Sprint(saved.Keys), "map[deafen:[] mute:[2 3] talk:[1]]")
 }
 
-func TestPairingTrustsOnlyTheLinkedCAAndUsesTheKeyring(t *testing.T) {
+func TestPairingTrustsOnlyTheLinkedCA(t *testing.T) {
 	mux := http.NewServeMux()
 	site := httptest.NewTLSServer(mux)
 	defer site.Close()
@@ -155,12 +166,5 @@ func TestPairingTrustsOnlyTheLinkedCAAndUsesTheKeyring(t *testing.T) {
 	}
 	paired, err := pair(fmt.Sprintf("%s&ca=%X", link, sha256.Sum256(site.Certificate().Raw)))
 	check(t, err)
-	keyring.MockInit()
-	check(t, paired.moveTokenToKeyring())
-	equal(t, strings.Contains(fmt.Sprint(paired), "secret"), false)
-	token, _ := paired.loadToken()
-	equal(t, token, "secret")
-	(&config{Servers: []server{paired}}).remove(site.URL)
-	_, err = paired.loadToken()
-	equal(t, err, keyring.ErrNotFound)
+	equal(t, paired.token, "secret")
 }

@@ -1,43 +1,24 @@
-// The settings file, and the tokens in the system's keyring.
+// The settings file.
 
 package main
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
-
-	"github.com/zalando/go-keyring"
 )
-
-const keyringService = "Hearth Companion"
 
 type server struct {
 	Origin string `json:"origin"`
 	// CA is a private CA's certificate in DER, trusted for this server only.
-	CA        []byte `json:"ca,omitempty"`
-	KeyringID string `json:"keyring_id,omitempty"`
-	// Token is empty if the keyring has it.
-	Token string `json:"token,omitempty"`
-}
-
-func (s *server) moveTokenToKeyring() error {
-	id := s.Origin + " " + rand.Text()
-	if err := keyring.Set(keyringService, id, s.Token); err != nil {
-		return err
-	}
-	s.KeyringID, s.Token = id, ""
-	return nil
-}
-
-func (s *server) loadToken() (string, error) {
-	if s.KeyringID == "" {
-		return s.Token, nil
-	}
-	return keyring.Get(keyringService, s.KeyringID)
+	CA []byte `json:"ca,omitempty"`
+	// Either KeyringID or EncryptedToken is set.
+	KeyringID      string          `json:"keyring_id,omitempty"`
+	EncryptedToken *encryptedToken `json:"encrypted_token,omitempty"`
+	// token is never saved, and is empty until it's loaded.
+	token string
 }
 
 type config struct {
@@ -73,9 +54,8 @@ func (c *config) save() error {
 
 func (c *config) remove(origin string) {
 	c.Servers = slices.DeleteFunc(c.Servers, func(s server) bool {
-		if s.Origin == origin && s.KeyringID != "" {
-			// A locked keyring must not prevent pairing again.
-			_ = keyring.Delete(keyringService, s.KeyringID)
+		if s.Origin == origin {
+			deleteToken(s)
 		}
 		return s.Origin == origin
 	})

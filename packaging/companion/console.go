@@ -20,6 +20,11 @@ func prompt(question string) (string, error) {
 	return strings.TrimSpace(line), err
 }
 
+func promptHidden(question string) (string, error) {
+	defer hideTyping()()
+	return prompt(question)
+}
+
 // report prints a status line without blocking: selecting text pauses a Windows console.
 func report(format string, args ...any) {
 	select {

@@ -39,3 +39,9 @@ func (h heldActions) set(action action, down bool, emit func(keyEvent)) {
 		emit(keyEvent{action, down})
 	}
 }
+
+func (h heldActions) releaseAll(emit func(keyEvent)) {
+	for _, action := range actions {
+		h.set(action, false, emit)
+	}
+}

@@ -68,7 +68,7 @@ func run(dir string, background, x11 bool) error {
 		return err
 	}
 	go printReports()
-	app := app{settings, keys}
+	app := app{settings, keys, &tokenStore{prompt: promptHidden}}
 	if background {
 		return app.runInBackground()
 	}

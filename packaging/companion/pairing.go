@@ -36,7 +36,10 @@ func pair(link string) (server, error) {
 	var result struct{ Token string }
 	body := map[string]any{"code": values.Get("code"), "name": name}
 	err = newClient(paired.Origin, paired.CA).post("/voice/remotes", body, &result)
-	paired.Token = result.Token
+	if err == nil && result.Token == "" {
+		err = errors.New("the response has no token. Check that the link points to a Hearth server")
+	}
+	paired.token = result.Token
 	return paired, err
 }
 

@@ -67,7 +67,7 @@ func without(keys, others []key) []key {
 }
 
 func (p poller) chooseKeys() error {
-	defer discardTyping()()
+	defer hideTyping()()
 	chosen := map[action][]key{}
 	for remaining := actions; len(remaining) > 0; {
 		combination, err := p.capture(labels[remaining[0]])

@@ -23,6 +23,9 @@ const (
 	requestResponse = "org.freedesktop.portal.Request.Response"
 	sessionClosed   = "org.freedesktop.portal.Session.Closed"
 	busName         = "org.freedesktop.DBus"
+
+	// The portal can't be asked whether a key is still down, so a lost release would keep the microphone open.
+	maxHold = 2 * time.Minute
 )
 
 var (
@@ -109,24 +112,7 @@ func watchPortalSession(ctx context.Context, emit func(keyEvent)) error {
 	if err := session.open(); err != nil {
 		return err
 	}
-	held := heldActions{}
-	defer held.set(talk, false, emit)
-	for {
-		signal, err := session.next()
-		if err != nil {
-			return err
-		}
-		if len(signal.Body) < 2 || signal.Body[0] != any(session.handle) {
-			continue
-		}
-		id, _ := signal.Body[1].(string)
-		switch member := strings.TrimPrefix(signal.Name, globalShortcuts+"."); {
-		case member == "ShortcutsChanged": // The old key's release won't arrive.
-			held.set(talk, false, emit)
-		case labels[action(id)] != "":
-			held.set(action(id), member == "Activated", emit)
-		}
-	}
+	return session.watch(emit)
 }
 
 type portalSession struct {
@@ -163,15 +149,46 @@ func (s *portalSession) open() error {
 		return err
 	}
 	if list, ok := results["shortcuts"]; ok && list.Store(&bound) == nil {
-		for _, each := range bound {
-			trigger, _ := each.Options["trigger_description"].Value().(string)
+		for _, binding := range bound {
+			trigger, _ := binding.Options["trigger_description"].Value().(string)
 			if trigger == "" {
 				trigger = "choose a key in your desktop's shortcut settings"
 			}
-			report("%s: %s", labels[action(each.ID)], trigger)
+			report("%s: %s", labels[action(binding.ID)], trigger)
 		}
 	}
 	return nil
+}
+
+func (s *portalSession) watch(emit func(keyEvent)) error {
+	held := heldActions{}
+	defer held.releaseAll(emit)
+	var timeout <-chan time.Time
+	for {
+		if !held[talk] {
+			timeout = nil
+		} else if timeout == nil {
+			timeout = time.After(maxHold)
+		}
+		signal, err := s.next(timeout)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			report("Released the talk key after %.0f minutes. Press it again to keep talking.", maxHold.Minutes())
+			held.set(talk, false, emit)
+			continue
+		} else if err != nil {
+			return err
+		}
+		if len(signal.Body) < 2 || signal.Body[0] != any(s.handle) {
+			continue
+		}
+		id, _ := signal.Body[1].(string)
+		switch member := strings.TrimPrefix(signal.Name, globalShortcuts+"."); {
+		case member == "ShortcutsChanged": // The old keys' releases won't arrive.
+			held.releaseAll(emit)
+		case labels[action(id)] != "":
+			held.set(action(id), member == "Activated", emit)
+		}
+	}
 }
 
 // request calls a portal method and waits for its response, which may involve a dialog.
@@ -181,7 +198,7 @@ func (s *portalSession) request(method string, args ...any) (map[string]dbus.Var
 		return nil, err
 	}
 	for {
-		signal, err := s.next()
+		signal, err := s.next(nil)
 		if err != nil {
 			return nil, err
 		}
@@ -197,14 +214,18 @@ func (s *portalSession) request(method string, args ...any) (map[string]dbus.Var
 }
 
 // next returns the portal's next signal. Other programs on the bus can't press keys.
-func (s *portalSession) next() (*dbus.Signal, error) {
-	for signal := range s.signals {
-		if signal.Name == busName+".NameOwnerChanged" || (signal.Name == sessionClosed && signal.Path == s.handle) {
-			break
-		}
-		if signal.Sender == s.owner {
-			return signal, nil
+func (s *portalSession) next(timeout <-chan time.Time) (*dbus.Signal, error) {
+	for {
+		select {
+		case <-timeout:
+			return nil, os.ErrDeadlineExceeded
+		case signal, open := <-s.signals:
+			if !open || signal.Name == busName+".NameOwnerChanged" || (signal.Name == sessionClosed && signal.Path == s.handle) {
+				return nil, errPortalClosed
+			}
+			if signal.Sender == s.owner {
+				return signal, nil
+			}
 		}
 	}
-	return nil, errPortalClosed
 }

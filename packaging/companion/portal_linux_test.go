@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/godbus/dbus/v5"
 )
@@ -105,4 +107,19 @@ func TestADeclinedDialogIsNotRepeated(t *testing.T) {
 	startBus(t)
 	startPortal(t, 1)
 	equal(t, errors.Is(portal{}.watch(t.Context(), nil), errDeclined), true)
+}
+
+func TestALostReleaseTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		session, events := portalSession{signals: make(chan *dbus.Signal)}, make(chan keyEvent, 10)
+		defer close(session.signals)
+		go session.watch(func(event keyEvent) { events <- event })
+		for range 2 {
+			start := time.Now()
+			session.signals <- &dbus.Signal{Name: globalShortcuts + ".Activated", Body: []any{session.handle, "talk"}}
+			equal(t, <-events, keyEvent{talk, true})
+			equal(t, <-events, keyEvent{talk, false})
+			equal(t, time.Since(start), maxHold)
+		}
+	})
 }

@@ -14,6 +14,8 @@ const (
 	// Pings keep a connection open and the clock estimate fresh.
 	pingInterval  = 20 * time.Second
 	retryInterval = 3 * time.Second
+	// A longer gap between ticks means that the computer has slept, or that its clock was set.
+	maxTickGap = 10 * time.Second
 )
 
 type receipt struct {
@@ -37,6 +39,8 @@ type sender struct {
 	syncedAt   time.Time
 	lastSentMs int64
 
+	held     bool
+	lastTick time.Time
 	nextPing time.Time
 	status   string
 	revoked  bool
@@ -46,42 +50,54 @@ func newSender(client client, token string) *sender {
 	now := time.Now()
 	return &sender{
 		client: client, token: token, events: make(chan keyEvent), receipts: make(chan receipt),
-		serverMs: now.UnixMilli(), syncedAt: now,
+		serverMs: now.UnixMilli(), syncedAt: now, lastTick: now,
 	}
 }
 
 func (s *sender) run(ctx context.Context) {
 	ticker := time.NewTicker(repeatInterval)
 	defer ticker.Stop()
-	held := false
 	s.send(ctx, "ping")
 	for {
 		select {
 		case <-ctx.Done():
-			if held {
+			if s.held {
 				s.send(ctx, "release")
 			}
 			return
 		case event := <-s.events:
 			switch {
 			case event.action == talk && event.down:
-				held = true
+				s.held = true
 				s.send(ctx, "press")
 			case event.action == talk:
-				held = false
+				s.held = false
 				s.send(ctx, "release")
 			case event.down:
 				s.send(ctx, "toggle_"+string(event.action))
 			}
-		case now := <-ticker.C:
-			if held {
-				s.send(ctx, "press")
-			} else if now.After(s.nextPing) {
-				s.send(ctx, "ping")
-			}
+		case <-ticker.C:
+			s.tick(ctx)
 		case result := <-s.receipts:
 			s.record(result)
 		}
+	}
+}
+
+func (s *sender) tick(ctx context.Context) {
+	now := time.Now()
+	gap := now.Round(0).Sub(s.lastTick).Abs() // Round(0) selects the wall clock.
+	s.lastTick = now
+	switch {
+	case gap > maxTickGap:
+		// The key's release may be lost, and a dead connection would swallow the next signal.
+		s.held = false
+		s.client.http.CloseIdleConnections()
+		s.send(ctx, "ping")
+	case s.held:
+		s.send(ctx, "press")
+	case now.After(s.nextPing):
+		s.send(ctx, "ping")
 	}
 }
 
@@ -121,6 +137,9 @@ func (s *sender) record(result receipt) {
 		s.revoked = true
 		s.setStatus(rejection.Error(), "")
 	case result.err != nil:
+		if rejection.status == 0 {
+			s.client.http.CloseIdleConnections() // After a network change, they are dead too.
+		}
 		s.setStatus("not connected, retrying", " ("+result.err.Error()+")")
 	default:
 		// Only a response that contradicts the estimate replaces it.

@@ -47,8 +47,8 @@ func ensureTerminal() {
 	}
 }
 
-// discardTyping hides and drops terminal input until the returned function is called.
-func discardTyping() func() {
+// hideTyping turns off the echo. The returned function restores it, and discards unread input.
+func hideTyping() func() {
 	before, err := unix.IoctlGetTermios(unix.Stdin, unix.TCGETS)
 	if err != nil {
 		return func() {}

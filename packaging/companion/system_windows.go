@@ -15,9 +15,17 @@ func openInput(settings *config, _ bool) (input, error) {
 // Windows opens a console by itself.
 func ensureTerminal() {}
 
-// discardTyping drops console input until the returned function is called.
-func discardTyping() func() {
-	return func() { _ = windows.FlushConsoleInputBuffer(windows.Stdin) }
+// hideTyping turns off the echo. The returned function restores it, and discards unread input.
+func hideTyping() func() {
+	var before uint32
+	if windows.GetConsoleMode(windows.Stdin, &before) != nil {
+		return func() {}
+	}
+	_ = windows.SetConsoleMode(windows.Stdin, before&^windows.ENABLE_ECHO_INPUT)
+	return func() {
+		_ = windows.FlushConsoleInputBuffer(windows.Stdin)
+		_ = windows.SetConsoleMode(windows.Stdin, before)
+	}
 }
 
 func lockFile(file *os.File) error {

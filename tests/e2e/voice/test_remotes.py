@@ -19,6 +19,7 @@ from tests.support.harness import Client, Server, reserve_port
 pytestmark = pytest.mark.slow
 
 SILENT = "tones().length === 0"
+PASSPHRASE = "no keyring here"
 
 THROTTLING_SWITCHES = [
     "--disable-background-timer-throttling",
@@ -140,6 +141,9 @@ async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
         assert await (await ann.page.request.get(server.url + path)).body() == built.read_bytes()
         companion = desktop.start(built)
         companion.type(link)
+        for question in ("Choose a passphrase", "Repeat the passphrase"):
+            await companion.prints(question)
+            companion.type(PASSPHRASE)
         await finish_pairing(ann)
         await set_mode(ann, "Required")
         await ann.join("General")
@@ -160,6 +164,11 @@ async def test_a_minimized_browser_talks_by_a_global_key_in_an_encrypted_call(
             await desktop.xdotool(down)
             await companion.prints("Now let go")
             await desktop.xdotool(up)
+        await companion.prints(": connected")
+        companion.type("quit")
+        assert await asyncio.to_thread(companion.process.wait, 60) == 0
+        companion = desktop.start(built, "--background")
+        companion.type(PASSPHRASE)
         await companion.prints(": connected")
         await desktop.start(built).prints("already running")
         await ann.hears(880)
