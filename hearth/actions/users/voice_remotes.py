@@ -1,4 +1,4 @@
-"""Pairs voice remotes, and relays their signals to the user's browser.
+"""Pairs voice remotes, relays their signals to the user's browser, and its status back.
 
 Remote tokens have their own table, so nothing that authenticates a login can accept one. A foreign
 key deletes a remote with the login that paired it, however that login ends.
@@ -6,6 +6,7 @@ key deletes a remote with the login that paired it, however that login ends.
 
 import secrets
 
+from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.actions.users.auth.mfa import qr_code_uri
@@ -18,37 +19,47 @@ from hearth.core.errors import (
     UNKNOWN_VOICE_REMOTE,
     ApiError,
 )
-from hearth.core.operations import Principal, operation
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
 from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.users.events import VoiceRemoteSignal
+from hearth.core.voice.remote_status import RemoteStatus
 from hearth.core.voice.remotes import (
     RemoteCodeForm,
     RemoteCodeObject,
     RemotePairForm,
     RemoteReceiptObject,
     RemoteSignalForm,
+    RemoteTokenForm,
     RemoteTokenObject,
     VoiceRemote,
     VoiceRemoteObject,
 )
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, PublicScope
+from hearth.runtime.scopes import HumanScope, PublicScope, SystemUserScope
 
 MAX_REMOTES = 10
 CODE_TTL_S = 300
 MAX_SIGNAL_AGE_MS = 1500
 
-SIGNAL_RATE = Rate(30, per=1)
-"""The limit per remote. The one per address is higher, because players may share a network."""
+REMOTE_RATE = Rate(30, per=1)
+"""The limit per remote and route. The one per address is higher, because players share networks."""
 
 _CODE_ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 _CODE_TYPOS = str.maketrans("OIL", "011", "- ")
 
 _SILENCING_ACTIONS = frozenset({"release", "mute", "deafen"})
+
+
+class StatusRequest(Struct, gc=False):
+    """A remote, and the login session whose status it polls."""
+
+    remote_id: int
+    session: str
 
 
 def _hash_code(runtime: Runtime, code: str) -> bytes:
@@ -60,6 +71,17 @@ def _hash_token(runtime: Runtime, token: str) -> bytes:
     return keyed_hash(runtime.settings.key, "remote token", token.encode())
 
 
+async def _authenticate(scope: PublicScope, token: str, bucket: str) -> VoiceRemote:
+    """Return a token's remote, and charge its rate limit."""
+    runtime = scope.runtime
+    remote = await runtime.metadata.voice_remote(_hash_token(runtime, token))
+    if remote is None:
+        raise ApiError(UNKNOWN_VOICE_REMOTE)
+    owner = Principal(kind="user", user_id=remote.user_id)
+    count_call(runtime, scope.aggregate, bucket, REMOTE_RATE, owner, remote.id)
+    return remote
+
+
 async def load_voice_remotes(runtime: Runtime, user_id: int) -> list[VoiceRemoteObject]:
     """Return a user's paired remotes."""
     return [
@@ -68,6 +90,7 @@ async def load_voice_remotes(runtime: Runtime, user_id: int) -> list[VoiceRemote
             name=remote.name,
             created_at=timestamp(remote.created_at_ms),
             auth_session_id_hash=session_id_hash(remote.login),
+            mobile=remote.mobile,
         )
         for remote in await runtime.metadata.voice_remotes(user_id)
         if remote.is_paired
@@ -106,7 +129,7 @@ async def create_voice_remote_code(scope: HumanScope, body: RemoteCodeForm) -> R
 
 @operation("POST", "/voice/remotes", rate=Rate(60, per=60), any_leader=True)
 async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteTokenObject:
-    """Exchange a pairing code for a token that can only talk, mute and deafen."""
+    """Exchange a pairing code for a remote's token."""
     runtime = scope.runtime
     pending = await runtime.metadata.voice_remote(_hash_code(runtime, body.code))
     if pending is None or (pending.expires_at_ms or 0) <= runtime.wall_ms():
@@ -114,7 +137,13 @@ async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteT
     # Leaders share no lock, so this marker decides between concurrent uses of a code.
     marker = await require_unspent(runtime, pending.hash.hex(), CODE_TTL_S)
     token = secrets.token_urlsafe(32)
-    paired = replace(pending, hash=_hash_token(runtime, token), name=body.name, expires_at_ms=None)
+    paired = replace(
+        pending,
+        hash=_hash_token(runtime, token),
+        name=body.name,
+        mobile=body.mobile,
+        expires_at_ms=None,
+    )
     try:
         await runtime.write([Insert(marker), paired])
     except ConflictError:
@@ -139,11 +168,7 @@ async def send_voice_remote_signal(
     """Talk, mute or deafen with a remote's token. A press lasts 1.5 seconds unless repeated."""
     runtime = scope.runtime
     arrived_at_ms = runtime.wall_ms()  # Concurrent queries can finish in any order.
-    remote = await runtime.metadata.voice_remote(_hash_token(runtime, body.token))
-    if remote is None:
-        raise ApiError(UNKNOWN_VOICE_REMOTE)
-    owner = Principal(kind="user", user_id=remote.user_id)
-    count_call(runtime, scope.aggregate, "voice_remote", SIGNAL_RATE, owner, remote.id)
+    remote = await _authenticate(scope, body.token, "voice_remote")
     now_ms = runtime.wall_ms()
     sent_at_ms = arrived_at_ms if body.sent_at_ms is None else body.sent_at_ms
     on_time = abs(now_ms - sent_at_ms) <= MAX_SIGNAL_AGE_MS
@@ -153,3 +178,31 @@ async def send_voice_remote_signal(
         session, at_ms = session_id_hash(remote.login), sent_at_ms if on_time else now_ms
         runtime.notify_user(VoiceRemoteSignal(remote.user_id, remote.id, session, action, at_ms))
     return RemoteReceiptObject(time_ms=now_ms, on_time=on_time)
+
+
+@operation("POST", "/voice/remote-status", rate=Rate(200, per=1), any_leader=True)
+async def get_voice_remote_status(scope: PublicScope, body: RemoteTokenForm) -> RemoteStatus:
+    """Return whether a remote's browser is in a call, muted or deafened. Poll it every second."""
+    remote = await _authenticate(scope, body.token, "voice_remote_status")
+    request = StatusRequest(remote.id, session_id_hash(remote.login))
+    poll, params = OPERATIONS["poll_voice_remote_status"], {"user_id": remote.user_id}
+    return (await dispatch(scope.runtime, poll, SYSTEM, params, request)).value
+
+
+@operation(name="poll_voice_remote_status")
+async def poll_voice_remote_status(scope: SystemUserScope, body: StatusRequest) -> RemoteStatus:
+    """Return the cached status in the user's leader, and ask the browser to refresh it."""
+    runtime, user_id = scope.runtime, int(scope.params["user_id"])
+    statuses, now = runtime.voice.remote_statuses, runtime.clock.now()
+    if statuses.start_refresh(body.session, now):
+        runtime.notify_user(
+            VoiceRemoteSignal(user_id, body.remote_id, body.session, "report", runtime.wall_ms())
+        )
+    return statuses.get(body.session, now)
+
+
+@operation("PUT", "/voice/remote-status", rate=Rate(20, per=1))
+async def update_voice_remote_status(scope: HumanScope, body: RemoteStatus) -> None:
+    """Report this login's call status to its remotes."""
+    runtime, session = scope.runtime, session_id_hash(scope.caller.token)
+    runtime.voice.remote_statuses.update(session, body, runtime.clock.now())

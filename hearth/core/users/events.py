@@ -211,7 +211,7 @@ class UserGifsUpdate(UserEvent):
 @event("VOICE_REMOTE_SIGNAL", intent=USERS_ONLY_INTENT, to="user")
 @wire_name("VoiceRemoteSignal")
 class VoiceRemoteSignal(UserEvent):
-    """A paired remote asks one login session to talk, mute or deafen."""
+    """A paired remote asks one login session to talk, mute, deafen or report its status."""
 
     remote_id: int
     session: str

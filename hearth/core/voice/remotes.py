@@ -27,6 +27,7 @@ class VoiceRemote(Struct, frozen=True, gc=False, kw_only=True):
     name: str = ""
     created_at_ms: int
     expires_at_ms: int | None = None
+    mobile: bool = False
 
     @property
     def is_paired(self) -> bool:
@@ -52,6 +53,7 @@ class VoiceRemoteObject(Struct, gc=False, kw_only=True):
     name: str
     created_at: str
     auth_session_id_hash: str
+    mobile: bool
 
 
 class RemoteCodeForm(Struct, kw_only=True):
@@ -71,16 +73,23 @@ class RemoteCodeObject(Struct, gc=False, kw_only=True):
 
 
 class RemotePairForm(Struct, kw_only=True):
-    """Request body for pair_voice_remote. `name` appears in the user's device list."""
+    """Request body for pair_voice_remote. `name` and `mobile` are for the device list."""
 
     code: Annotated[str, Meta(max_length=32)]
     name: Annotated[str, name_limits(1, 64)]
+    mobile: bool = False
 
 
 class RemoteTokenObject(Struct, gc=False, kw_only=True):
-    """A remote's token, which only send_voice_remote_signal accepts."""
+    """A remote's token, which can only send signals and read the call status."""
 
     token: str
+
+
+class RemoteTokenForm(Struct, kw_only=True):
+    """Request body for get_voice_remote_status."""
+
+    token: Annotated[str, Meta(max_length=128)]
 
 
 class RemoteSignalForm(Struct, kw_only=True):

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from hearth.core.voice.models import VoiceState
 from hearth.core.voice.placement import VoiceNodeRegistry
 from hearth.core.voice.ports import IceServer, MediaHealth, MediaRoute
+from hearth.core.voice.remote_status import RemoteStatusCache
 
 
 class VoiceServices:
@@ -21,6 +22,8 @@ class VoiceServices:
         """The cluster's voice nodes. Leader only."""
         self.has_bus: Callable[[], bool] = lambda: True
         """Return whether this leader can send voice tokens to clients."""
+        self.remote_statuses = RemoteStatusCache()
+        """The call statuses of users that this process leads."""
 
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """End matching voice states of the previous leader that have yet to arrive here."""

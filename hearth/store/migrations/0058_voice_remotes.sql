@@ -6,7 +6,8 @@ CREATE TABLE voice_remotes (
     hash BYTES NOT NULL,
     name TEXT NOT NULL,
     created_at_ms ID NOT NULL,
-    expires_at_ms ID
+    expires_at_ms ID,
+    mobile INTEGER NOT NULL
 ) STRICT;
 
 CREATE UNIQUE INDEX voice_remotes_hash ON voice_remotes (hash);

@@ -62,7 +62,7 @@ ACCOUNT_WIDE = names("""
     delete_application_command delete_application_emoji delete_attachment
     delete_guild_application_command delete_my_account delete_my_authorization delete_passkey
     delete_recent_mention delete_relationship delete_saved_message delete_scheduled_message
-    convert_image create_voice_remote_code delete_voice_remote
+    convert_image create_voice_remote_code delete_voice_remote update_voice_remote_status
     disable_my_account disable_totp draw_totp_secret enable_totp link_identity logout
     logout_auth_sessions notify_my_devices prove_with_passkey prove_with_sso put_import_piece
     refresh_attachment_urls regenerate_backup_codes register_device resend_verification

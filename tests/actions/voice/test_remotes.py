@@ -25,6 +25,7 @@ from tests.actions.support.accounts import (
 from tests.actions.support.app import ANN, AppHarness
 
 SIGNAL = "send_voice_remote_signal"
+STATUS = "get_voice_remote_status"
 
 
 async def new_code(app: AppHarness, login: str) -> dict[str, str]:
@@ -96,6 +97,46 @@ async def test_a_late_signal_can_only_silence(app: AppHarness) -> None:
         assert {event.sent_at_ms for event in events} == {now_ms - age_ms * on_time}
 
 
+async def test_a_remote_sees_only_the_recent_status_of_its_login(app: AppHarness) -> None:
+    dan = await register(app, "dan")
+    other_login = (await log_in(app, "dan"))["token"]
+    token = {"token": (await pair(app, dan))["token"]}
+    no_call = {"in_call": False, "self_mute": False, "self_deaf": False}
+    muted = no_call | {"in_call": True, "self_mute": True}
+
+    async def report(login: str, status: dict[str, bool]) -> None:
+        await call_with_token(app, login, "update_voice_remote_status", status)
+
+    async def check(status: dict[str, bool], *, refreshes: int) -> None:
+        app.commits.clear()
+        for address in "abcd":  # In a cluster, these reach different leaders.
+            assert await call_with_token(app, None, STATUS, token, address=address) == status
+        actions = [event.action for commit in app.commits for event in commit.events]
+        assert actions == ["report"] * refreshes
+
+    await report(dan, muted)
+    await check(no_call, refreshes=1)
+    await report(other_login, muted)
+    await check(no_call, refreshes=0)
+    await report(dan, muted)
+    app.clock.seconds += 5
+    await check(muted, refreshes=1)
+    app.clock.seconds += 5
+    await check(no_call, refreshes=1)
+    await report(dan, muted)
+    await report(dan, muted | {"in_call": False})
+    await check(no_call, refreshes=0)
+
+
+async def test_the_list_tells_phones_from_other_remotes(app: AppHarness) -> None:
+    dan = await register(app, "dan")
+    await pair(app, dan)
+    form = await new_code(app, dan) | {"name": "Phone", "mobile": True}
+    await call_with_token(app, None, "pair_voice_remote", form)
+    listed = await call_with_token(app, dan, "list_voice_remotes")
+    assert {remote["name"]: remote["mobile"] for remote in listed} == {"PC": False, "Phone": True}
+
+
 @pytest.mark.parametrize(
     "ending",
     [
@@ -122,6 +163,7 @@ async def test_a_remote_and_an_unused_code_end(app: AppHarness, ending: str) -> 
     else:
         await call_with_token(app, dan, ending, {"password": PASSWORD, "new_password": "a new one"})
     await expect_error(app, UNKNOWN_VOICE_REMOTE, None, SIGNAL, press)
+    await expect_error(app, UNKNOWN_VOICE_REMOTE, None, STATUS, {"token": press["token"]})
     form = {"code": unused["code"], "name": "PC"}
     await expect_error(app, INVALID_PAIRING_CODE, None, "pair_voice_remote", form)
 

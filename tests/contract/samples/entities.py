@@ -535,6 +535,7 @@ voice_remote = VoiceRemote(
     name="Gaming PC",
     created_at_ms=12,
     expires_at_ms=13,
+    mobile=True,
 )
 device_use = DeviceUse(device_id=998, sent_at_ms=1_760_000_000_012, fault="The key is wrong.")
 

@@ -65,10 +65,11 @@ async def test_a_phone_is_a_talk_button(
     await phone.get_by_role("button", name="Pair").tap()
     await finish_pairing(ann)
     await phone.reload()
-    await expect(phone.get_by_text("Ready for calls")).to_be_visible()
+    await expect(phone.get_by_text("Not in a call")).to_be_visible()
     assert await phone.evaluate("wakeLocks") == 1
     await ann.join("General")
     await bob.join("General")
+    await expect(phone.get_by_text("In a call", exact=True)).to_be_visible()
     touch = await context.new_cdp_session(phone)
 
     async def finger(kind: str) -> None:
@@ -88,12 +89,16 @@ async def test_a_phone_is_a_talk_button(
     assert (await other.post("/voice/remote-signals", token | {"action": "press"})).status == 200
     await stays_silent(bob)
 
-    await phone.get_by_role("button", name="Toggle mute").tap()
+    await phone.get_by_role("button", name="Mute", exact=True).tap()
+    await expect(phone.get_by_role("button", name="You're muted")).to_be_visible()
     unmute = ann.page.get_by_role("button", name="Unmute", exact=True).first
     await expect(unmute).to_be_visible()
     await finger("touchStart")
     await stays_silent(bob)
+    await ann.page.get_by_role("button", name="Deafen", exact=True).first.click()
+    await expect(phone.get_by_role("button", name="Undeafen")).to_be_visible()
     await unmute.click()
+    await expect(phone.get_by_role("button", name="Hold to talk")).to_be_visible()
     await bob.hears(440)
 
     await ann.page.get_by_role("button", name="Settings", exact=True).click()

@@ -715,6 +715,10 @@ REST: dict[str, Row] = {
     "send_voice_remote_signal": Row(
         dict.fromkeys(ROLES, 990050), body={"token": "x", "action": "press"}
     ),
+    "get_voice_remote_status": Row(dict.fromkeys(ROLES, 990050), body={"token": "x"}),
+    "update_voice_remote_status": Row(
+        people(204), body={"in_call": True, "self_mute": False, "self_deaf": False}
+    ),
     "list_auth_sessions": Row(people(200)),
     "check_ended_session": Row(dict.fromkeys(ROLES, 200), body={"token": "x"}),
     "logout_auth_sessions": Row(people(50035), body={"session_id_hashes": ["x"]}),
@@ -1391,6 +1395,7 @@ INTERNAL = {
     "hear_voice_node",
     "find_voice_node",
     "end_ringing",
+    "poll_voice_remote_status",
     "set_streaming",
     "readmit_voice",
     "pass_voice",
@@ -1490,7 +1495,7 @@ async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None
     assert got == row.codes
 
 
-async def test_a_remote_token_only_sends_signals(app: RoleMatrixEnv) -> None:
+async def test_a_remote_token_only_sends_signals_and_reads_the_status(app: RoleMatrixEnv) -> None:
     player, nobody = app.server.create_user("player"), app.people["anonymous"]
     app.clients.append(player)
     gateway = await player.connect()
@@ -1500,6 +1505,11 @@ async def test_a_remote_token_only_sends_signals(app: RoleMatrixEnv) -> None:
         body = {"token": token, "action": action}
         await nobody.post("/voice/remote-signals", body, headers={"Connection": "close"})
         assert (await gateway.event("VOICE_REMOTE_SIGNAL"))["action"] == action
+    await nobody.post("/voice/remote-status", {"token": token})
+    assert (await gateway.event("VOICE_REMOTE_SIGNAL"))["action"] == "report"
+    status = {"in_call": True, "self_mute": True, "self_deaf": False}
+    await player.put("/voice/remote-status", status)
+    assert (await nobody.post("/voice/remote-status", {"token": token})).body == status
     for operation in (OPERATIONS[name] for name in REST):
         if issubclass(operation.scope, PublicScope):
             continue

@@ -131,6 +131,8 @@ BEYOND = {
     "create_voice_remote_code": "a browser has no global push-to-talk key, so it pairs a remote",
     "pair_voice_remote": "which exchanges the code for a token",
     "send_voice_remote_signal": "and talks, mutes and deafens with it",
+    "get_voice_remote_status": "a remote shows whether its browser is muted",
+    "update_voice_remote_status": "which that browser reports",
     "list_voice_remotes": "users see their remotes",
     "delete_voice_remote": "and revoke them",
     "list_auth_sessions": "people see where they are logged in",

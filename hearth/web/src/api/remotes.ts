@@ -10,13 +10,13 @@ const TIMEOUT_MS = 10_000;
 addCodeWords(remotes.errors);
 
 /** Get JSON from a path, or post `body` there. Throws `Refusal`. */
-export async function requestOnce<T>(path: string, body?: object): Promise<T> {
+export async function requestOnce<T>(path: string, body?: object, timeoutMs = TIMEOUT_MS): Promise<T> {
   // With `keepalive`, a release still goes out while the page closes.
   const post = body && { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body), keepalive: true };
   let reply: Response;
   let data: unknown;
   try {
-    reply = await fetch(path, { ...post, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    reply = await fetch(path, { ...post, signal: AbortSignal.timeout(timeoutMs) });
     data = await reply.json();
   } catch {
     throw new Refusal(0, 0, refusals.silent);

@@ -8,6 +8,7 @@ export interface Remote {
   name: string;
   created_at: string;
   auth_session_id_hash: string;
+  mobile: boolean;
 }
 
 export interface Pairing {

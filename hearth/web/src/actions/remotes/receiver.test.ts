@@ -1,6 +1,6 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { claimToggle } from "../../core/remotes/duplicates.ts";
-import type { RemoteAction } from "../../core/remotes/signals.ts";
+import type { RemoteSignal, RemoteStatus } from "../../core/remotes/signals.ts";
 import { apply } from "../../store/index.ts";
 import { began, connectionIs } from "../../store/session.ts";
 import { own, ownIs } from "../../store/voice.ts";
@@ -17,7 +17,7 @@ function wait(ms: number): void {
   vi.advanceTimersByTime(ms);
 }
 
-function signal(...actions: RemoteAction[]): void {
+function signal(...actions: RemoteSignal["action"][]): void {
   for (const action of actions) apply("VOICE_REMOTE_SIGNAL", { remote_id: "1", auth_session_id_hash: "here", action, sent_at_ms: (clock += 1) });
 }
 
@@ -72,4 +72,19 @@ test("a stalled connection's backlog only silences, but a changed clock is accep
   wait(4000);
   signal("toggle_mute", "press");
   expect(state()).toEqual({ held: true, muted: false, deafened: false });
+});
+
+test("only the tab with the call reports its status, and only while a remote asks", () => {
+  const reports: RemoteStatus[] = [];
+  vi.stubGlobal("fetch", (_url: string, init: { body: string }) => {
+    reports.push(JSON.parse(init.body) as RemoteStatus);
+    return Promise.resolve({ ok: true, status: 204 });
+  });
+  signal("mute", "unmute", "report", "deafen");
+  ownIs({ phase: "none" });
+  signal("report");
+  setMuted(false);
+  wait(10_000);
+  ownIs({ phase: "connected" });
+  expect(reports).toMatchObject([{ in_call: true, self_mute: false, self_deaf: false }, { in_call: true, self_mute: true, self_deaf: true }, { in_call: false }]);
 });

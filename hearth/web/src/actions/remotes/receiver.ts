@@ -6,6 +6,7 @@ import { session } from "../../store/session.ts";
 import { own } from "../../store/voice.ts";
 import { setDeafened, setMuted } from "../voice.ts";
 import { holdRemotely } from "../voiceTalk.ts";
+import { handleStatusRequest, isInCall } from "./reporter.ts";
 
 const keys = new RemoteKeys();
 const delays = new DelayDetector();
@@ -14,7 +15,8 @@ const updateHold = () => holdRemotely(keys.heldUntil(performance.now()));
 function receive({ remote_id, auth_session_id_hash, action, sent_at_ms }: RemoteSignal): void {
   // Otherwise anyone with another login to the account could open this microphone.
   if (auth_session_id_hash !== session.authSessionHash) return;
-  const inCall = own.phase !== "none" && own.phase !== "failed";
+  if (action === "report") return handleStatusRequest();
+  const inCall = isInCall();
   // A stalled or resumed connection delivers old signals, which may only silence.
   const isLive = !delays.isLate(sent_at_ms, Date.now()) && session.connection === "ready";
   if (action === "press" || action === "release") {

@@ -1,31 +1,27 @@
 // This device as a voice remote: pairs it, and sends its signals.
 import { requestOnce } from "../../api/remotes.ts";
-import { Refusal } from "../../core/refusal.ts";
 import type { RemoteAction } from "../../core/remotes/signals.ts";
 
 const REPEAT_MS = 500;
 const PING_MS = 10_000;
-const UNKNOWN_VOICE_REMOTE = 990050;
-
-export type SenderState = "connecting" | "ready" | "offline" | "revoked";
 
 /** Exchange a pairing code for a token. */
 export async function pair(code: string, name: string): Promise<string> {
-  return (await requestOnce<{ token: string }>("/api/v10/voice/remotes", { code, name })).token;
+  return (await requestOnce<{ token: string }>("/api/v10/voice/remotes", { code, name, mobile: true })).token;
 }
 
 export class RemoteSender {
   private readonly token: string;
-  private onState: (state: SenderState) => void;
+  private readonly onResult: (delivered: boolean) => void;
   private readonly pings = setInterval(() => void this.send("ping"), PING_MS);
   private repeats: ReturnType<typeof setInterval> | undefined;
   /** The server's clock minus ours. `performance.now()` would stop while a phone sleeps. */
   private offsetMs = 0;
   private lastSentAt = 0;
 
-  constructor(token: string, onState: (state: SenderState) => void) {
+  constructor(token: string, onResult: (delivered: boolean) => void) {
     this.token = token;
-    this.onState = onState;
+    this.onResult = onResult;
     void this.send("ping");
   }
 
@@ -44,14 +40,13 @@ export class RemoteSender {
       // A slow response is a poor sample, so only one that contradicts the estimate replaces it.
       if (receipt.time_ms < body.sent_at_ms || receipt.time_ms > Date.now() + this.offsetMs) this.offsetMs = receipt.time_ms - Date.now();
       if (!receipt.on_time) this.lastSentAt = 0;
-      this.onState(receipt.on_time || action === "ping" ? "ready" : "offline");
-    } catch (error) {
-      this.onState(error instanceof Refusal && error.code === UNKNOWN_VOICE_REMOTE ? "revoked" : "offline");
+      this.onResult(receipt.on_time || action === "ping");
+    } catch {
+      if (action !== "ping") this.onResult(false);
     }
   }
 
   close(): void {
-    this.onState = () => {};
     this.hold(false);
     clearInterval(this.pings);
   }

@@ -6,8 +6,14 @@ export type RemoteAction = "press" | "release" | "mute" | "unmute" | "toggle_mut
 export interface RemoteSignal {
   remote_id: Id;
   auth_session_id_hash: string;
-  action: RemoteAction;
+  action: RemoteAction | "report";
   sent_at_ms: number;
+}
+
+export interface RemoteStatus {
+  in_call: boolean;
+  self_mute: boolean;
+  self_deaf: boolean;
 }
 
 /** How long a press lasts unless the remote repeats it. */

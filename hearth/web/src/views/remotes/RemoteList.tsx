@@ -14,7 +14,7 @@ export function RemoteList(props: { found: Resource<Remote[]>; onChange: () => v
     <Rows found={props.found} list={list} nothing="">
       {(remote) => (
         <>
-          <Icon name="keyboard" size={24} />
+          <Icon name={remote.mobile ? "mobile" : "keyboard"} size={24} />
           <span class="grow">
             <b>{remote.name}</b>
             <span class="soft small">{remote.auth_session_id_hash === session.authSessionHash ? text.here : text.elsewhere}</span>

@@ -1,6 +1,8 @@
 // The page that turns a phone into a talk button for a call on another device. It needs no login.
 import { createEffect, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
-import { pair, RemoteSender, type SenderState } from "../../actions/remotes/sender.ts";
+import { type PollResult, StatusPoller } from "../../actions/remotes/poller.ts";
+import { pair, RemoteSender } from "../../actions/remotes/sender.ts";
+import type { RemoteAction } from "../../core/remotes/signals.ts";
 import { talkButton as text } from "../../i18n/remotes.ts";
 import { remembered } from "../../store/kept.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -54,27 +56,48 @@ function PairForm(props: { intro: string }): JSX.Element {
   );
 }
 
+function stateOf(result: PollResult): keyof typeof text.states {
+  if (typeof result === "string") return result;
+  if (!result.in_call) return "noCall";
+  if (result.self_deaf) return "deafened";
+  return result.self_mute ? "muted" : "inCall";
+}
+
 function Controls(props: { token: string; onRevoked: () => void }): JSX.Element {
-  const [state, setState] = createSignal<SenderState>("connecting");
+  const [result, setResult] = createSignal<PollResult>("connecting");
+  const [delivered, setDelivered] = createSignal(true);
   const [held, setHeld] = createSignal(false);
-  const sender = new RemoteSender(props.token, (next) => (next === "revoked" ? props.onRevoked() : setState(next)));
+  const sender = new RemoteSender(props.token, setDelivered);
+  const poller = new StatusPoller(props.token, (next) => (next === "revoked" ? props.onRevoked() : setResult(next)));
+  const state = () => stateOf(result());
+  const deafened = () => state() === "deafened";
+  const muted = () => state() === "muted" || deafened();
+  const message = () => (delivered() || state() === "offline" ? state() : "lost");
+  // Unlike a toggle, an explicit action matches its button even if the status is stale.
+  const send = (action: RemoteAction) => void sender.send(action).then(() => poller.refresh());
+  const pollWhileVisible = () => (document.hidden ? poller.stop() : poller.start());
   const hold = (down: boolean) => sender.hold(setHeld(down));
   const release = () => hold(false);
   const interruptions = ["blur", "pagehide", "visibilitychange"];
   for (const name of interruptions) addEventListener(name, release);
+  addEventListener("visibilitychange", pollWhileVisible);
+  pollWhileVisible();
   onCleanup(() => {
+    removeEventListener("visibilitychange", pollWhileVisible);
+    poller.stop();
     for (const name of interruptions) removeEventListener(name, release);
     sender.close();
   });
   keepScreenOn();
   return (
     <>
-      <p class={state() === "offline" ? "bad" : "soft"} role="status">
-        {text.states[state()]}
+      <p class={["offline", "lost"].includes(message()) ? "bad" : "soft"} role="status">
+        {text.states[message()]}
       </p>
       <button
         type="button"
         class={styles.talk}
+        data-state={state()}
         aria-pressed={held()}
         onPointerDown={(event) => {
           if (event.button !== 0) return;
@@ -89,15 +112,15 @@ function Controls(props: { token: string; onRevoked: () => void }): JSX.Element 
         onBlur={release}
         onContextMenu={(event) => event.preventDefault()}
       >
-        <Icon name="mic" size={64} />
-        {text.talk}
+        <Icon name={muted() ? "micOff" : "mic"} size={64} />
+        {muted() ? text.muted : text.talk}
       </button>
       <div class={styles.toggles}>
-        <Button icon="micOff" onClick={() => void sender.send("toggle_mute")}>
-          {text.mute}
+        <Button icon={muted() ? "micOff" : "mic"} kind={muted() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(muted() ? "unmute" : "mute")}>
+          {muted() ? text.unmute : text.mute}
         </Button>
-        <Button icon="earsOff" onClick={() => void sender.send("toggle_deafen")}>
-          {text.deafen}
+        <Button icon={deafened() ? "earsOff" : "ears"} kind={deafened() ? "bad" : "plain"} disabled={state() === "noCall"} onClick={() => send(deafened() ? "undeafen" : "deafen")}>
+          {deafened() ? text.undeafen : text.deafen}
         </Button>
       </div>
     </>
