@@ -31,6 +31,7 @@ class NullListener:
     def on_lost(self, peer: MediaPeer, reason: str) -> None: ...
 
     def on_plaintext(self, peer: MediaPeer) -> None: ...
+
     def on_crashed(self, peer: MediaPeer) -> None: ...
 
     def on_media(self, peer: MediaPeer, lane: str, data: bytes) -> None: ...
@@ -50,8 +51,10 @@ async def serve(port: int, loudest: int) -> None:
     print(f"ready http://127.0.0.1:{port}", flush=True)
     while line := await reader.readline():
         request = json.loads(line)
-        may = MediaPermissions(audio_in=True, audio_out=True, video_in=True, priority=False)
-        peer = sfu.join(request["room"], request["user"], may._replace(frames=request["frames"]))
+        permissions = MediaPermissions(
+            audio_in=True, audio_out=True, video_in=True, priority=False, frames=request["frames"]
+        )
+        peer = sfu.join(request["room"], request["user"], permissions)
         print(json.dumps({"answer": await peer.offer(request["offer"])}), flush=True)
     sfu.close()
 

@@ -367,7 +367,7 @@ def topic_problems(kind: int, topic: str | UnsetType | None) -> Iterable[FormPro
 
 
 def encryption_problems(kind: int, mode: str | UnsetType | None) -> Iterable[FormProblem]:
-    """Yield an error if a channel type cannot keep the promise of encryption."""
+    """Yield an error if encryption is required for a channel type that lacks it."""
     if mode == "required" and kind != ChannelType.GUILD_VOICE:
         yield (
             ("voice_encryption",),

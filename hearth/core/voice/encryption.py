@@ -42,7 +42,7 @@ def encryption_status(
 ) -> EncryptionStatus:
     """Return the status of a call with these bots, and these users whose clients can't encrypt.
 
-    Some bot libraries announce DAVE and then send plain frames, so no bot is taken at its word.
+    Some bot libraries announce DAVE and then send plain frames, so any bot counts as incapable.
     """
     mode = encryption_mode(channel)
     if mode == "off":
