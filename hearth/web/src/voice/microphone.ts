@@ -29,7 +29,10 @@ export class Microphone {
   /** Created at first use. Null if it does not work. */
   private suppressor: Promise<AudioWorkletNode | null> | null = null;
   private rule: Rule | null = null;
-  private opened = 0;
+  /** The processing that `media` was opened with. */
+  private treat: Treatment | null = null;
+  /** Identifies the only call of `open` that may still take effect. */
+  private pending: symbol | null = null;
   private readonly releaseContext: () => void;
 
   private constructor(context: AudioContext, listener: MicrophoneListener) {
@@ -53,17 +56,23 @@ export class Microphone {
   }
 
   /** Open another device, or the same one with other processing, and then close the one before. If it is called several
-   * times, the last call wins. Throws `NoDevice`. */
-  async open(id: string, treat: Treatment): Promise<void> {
-    this.opened += 1;
-    const mine = this.opened;
+   * times, the last call wins. Returns false if another call or `close` overtook it. Throws `NoDevice`. */
+  async open(id: string, treat: Treatment): Promise<boolean> {
+    const mine = (this.pending = Symbol());
     const strong = treat.noise === "strong";
     const suppressor = strong ? await this.suppressing() : null;
-    const next = await openMicrophone(id, strong && !suppressor ? { ...treat, noise: "browser" } : treat);
-    if (this.context.state === "closed" || mine !== this.opened) {
-      next.getTracks().forEach((track) => track.stop());
-      return;
+    if (mine !== this.pending || this.track.readyState === "ended") return false;
+    const next = await openMicrophone(id, strong && !suppressor ? { ...treat, noise: "browser" } : treat).catch((error: unknown) => {
+      if (mine !== this.pending) return null;
+      this.pending = null;
+      throw error;
+    });
+    if (!next || mine !== this.pending) {
+      next?.getTracks().forEach((track) => track.stop());
+      return false;
     }
+    this.pending = null;
+    this.treat = treat;
     this.release();
     void this.context.resume();
     this.media = next;
@@ -72,16 +81,19 @@ export class Microphone {
     this.listener.plain(strong && !suppressor);
     const track = next.getAudioTracks()[0];
     if (track) track.onended = () => this.media === next && this.listener.ended();
+    return true;
   }
 
   /** Discard the input that queued up while the audio thread was busy. Browsers never catch up by themselves. */
   dropBacklog(): void {
-    if (!this.media || this.context.state !== "running") return;
+    if (!this.media?.active || !this.treat || this.pending || this.context.state !== "running") return;
     if (!navigator.userAgent.includes("Firefox/")) return this.connect(this.media);
     // Firefox queues per device, so the device has to be opened again. That would wait for focus, or prompt on a phone.
     if (!document.hasFocus() || /android/i.test(navigator.userAgent)) return;
+    // The permission may cover only this device, which needn't be the default or the chosen one.
+    const { deviceId = "" } = this;
     this.release();
-    this.listener.ended();
+    this.open(deviceId, this.treat).catch(() => this.listener.ended());
   }
 
   /** The device in use. It differs from the chosen one while that is unplugged. */
@@ -97,6 +109,7 @@ export class Microphone {
   }
 
   close(): void {
+    this.pending = null;
     this.release();
     this.track.stop();
     this.releaseContext();

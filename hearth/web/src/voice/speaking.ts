@@ -83,7 +83,7 @@ export class Speaking {
       if (this.over) return mic.close();
       this.mic = mic;
       this.obey();
-      await mic.open(id, treat);
+      if (!(await mic.open(id, treat))) return;
       await this.listener.track(mic.track);
       this.missed = false;
       this.listener.microphone(null);

@@ -1,0 +1,67 @@
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Treatment } from "./devices.ts";
+import { Microphone } from "./microphone.ts";
+
+const { openMicrophone, microphoneContext } = vi.hoisted(() => ({ openMicrophone: vi.fn(), microphoneContext: vi.fn() }));
+vi.mock("./devices.ts", () => ({ need: vi.fn(), openMicrophone }));
+vi.mock("./suppressor.ts", () => ({ microphoneContext }));
+vi.mock("./playback/resume.ts", () => ({ keepPlaying: () => vi.fn() }));
+
+const TREAT: Treatment = { echo: true, noise: "browser", gain: true };
+const ended = vi.fn();
+const settle = () => new Promise((resolve) => setTimeout(resolve));
+let microphone: Microphone;
+let headset: FakeStream;
+
+class FakeStream {
+  active = true;
+  getTracks = () => [{ stop: () => (this.active = false), getSettings: () => ({ deviceId: "headset" }) }];
+  getAudioTracks = this.getTracks;
+}
+
+class FakeNode {
+  port = {};
+  stream = new FakeStream();
+  connect = vi.fn();
+  disconnect = vi.fn();
+}
+
+beforeEach(async () => {
+  vi.stubGlobal("navigator", { userAgent: "Firefox/140.0" });
+  vi.stubGlobal("document", { hasFocus: () => true });
+  vi.stubGlobal("AudioWorkletNode", FakeNode);
+  const node = () => new FakeNode();
+  // A real context also reports "running" for a while after `close`.
+  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamDestination: node, createMediaStreamSource: node, resume: vi.fn(), close: vi.fn() });
+  microphone = await Microphone.make({ level: vi.fn(), plain: vi.fn(), ended });
+  openMicrophone.mockResolvedValueOnce((headset = new FakeStream()));
+  await microphone.open("", TREAT);
+});
+afterEach(() => void vi.unstubAllGlobals().resetAllMocks());
+
+test.each([false, true])("Firefox reopens the device in use, even after a failed switch (hang-up: %s)", async (hangsUp) => {
+  const reopened = new FakeStream();
+  openMicrophone.mockRejectedValueOnce(new Error("busy")).mockResolvedValueOnce(reopened);
+  await expect(microphone.open("webcam", TREAT)).rejects.toThrow("busy");
+  microphone.dropBacklog();
+  if (hangsUp) microphone.close();
+  await settle();
+  expect(openMicrophone).toHaveBeenLastCalledWith("headset", TREAT);
+  expect([headset.active, reopened.active]).toEqual([false, !hangsUp]);
+});
+
+test.each(["being switched", "revoked"])("a device that is %s isn't reopened", (state) => {
+  openMicrophone.mockReturnValue(new Promise(() => {}));
+  if (state === "revoked") headset.active = false;
+  else void microphone.open("webcam", TREAT);
+  microphone.dropBacklog();
+  expect(openMicrophone).not.toHaveBeenCalledWith("headset", TREAT);
+});
+
+test.each([false, true])("a failure to reopen is reported unless a switch overtook it (switch: %s)", async (switches) => {
+  openMicrophone.mockRejectedValueOnce(new Error("busy")).mockResolvedValueOnce(new FakeStream());
+  microphone.dropBacklog();
+  if (switches) await microphone.open("webcam", TREAT);
+  await settle();
+  expect(ended).toHaveBeenCalledTimes(switches ? 0 : 1);
+});
