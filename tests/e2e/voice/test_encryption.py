@@ -11,7 +11,7 @@ from shutil import copytree
 
 import av
 import pytest
-from playwright.async_api import Browser, Locator, expect
+from playwright.async_api import Browser, Locator, Route, expect
 
 from tests.e2e.voice.test_voice import NEAR_HZ, WAIT_S, Speaker, shared_code
 from tests.e2e.voice.test_websocket import FORGET_MOTION, SHOWS_MOTION
@@ -27,9 +27,12 @@ RECORD_ALERTS = """() => {
   window.OscillatorNode = class extends OscillatorNode {
     constructor(context, options) { super(context, options); notes.push(options.frequency); }
   };
-  window.announced = '';
+  window.announced = window.toasted = '';
   const toasts = document.querySelector('[popover][aria-live]');
-  new MutationObserver(() => announced += toasts.textContent).observe(toasts, { childList: true });
+  new MutationObserver(() => {
+    announced += toasts.textContent;
+    for (const toast of toasts.children) if (toast.offsetWidth > 1) toasted += toast.textContent;
+  }).observe(toasts, { childList: true });
 }"""
 
 BAD_NETWORK = """() => {
@@ -112,7 +115,12 @@ async def test_browsers_and_bots_share_a_code_and_hear_each_other(
     await ann.join("General")
     await bob.join("General")
     assert not any("dave" in worker.url for worker in bob.page.workers)
+    downloads = asyncio.Queue[Route]()
+    await bob.page.route("**/davey*.wasm", lambda route: downloads.put_nowait(route), times=1)
     await set_mode(ann, "When possible")
+    # Signaling doesn't wait for the download, which is retried if it fails.
+    await bob.until("connections.length > 1")
+    await (await downloads.get()).fulfill(content_type="text/html", body="Try again later.")
     await shared_code(ann, bob)
     await bob.page.evaluate(RECORD_ALERTS)
     guild, channel = map(int, ann.page.url.split("/")[-2:])
@@ -124,6 +132,7 @@ async def test_browsers_and_bots_share_a_code_and_hear_each_other(
         await listener.report()
         await bob.until("announced.includes('no longer end-to-end encrypted. The bot jukebox')")
         await bob.until("notes.includes(311)")
+        assert "no longer" not in await bob.page.evaluate("toasted"), "a toast covers the note"
         await expect(note(ann)).to_contain_text("The bot jukebox is in the call.")
         await expect(lock(ann)).to_have_count(0)
         await bob.hears(440, 600)
@@ -223,10 +232,17 @@ async def test_encryption_fails_closed_and_recovers(
             await details.evaluate("panel => panel.hidePopover()")
         assert (await bob.page.evaluate("navigator.clipboard.readText()")).replace(" ", "") == code
 
-        # A key holder whom the server hides from the participant list is noticed.
+        # A key holder whom the server hides from the participant list gets no media.
         await ann.page.evaluate(HIDE_USER, (await clients("bob").get("/users/@me")).body["id"])
         await expect(note(ann)).to_contain_text("isn't listed in this call can decrypt it")
         await expect(lock(ann)).to_have_count(0)
+        await bob.hears()
+        await ann.hears(880)
+        # Any update lists him again.
+        await bob.page.keyboard.press("Control+Shift+M")
+        await bob.hears(440)
+        await bob.page.evaluate(FORGET_MOTION)
+        await bob.until(SHOWS_MOTION)
 
         # The client ignores a downgrade of this channel, even from its own server.
         await ann.page.evaluate("""sockets.findLast(({ url }) => url.includes('/voice')).onmessage(

@@ -120,7 +120,7 @@ async def test_noise_suppression_keeps_the_voice(
     assert await ann.page.evaluate(track) == [before, "live"]
     assert await ann.page.evaluate("[connections.length, asked]") == [1, [False, False, True]]
     await way.get_by_role("radio", name="Strong").check()
-    await ann.page.route(re.compile(r"\.wasm$"), lambda route: route.abort())
+    await ann.page.route(re.compile(r"rnnoise.*\.wasm$"), lambda route: route.abort())
     await ann.page.goto(server.url)
     await ann.connected()
     await ann.join("Kitchen")

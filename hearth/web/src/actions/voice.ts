@@ -153,6 +153,8 @@ const listener = (): TalkListener => ({
     if (phase === "connected") {
       if (store.own.phase !== "connected" && store.own.phase !== "waiting") playSound("join");
       renewals = 0;
+      // A new gateway session lacks the participants of a DM call, and unlisted key holders would pause it.
+      if (store.own.channelId && !store.own.guildId) lookForCall(store.own.channelId);
     }
     store.ownIs({ phase });
   },
@@ -203,6 +205,16 @@ async function connect(server: store.Server): Promise<void> {
   sessionId = voice.session_id;
   const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };
   replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener(), connection));
+  reportListed();
+}
+
+/** Tell the connection who may hold its keys. */
+function reportListed(): void {
+  const channel = store.myChannel();
+  if (!channel) return;
+  const userIds = store.voicesIn(channel).map((voice) => voice.user_id);
+  const isLive = session.connection === "ready";
+  currentTalk()?.setListed(channel.id, userIds, isLive);
 }
 
 createRoot(() => {
@@ -217,6 +229,7 @@ createRoot(() => {
     const next = wishes();
     currentTalk()?.wish(next);
   });
+  createEffect(reportListed);
   // A moderator, or another window of the same person, ended the connection.
   createEffect(
     on(store.myVoice, (voice, before) => {

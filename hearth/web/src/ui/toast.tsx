@@ -10,6 +10,7 @@ const MAX_BRIEF_LENGTH = 30;
 interface Toast {
   text: string;
   bad: boolean;
+  unseen: boolean;
 }
 
 const [toasts, setToasts] = createSignal<Toast[]>([]);
@@ -22,9 +23,9 @@ function raise(): void {
   layer.showPopover();
 }
 
-/** Show a message; `bad` marks an error. */
-export function say(text: string, bad = false): void {
-  const toast = { text, bad };
+/** Show a message; `bad` marks an error. An `unseen` one is only for screen readers. */
+export function say(text: string, bad = false, { unseen = false } = {}): void {
+  const toast = { text, bad, unseen };
   const stays = (earlier: Toast) => earlier.text !== text && (earlier.bad || earlier.text.length > MAX_BRIEF_LENGTH);
   raise();
   setToasts((all) => [...all.filter(stays).slice(-1), toast]);
@@ -48,7 +49,7 @@ export function Toasts(): JSX.Element {
     <div ref={layer} popover="manual" class={styles.toasts} role="status" aria-live="polite">
       <For each={toasts()}>
         {(toast) => (
-          <p class={styles.toast} classList={{ [styles.bad as string]: toast.bad }}>
+          <p class={toast.unseen ? "unseen" : styles.toast} classList={{ [styles.bad as string]: toast.bad }}>
             {toast.text}
           </p>
         )}

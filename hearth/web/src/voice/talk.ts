@@ -6,7 +6,7 @@ import { Spare } from "../gateway/spare.ts";
 import { callEncryption } from "../i18n/callEncryption.ts";
 import { voice as text } from "../i18n/voice.ts";
 import { Encryption } from "./dave/encryption.ts";
-import { DAVE_VERSION, type EncryptionStatus } from "./dave/protocol.ts";
+import { DAVE_OP, DAVE_VERSION, type EncryptionStatus, type Policy } from "./dave/protocol.ts";
 import type { Treatment } from "./devices.ts";
 import { marksOf } from "./direct.ts";
 import { DIRECT, Hearing } from "./hearing.ts";
@@ -117,8 +117,13 @@ export class Talk {
     status: (status) => this.listener.encryption(status),
     frame: (event) => this.socket?.transformed(event),
     crashed: (repeatedly) => (repeatedly ? this.fail({ ...callEncryption.crashed, again: true }) : this.driver.run(this.machine.abandon())),
+    unavailable: () => (this.wishes.encryption === "required" ? this.fail(ENCRYPTION_REQUIRED) : this.driver.run(this.machine.abandon())),
+    resync: () => this.resync(),
   });
-  private mlsLibrary: "loading" | "loaded" | "failed" | "skipped" = "loading";
+  private readonly mlsLibrary: "started" | "failed" | "skipped";
+  /** The channel's mode according to the voice gateway. */
+  private announcedMode = "off";
+  private answerCount = 0;
   private readonly endpoint: { url: string; identity: Identity };
   private iceServers: RTCIceServer[] = [];
   private readonly speaking: Speaking;
@@ -152,7 +157,12 @@ export class Talk {
     this.machine = new Machine(url, identity, Math.random);
     this.driver = new Driver<Payload, Output>(this.machine, (output) => this.obtain(output));
     this.driver.onBinary = (data) => this.socket?.receive(data);
-    this.driver.onPayload = ({ op, d }) => this.encryption.signal(op, d);
+    this.driver.onPayload = ({ op, d }) => {
+      this.encryption.signal(op, d);
+      if (op !== DAVE_OP.POLICY) return;
+      this.announcedMode = (d as Policy).mode;
+      this.enforceEncryption();
+    };
     this.endpoint = { url, identity };
     this.me = identity.user_id;
     this.listener = listener;
@@ -175,7 +185,10 @@ export class Talk {
       },
       plain: (on) => listener.plain(on),
     });
-    void this.connect();
+    if (wishes.encryption === "off") this.mlsLibrary = "skipped";
+    else this.mlsLibrary = this.encryption.start(this.me, identity.channel_id, wishes.encryption === "required") ? "started" : "failed";
+    // Connecting can fail at once, and the caller must have this object by then.
+    queueMicrotask(() => this.connect());
   }
 
   /** Apply what the person wants. */
@@ -204,6 +217,11 @@ export class Talk {
     void this.peer?.fit(others, 0);
   }
 
+  /** Note whom the main gateway lists in a channel, and whether it's connected. */
+  setListed(channelId: string, userIds: string[], isLive: boolean): void {
+    if (channelId === this.endpoint.identity.channel_id) this.encryption.keyHolders.setListed(userIds, isLive);
+  }
+
   /** Send a camera or a screen, or stop. */
   async show(what: keyof Shows, media: MediaStream | null): Promise<void> {
     this.shows[what] = media;
@@ -220,10 +238,8 @@ export class Talk {
     return this.socket ?? this.peer;
   }
 
-  private async connect(): Promise<void> {
-    if (this.wishes.encryption === "off") this.mlsLibrary = "skipped";
-    else this.mlsLibrary = (await this.encryption.start(this.me, this.endpoint.identity.channel_id)) ? "loaded" : "failed";
-    this.machine.daveVersion = this.mlsLibrary === "loaded" ? DAVE_VERSION : 0;
+  private connect(): void {
+    this.machine.daveVersion = this.mlsLibrary === "started" ? DAVE_VERSION : 0;
     this.enforceEncryption();
     this.driver.run(this.machine.start(performance.now()));
   }
@@ -233,9 +249,16 @@ export class Talk {
     if (this.wishes.channelId !== this.endpoint.identity.channel_id) return;
     const required = this.wishes.encryption === "required";
     this.encryption.require(required);
-    if (!required || this.over) return;
-    if (this.mlsLibrary === "failed") this.fail(ENCRYPTION_REQUIRED);
-    if (this.mlsLibrary === "skipped") this.driver.run(this.machine.abandon());
+    if (this.wishes.encryption === "off" || this.over) return;
+    if (this.mlsLibrary === "failed" && required) this.fail(ENCRYPTION_REQUIRED);
+    // The server reconnects its participants when the mode changes, but misses those who were still connecting.
+    if (this.mlsLibrary === "skipped" && (required || this.announcedMode !== "off")) this.driver.run(this.machine.abandon());
+  }
+
+  /** Catch up with both gateways. Heartbeats would take much longer to reveal a stalled socket. */
+  private resync(): void {
+    if (this.gateway) Spare.of(this.gateway).check("sound stopped", this.roundTripMs ?? 0);
+    if (this.machine.state === "ready") this.driver.run(this.machine.giveUp(performance.now()));
   }
 
   private end(): void {
@@ -323,6 +346,21 @@ export class Talk {
     this.peer = this.socket = null;
     this.flows = this.answered = this.routed = false;
     this.allow();
+  }
+
+  /** Connect the media once its frames can be processed. All earlier steps overlap with loading the MLS library. */
+  private async acceptAnswer(peer: Peer, sdp: string): Promise<void> {
+    const count = (this.answerCount += 1);
+    await this.encryption.settled;
+    if (this.over || count !== this.answerCount) return;
+    await peer.answer(sdp).then(
+      () => {
+        if (this.over || this.socket) return;
+        if (!this.flows) this.awaitRoute();
+        this.negotiated();
+      },
+      () => this.peer && this.fallBackOrFail({ ...text.failure.answer, again: true }),
+    );
   }
 
   /** Handle the server's answer, on either transport. */
@@ -511,14 +549,7 @@ export class Talk {
         this.negotiated();
         return this.media("connected");
       case "answer":
-        void this.peer?.answer(output.sdp).then(
-          () => {
-            if (this.over || this.socket) return;
-            if (!this.flows) this.awaitRoute();
-            this.negotiated();
-          },
-          () => this.peer && this.fallBackOrFail({ ...text.failure.answer, again: true }),
-        );
+        if (this.peer) void this.acceptAnswer(this.peer, output.sdp);
         return;
       case "speaking":
         if (output.mid !== null) {

@@ -4,8 +4,8 @@ import { playSound } from "../../actions/voiceTalk.ts";
 import { callEncryption as text } from "../../i18n/callEncryption.ts";
 import { language } from "../../i18n/index.ts";
 import { nameIn } from "../../store/guilds.ts";
-import { myId, session } from "../../store/session.ts";
-import { own, voiceOf } from "../../store/voice.ts";
+import { myId } from "../../store/session.ts";
+import { own } from "../../store/voice.ts";
 import { encryption } from "../../store/voiceRoom.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -13,7 +13,7 @@ import { Icon } from "../../ui/Icon.tsx";
 import { say } from "../../ui/toast.tsx";
 import styles from "./Encryption.module.css";
 
-/** Keys and voice states travel separately, so they disagree briefly after each join or leave. */
+/** A key exchange that ends within this time isn't worth a note. */
 const SETTLE_MS = 5_000;
 
 /** Return a signal that is true once a condition has held for a while. */
@@ -31,16 +31,14 @@ function lasting(condition: () => boolean | undefined): () => boolean {
   });
 }
 
-const isUnlisted = (userId: string) => voiceOf(own.guildId ?? own.channelId, userId)?.channel_id !== own.channelId;
-const isExposed = lasting(() => own.phase === "connected" && session.connection === "ready" && encryption()?.state === "encrypted" && encryption()?.userIds.some(isUnlisted));
 const isKeying = lasting(() => encryption()?.awaitsKeys);
-const state = () => (isExposed() ? "exposed" : isKeying() ? "keying" : (encryption()?.state ?? "blocked"));
+const state = () => (isKeying() ? "keying" : (encryption()?.state ?? "blocked"));
 const codeGroups = () => encryption()?.code.match(/\d{5}/g) ?? [];
 
 function explanation(): string {
   const status = encryption();
   if (!status) return "";
-  if (isExposed()) return text.exposedHint;
+  if (status.state === "exposed") return text.exposedHint;
   if (isKeying()) return text.keyingHint;
   const { reason, userIds } = status;
   if (status.state === "encrypted") return status.code ? text.codeHint : text.noCode;
@@ -49,6 +47,14 @@ function explanation(): string {
   if (userIds.includes(myId())) return text.reason.self;
   const names = new Intl.ListFormat(language).format(userIds.map((id) => nameIn(own.guildId ?? undefined, id)));
   return text.reason[reason]({ names, count: userIds.length });
+}
+
+/** Return whether the note is on the screen, with nothing on top of it. */
+function isNoteVisible(): boolean {
+  return [...document.querySelectorAll("[data-note=encryption]")].some((note) => {
+    const { x, y, width, height } = note.getBoundingClientRect();
+    return note.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+  });
 }
 
 // The alert outlives every view of the call, and spans reconnects and moves.
@@ -60,7 +66,9 @@ createRoot(() =>
     if (previous && current !== previous) {
       untrack(() => {
         playSound(current === "encrypted" ? current : "unencrypted");
-        say(current === "encrypted" ? text.turnedOn : `${text.turnedOff} ${explanation()}`, current !== "encrypted");
+        if (current === "encrypted") return say(text.turnedOn);
+        const headline = current === "exposed" ? `${text.exposed}.` : text.turnedOff;
+        say(`${headline} ${explanation()}`, true, { unseen: isNoteVisible() });
       });
     }
     return current;

@@ -17,17 +17,22 @@ export interface Policy {
   user_ids: string[];
 }
 
-/** A gateway message, or whether the channel requires encryption. */
-export type Signal = { op: number; d: unknown } | { required: boolean };
+/** A gateway message, whether the channel requires encryption, or whether someone outside the call holds its keys. */
+export type Signal = { op: number; d: unknown } | { required: boolean } | { exposed: boolean };
 
 export interface EncryptionStatus {
-  /** `blocked`: the channel requires encryption, but the server doesn't offer it, so no media passes. */
-  state: "encrypted" | "unencrypted" | "blocked";
+  /**
+   * `blocked`: the channel requires encryption, but the server doesn't offer it, so no media passes.
+   * `exposed`: someone outside the call holds its keys, so no media is sent.
+   */
+  state: "encrypted" | "unencrypted" | "blocked" | "exposed";
   /** The group's 30 digits, or "" without a group. */
   code: string;
   reason: Policy["reason"];
   /** The users who hold the keys, or those who prevent encryption. */
   userIds: string[];
+  /** The key holders who have left, according to the voice gateway. */
+  departedIds?: string[];
   /** Whether others are connected, but we share no keys with them yet. */
   awaitsKeys?: boolean;
 }

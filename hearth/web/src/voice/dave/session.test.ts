@@ -51,9 +51,10 @@ class Member {
   }
 }
 
-/** Sign an add proposal as the server does, and return it. */
-function propose(committer: Member, joiner: Member, epoch = 0): number[] {
-  const content = [0, 1, 0, 1, ...vector(uint64(5)), ...uint64(epoch), 2, 0, 0, 0, 0, 0, 2, 0, 1, ...joiner.last(OP.KEY_PACKAGE)];
+/** Sign a proposal to add a member or remove a leaf, as the server does, and return it. */
+function propose(committer: Member, subject: Member | number, epoch = 0): number[] {
+  const change = subject instanceof Member ? [0, 1, ...subject.last(OP.KEY_PACKAGE)] : [0, 3, 0, 0, 0, subject];
+  const content = [0, 1, 0, 1, ...vector(uint64(5)), ...uint64(epoch), 2, 0, 0, 0, 0, 0, 2, ...change];
   const signature = sign("sha256", Uint8Array.of(...vector([...Buffer.from("MLS 1.0 FramedContentTBS")]), ...vector(content)), serverKey.privateKey);
   const proposal = [...content, ...vector([...signature])];
   committer.receive(OP.PROPOSALS, base64([0, ...vector(proposal)]));
@@ -85,6 +86,27 @@ test.each([true, false])("a member follows another's commit only for a known use
   bob.receive(OP.COMMIT, { ...announce(ann, cat), proposals });
   expect(bob.sent.map(({ op }) => op)).toEqual(isKnown ? [OP.TRANSITION_READY] : [OP.INVALID_COMMIT, OP.KEY_PACKAGE]);
   expect(cat.hear("2", bob.speak())).toEqual(isKnown ? SPEECH : SILENCE);
+});
+
+test("a member follows another's commit that removes a user", () => {
+  const [ann, bob] = group(new Member("1", ["2", "3"]), new Member("2", ["1", "3"]));
+  const cat = new Member("3", ["1", "2"]);
+  bob.receive(OP.COMMIT, { proposals: base64(propose(ann, cat, 1)).data, ...announce(ann, cat) });
+  bob.receive(OP.LEFT, { user_id: "3" });
+  expect(bob.status?.departedIds).toEqual(["3"]);
+  const proposals = base64(propose(ann, 2, 2)).data;
+  const commit = base64([0, 2, ...ann.last(OP.COMMIT_WELCOME)]);
+  ann.receive(OP.COMMIT, commit);
+  bob.receive(OP.COMMIT, { ...commit, proposals });
+  expect([bob.status?.departedIds, ann.hear("2", bob.speak()), cat.hear("2", bob.speak())]).toEqual([[], SPEECH, null]);
+});
+
+test("an exposed key decrypts, but doesn't encrypt", () => {
+  const [ann, bob] = group();
+  ann.session.handle({ exposed: true }, 0);
+  expect([ann.status?.state, ann.speak(), ann.session.encrypt(CODEC.VP9, SPEECH), ann.hear("2", bob.speak())]).toEqual(["exposed", SILENCE, null, SPEECH]);
+  ann.session.handle({ exposed: false }, 0);
+  expect([ann.status?.state, bob.hear("1", ann.speak())]).toEqual(["encrypted", SPEECH]);
 });
 
 test("an unencrypted call shows video that happens to end like ciphertext", () => {

@@ -41,6 +41,7 @@ export class Session {
   private readonly announced: Set<string>;
   private policy: Policy | null = null;
   private channelRequires = false;
+  private isExposed = false;
   /** Why the server has turned encryption off. */
   private downgrade: Pick<EncryptionStatus, "reason" | "userIds"> | null = null;
   private transitionId = 0;
@@ -57,11 +58,10 @@ export class Session {
   /** Apply a signal, and return whether rejected frames may pass now. */
   handle(signal: Signal, now: number): boolean {
     if ("required" in signal) this.channelRequires = signal.required;
+    else if ("exposed" in signal) this.isExposed = signal.exposed;
     else this.receive(signal.op, signal.d, now);
     if (!this.mls && !this.downgrade) return false;
-    const status: EncryptionStatus = this.downgrade
-      ? { state: this.allowsPlaintext ? "unencrypted" : "blocked", code: "", ...this.downgrade }
-      : { state: "encrypted", code: this.mls?.voicePrivacyCode ?? "", reason: null, userIds: this.mls?.ready ? this.mls.getUserIds() : [], awaitsKeys: !this.mls?.ready && this.present.size > 1 };
+    const status = this.status();
     if (JSON.stringify(status) === this.reported) return false;
     this.reported = JSON.stringify(status);
     this.emit({ type: "status", status });
@@ -73,7 +73,7 @@ export class Session {
     // Chromium passes empty frames during pauses.
     if (this.allowsPlaintext || !frame.length) return frame;
     const { mls } = this;
-    return (mls?.ready && attempt(() => mls.encrypt(Number(codec !== CODEC.OPUS), codec, pooled(frame)))) || placeholder(frame, codec);
+    return (mls?.ready && !this.isExposed && attempt(() => mls.encrypt(Number(codec !== CODEC.OPUS), codec, pooled(frame)))) || placeholder(frame, codec);
   }
 
   /** Return the frame to play, or null for none. */
@@ -88,6 +88,15 @@ export class Session {
 
   private get allowsPlaintext(): boolean {
     return this.downgrade !== null && !this.channelRequires && this.policy?.mode !== "required";
+  }
+
+  private status(): EncryptionStatus {
+    const { mls, present } = this;
+    if (this.downgrade) return { state: this.allowsPlaintext ? "unencrypted" : "blocked", code: "", ...this.downgrade };
+    if (!mls?.ready) return { state: "encrypted", code: "", reason: null, userIds: [], awaitsKeys: present.size > 1 };
+    const userIds = mls.getUserIds();
+    const departedIds = userIds.filter((userId) => !present.has(userId));
+    return { state: this.isExposed ? "exposed" : "encrypted", code: mls.voicePrivacyCode, reason: null, userIds, departedIds, awaitsKeys: false };
   }
 
   private receive(op: number, d: unknown, now: number): void {
