@@ -18,11 +18,14 @@ from hearth.core.voice.media_messages import (
     MediaMessage,
 )
 
-TARGET_QUEUE_S = 0.04
+TARGET_QUEUE_S = 0.025
 """The queuing delay that video may cause."""
 
-MIN_WINDOW_BYTES, INITIAL_WINDOW_BYTES, MAX_WINDOW_BYTES = 2400, 3600, 512 * 1024
-MIN_FRAGMENT_BYTES = 1200
+MIN_WINDOW_BYTES, INITIAL_WINDOW_BYTES, MAX_WINDOW_BYTES = 1200, 2400, 512 * 1024
+MIN_FRAGMENT_BYTES = 600
+
+_LOOP_GAIN = 1.6
+"""Above 1, the window overshoots a little, but fills a long route sooner."""
 
 _BASE_RTT_PERIOD_S = 15.0
 """The shortest round trip is remembered for one to two periods, because the route may change."""
@@ -50,7 +53,7 @@ class CongestionWindow:
         if rtt_s > target_s:
             # A queue delays every message, unlike a busy browser.
             rtt_s = max(target_s, min(self._recent_rtts_s))
-        gain = target_s / max(rtt_s, 1e-3) - 1
+        gain = _LOOP_GAIN * (target_s / max(rtt_s, 1e-3) - 1)
         size = self.size + acked_bytes * max(-0.5, min(1.0, gain))
         self.size = max(MIN_WINDOW_BYTES, min(MAX_WINDOW_BYTES, size))
 

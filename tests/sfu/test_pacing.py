@@ -51,7 +51,7 @@ async def test_video_does_not_delay_audio_on_a_narrow_link(call: Call) -> None:
     sender, unpaced = Caller(call, 1), Viewer(call, 2, 500, paced=False)
     narrow, wide = Viewer(call, 3, 500), Viewer(call, 4, 20_000)
     await sender.stream(200, size=6000, keyframe_size=80_000)
-    assert narrow.audio_delay_s < 0.12 < 1 < unpaced.audio_delay_s
+    assert narrow.audio_delay_s < 0.08 < 1 < unpaced.audio_delay_s
     assert len(narrow.audio) == len(wide.frames) == 200
     assert narrow.frames[0] == vp8_frame(80_000, keyframe=True)
     assert len(narrow.frames) >= len(unpaced.frames)
@@ -104,6 +104,8 @@ async def test_uploaded_fragments_are_acknowledged_at_once_and_joined(call: Call
         message = MediaMessage(VIDEO, KEYFRAME | ACK_NOW | flags, 1, 0, CAMERA, serial, part)
         sender.peer.receive_media("video", message)
         assert sender.acks == {"video": serial}
+        # Viewers can start watching in time for the first keyframe.
+        assert sender.peer.websocket.tracks[str(CAMERA)].active
     assert [(item.flags, item.payload) for item in viewer.video] == [(KEYFRAME, frame)]
 
 

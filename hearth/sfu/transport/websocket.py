@@ -201,8 +201,7 @@ class WebSocketTransport(FrameViewer):
             self._due_acks[lane] = message.serial
             if lane == "video" and message.flags & ACK_NOW:
                 self._send(lane, MediaMessage(ACK, serial=self._due_acks.pop(lane)).encode())
-            if whole := message if lane == "audio" else self._reassembler.add(message):
-                self._receive_media(lane, whole, now)
+            self._receive_media(lane, message, now)
 
     def _receive_ack(self, lane: Lane, message: MediaMessage, now: float) -> None:
         self._accepts_fragments |= bool(message.flags & ACCEPTS_FRAGMENTS)
@@ -214,15 +213,17 @@ class WebSocketTransport(FrameViewer):
             self._windows[lane].acknowledge(serial, now)
 
     def _receive_media(self, lane: Lane, message: MediaMessage, now: float) -> None:
+        whole = message if lane == "audio" else self._reassembler.add(message)
         source = self._inputs.get(message.source)
         if source is None or isinstance(source, AudioInput) != (lane == "audio"):
             return
         if not source.track.active:
             source.track.active = True
             self._peer.sfu.listener.on_streams_changed(self._peer)
-            # Viewers need their slots now, or they would miss the first keyframe.
+            # Viewers need their slots before the first keyframe is complete, or they would miss it.
             self._peer.room.assign_slots()
-        source.receive(message, now)
+        if whole is not None:
+            source.receive(whole, now)
 
     # Sending
 

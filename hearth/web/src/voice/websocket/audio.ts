@@ -88,7 +88,8 @@ export class AudioSender {
       },
       error: () => {},
     });
-    encoder.configure({ ...OPUS, bitrate: Math.min(this.bitrate, MAX_BITRATE) });
+    // A variable bitrate can be almost twice the target on music.
+    encoder.configure({ ...OPUS, bitrate: Math.min(this.bitrate, MAX_BITRATE), bitrateMode: "constant" });
     return encoder;
   }
 }

@@ -65,7 +65,7 @@ function sendKeyframe(bytesPerMs: number) {
 test.each([500, 2_000, 50_000])("a keyframe fills a link of %i kbit/s, but not its queue", (kbits) => {
   const { now, longestQueueMs, intact } = sendKeyframe(kbits / 8);
   expect(intact).toBe(true);
-  expect(longestQueueMs).toBeLessThan(130);
+  expect(longestQueueMs).toBeLessThan(90);
   expect(now).toBeLessThan(1_600_000 / kbits + 300);
 });
 

@@ -8,9 +8,11 @@ export const FRAGMENT = { MORE: 4, CONTINUED: 8, ACK_NOW: 16 } as const;
 export const ACCEPTS_FRAGMENTS = 1;
 
 /** The queuing delay that video may cause. */
-const TARGET_QUEUE_MS = 40;
-const WINDOW_BYTES = { min: 2_400, initial: 3_600, max: 512 * 1024 };
-const MIN_FRAGMENT_BYTES = 1_200;
+const TARGET_QUEUE_MS = 25;
+const WINDOW_BYTES = { min: 1_200, initial: 2_400, max: 512 * 1024 };
+const MIN_FRAGMENT_BYTES = 600;
+/** Above 1, the window overshoots a little, but fills a long route sooner. */
+const LOOP_GAIN = 1.6;
 /** The shortest round trip is remembered for one to two periods, because the route may change. */
 const BASE_RTT_PERIOD_MS = 15_000;
 
@@ -51,7 +53,7 @@ export class Pacer {
     this.recentRtts = [...this.recentRtts.slice(-2), rttMs];
     const targetMs = Math.min(this.baseRtt.current, this.baseRtt.previous) + TARGET_QUEUE_MS;
     // A queue delays every message, unlike a busy page.
-    const gain = targetMs / Math.min(rttMs, Math.max(targetMs, Math.min(...this.recentRtts))) - 1;
+    const gain = LOOP_GAIN * (targetMs / Math.min(rttMs, Math.max(targetMs, Math.min(...this.recentRtts))) - 1);
     this.window = Math.max(WINDOW_BYTES.min, Math.min(WINDOW_BYTES.max, this.window + ackedBytes * Math.max(-0.5, Math.min(1, gain))));
   }
 }

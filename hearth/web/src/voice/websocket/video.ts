@@ -12,6 +12,8 @@ export const CAMERA: Profile = { pixels: 640 * 360, frameRate: 15, bitrate: 450_
 export const SCREEN: Profile = { pixels: 1600 * 900, frameRate: 10, bitrate: 1_200_000 };
 
 const MIN_BITRATE = 100_000;
+/** A small first keyframe crosses a narrow link quickly. The bitrate then doubles until the link is full. */
+const START_BITRATE = 300_000;
 const ADAPT_INTERVAL_MS = 3_000;
 /** The server's limit, less room for the encryption trailer. */
 const MAX_FRAME_BYTES = 511 * 1024;
@@ -31,7 +33,8 @@ export class VideoSender {
   private readonly element = document.createElement("video");
   private readonly canvas = new OffscreenCanvas(2, 2);
   private encoder: VideoEncoder | null = null;
-  private bitrate: number;
+  private bitrate = START_BITRATE;
+  private growth = 2;
   private maxPixels = 0;
   private configuredBitrate = 0;
   private sequence = 0;
@@ -42,7 +45,6 @@ export class VideoSender {
   constructor(id: number, profile: Profile, lane: FrameSink) {
     this.id = id;
     this.profile = profile;
-    this.bitrate = profile.bitrate;
     this.lane = lane;
     this.element.muted = this.element.playsInline = true;
   }
@@ -71,9 +73,11 @@ export class VideoSender {
   }
 
   private adaptBitrate(now: number): void {
+    this.adaptAt ||= now + ADAPT_INTERVAL_MS;
     if (now < this.adaptAt) return;
     // A keyframe alone can displace a few frames.
-    const factor = this.skippedFrames > this.profile.frameRate / 2 ? 0.6 : this.skippedFrames ? 1 : 1.2;
+    const factor = this.skippedFrames > this.profile.frameRate / 2 ? 0.6 : this.skippedFrames ? 1 : this.growth;
+    if (factor < 1) this.growth = 1.2;
     this.bitrate = Math.round(Math.max(MIN_BITRATE, Math.min(this.profile.bitrate, this.bitrate * factor)));
     this.adaptAt = now + ADAPT_INTERVAL_MS;
     this.skippedFrames = 0;
