@@ -4,8 +4,10 @@ from msgspec.structs import replace
 
 from hearth.actions.voice.calls import RingingUsers, end_ringing_later
 from hearth.actions.voice.participants import SystemAggregateScope
+from hearth.actions.voice.reconnect import replace_voice_token
 from hearth.core.commits import Entity
 from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.events.base import Event
 from hearth.core.operations import OPERATIONS, Principal, operation
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import SavedVoiceStates, VoiceState
@@ -71,11 +73,13 @@ def _move_to_node(scope: SystemAggregateScope, states: list[VoiceState], node: s
     ]:
         apply_voice_changes(runtime, aggregate, streaming)
     moved = [replace(entry, node=node, self_stream=False) for entry in states]
-    runtime.publish(
-        aggregate,
-        moved,
-        events=[event for entry in moved for event in issue_voice_token(runtime, aggregate, entry)],
-    )
+    live = {each.id for each in _require_registry(scope).live_nodes()}
+    tokens: list[Event] = []
+    for before, after in zip(states, moved, strict=True):
+        # A node that stops may take a bot's gateway session with it, so that token can't wait.
+        issue = replace_voice_token if before.node in live else issue_voice_token
+        tokens += issue(runtime, aggregate, after)
+    runtime.publish(aggregate, moved, events=tokens)
 
 
 @operation(name="adopt_voice", commits=True)

@@ -166,7 +166,7 @@ class ProxiedVoiceSocket(VoiceSocket):
             self.close(protocol.GOING_AWAY)
 
     def dismiss(self) -> None:
-        """Close with code 4014 soon. If the room has moved, a new token is already on its way."""
+        """Close with code 4014 soon. If a node has stopped, a new token is already on its way."""
         self._dismissed = True
         asyncio.get_running_loop().call_later(RECONNECT_GAP_S, self.close, protocol.DISCONNECTED)
 
