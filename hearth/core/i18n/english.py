@@ -155,6 +155,7 @@ ENGLISH: Final = Translations(
             "unsupported": "It connected without DAVE. Update its voice library, and install that "
             "library's DAVE package.",
             "malformed": "It sent an invalid key exchange message. Update its voice library.",
+            "rejected": "The other participants rejected its keys. Update its voice library.",
             "timeout": "It didn't finish the key exchange in time. Check its connection, and "
             "update its voice library.",
             "plaintext": "It finished the key exchange, but sends unencrypted audio. With "

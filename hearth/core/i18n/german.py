@@ -163,6 +163,8 @@ GERMAN: Final = Translations(
             "und installiere ihr DAVE-Paket.",
             "malformed": "Er hat beim Schlüsselaustausch eine ungültige Nachricht gesendet. "
             "Aktualisiere seine Voice-Bibliothek.",
+            "rejected": "Die anderen Teilnehmer haben seine Schlüssel abgelehnt. Aktualisiere "
+            "seine Voice-Bibliothek.",
             "timeout": "Er hat den Schlüsselaustausch nicht rechtzeitig abgeschlossen. Prüfe seine "
             "Verbindung und aktualisiere seine Voice-Bibliothek.",
             "plaintext": "Er sendet trotz Schlüsselaustausch unverschlüsselten Ton. Installiere "

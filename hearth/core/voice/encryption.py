@@ -10,7 +10,7 @@ from hearth.core.voice.ports import FramePolicy
 
 MAX_NAMED_USERS = 10
 
-EncryptionProblem = Literal["unsupported", "malformed", "timeout", "plaintext"]
+EncryptionProblem = Literal["unsupported", "malformed", "rejected", "timeout", "plaintext"]
 """Why a client cannot take part in an encrypted call."""
 
 

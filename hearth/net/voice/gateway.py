@@ -333,14 +333,14 @@ class VoiceGateway:
         return self._encryption[participant.channel_id]
 
     def expel(self, participant: Participant, problem: EncryptionProblem) -> None:
-        """Remove a participant that cannot encrypt. After a timeout, its client may try again."""
+        """Remove a participant that cannot encrypt. It may try again unless its fault is proven."""
         user_id = participant.user_id
         self._problems.report(user_id, participant.channel_id, problem)
         self.hang_up(participant)
         self._disconnect(
             participant, self._problems.close_code(user_id, problem, is_bot=participant.is_bot)
         )
-        if problem != "timeout":
+        if problem not in ("timeout", "rejected"):
             self._leave(participant.aggregate_id, user_id, participant.session_id)
 
     def _on_plaintext(self, participant: Participant) -> None:

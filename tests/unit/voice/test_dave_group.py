@@ -291,7 +291,16 @@ def test_a_commit_that_two_or_more_reject_unanimously_removes_its_sender(size: i
     call.check(*call.clients, without=leaver)
     assert call.count(31, 2)
     call.run(60)
-    assert call.expelled == ({1: "malformed"} if size > 3 else {})
+    assert call.expelled == ({1: "rejected"} if size > 3 else {})
+
+
+def test_reports_after_a_confirmation_do_not_remove_the_committer() -> None:
+    call = Call(3)
+    for user in (2, 3):
+        call.outbox[user] += call.clients[user].report()
+    call.run(60)
+    call.check(1, 2, 3)
+    assert call.expelled == {}
 
 
 def test_false_reports_hurt_only_the_liars() -> None:

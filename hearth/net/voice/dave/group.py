@@ -119,7 +119,7 @@ class DaveGroup:
         self._transition_id = 0
         self._committer_id = 0
         self._verifiers: set[_Client] = set()
-        """The last commit's other recipients that have not reported it."""
+        """The recipients that have yet to report the last commit. Empty once one accepts it."""
         self._reputation = Reputation()
 
     # Membership
@@ -159,7 +159,7 @@ class DaveGroup:
     def offenders(self, now: float) -> dict[int, EncryptionProblem]:
         """Return the clients that withheld or corrupted a message. They must `leave`."""
         return {
-            user_id: "malformed" if client.commit_rejected else "timeout"
+            user_id: "rejected" if client.commit_rejected else "timeout"
             for user_id, client in self._clients.items()
             if client.commit_rejected or now >= client.expel_at
         }
@@ -286,7 +286,11 @@ class DaveGroup:
         if client.unconfirmed.pop(transition_id, None) is None:
             return
         client.missed_transitions, client.keyed_at = 0, min(client.keyed_at, now)
-        if self._transition is not None and transition_id == self._transition_id:
+        if transition_id != self._transition_id:
+            return
+        if client in self._verifiers:
+            self._verifiers.clear()
+        if self._transition is not None:
             self._transition.waiting.discard(client)
 
     def _receive_report(self, client: _Client, transition_id: int, now: float) -> None:

@@ -15,6 +15,7 @@ RETRY_WINDOW_S = 10.0
 _CLOSE_CODES = {
     "unsupported": protocol.ENCRYPTION_REQUIRED,
     "malformed": protocol.BAD_REQUEST,
+    "rejected": protocol.TIMED_OUT,
     "timeout": protocol.TIMED_OUT,
 }
 
