@@ -18,6 +18,7 @@ from hearth.sfu.codecs import (
 )
 from hearth.sfu.frame_policy import EncryptedVideoGate
 from hearth.sfu.frames import CachedPacket, FrameAssembler, VideoFrame
+from hearth.sfu.keyframes import KeyframeThrottle
 from hearth.sfu.numbering import SequenceRewriter, choose_offset
 from hearth.sfu.reception import ReceiveStats
 from hearth.sfu.rtp import (
@@ -40,9 +41,6 @@ HISTORY_SIZE = 1024
 
 HISTORY_TTL_S = 1.0
 """How long packets are kept. Older ones arrive too late to help."""
-
-KEYFRAME_INTERVAL_S = 0.5
-"""Minimum interval between keyframe requests."""
 
 MAX_RETRANSMITS = 6
 """Maximum retransmissions of a packet to one viewer. With three, 5% loss causes freezes."""
@@ -151,8 +149,7 @@ class VideoLayer:
         self._next_frame_at = 0.0
         self.keyframe = 0
         """The sequence number at which the newest keyframe begins."""
-        self._keyframe_wanted = False
-        self._keyframe_at = float("-inf")
+        self._throttle = KeyframeThrottle()
         self._newest_start = 0
         self._last_picture = 0
         self._last_level = 0
@@ -193,8 +190,10 @@ class VideoLayer:
                 self._last_picture = info.picture
             if info.level_at:
                 self._last_level = info.level
+            if info.keyframe or (timestamp == self._throttle.timestamp and payload):
+                self._throttle.on_packet(timestamp, now)
             if info.keyframe:
-                self._keyframe_wanted = False
+                self._throttle.wanted = False
                 self.keyframe = sequence
                 self.height = info.height or self.height
                 for slot in self.waiting:
@@ -351,9 +350,14 @@ class VideoLayer:
     # Keyframes and bitrates
 
     def request_keyframe(self, now: float) -> None:
-        """Request a keyframe. Requests are merged, and sent twice a second at most."""
-        self._keyframe_wanted = True
+        """Request a keyframe. Requests are merged and throttled."""
+        self._throttle.wanted = True
         self.tick(now)
+
+    def on_picture_loss(self, now: float) -> None:
+        """Request a keyframe for a viewer, unless one is on its way. Viewers ask again."""
+        if not self._throttle.is_in_flight(now):
+            self.request_keyframe(now)
 
     def is_unrecoverable(self, sequence: int) -> bool:
         """Return whether a packet is gone that viewers need to decode the current video."""
@@ -362,13 +366,8 @@ class VideoLayer:
 
     def tick(self, now: float) -> None:
         """Request a keyframe if one is wanted and due, and measure the bitrate."""
-        if (
-            self._keyframe_wanted
-            and self.ssrc
-            and now - self._keyframe_at >= KEYFRAME_INTERVAL_S
-            and self.track.send_keyframe_request(self.ssrc)
-        ):
-            self._keyframe_at = now
+        if self._throttle.is_due(now) and self.ssrc and self.track.send_keyframe_request(self.ssrc):
+            self._throttle.on_request_sent(now)
         if self._assembler is not None:
             self._send_frames(self._assembler, now)
         octets, at = self._counted

@@ -422,7 +422,7 @@ class WebRtcTransport:
                     if isinstance(slot, VideoSlot) and isinstance(slot.track, VideoTrack):
                         slot.track.resend(slot, message.sequences, now)
                 elif isinstance(slot, VideoSlot) and slot.layer is not None:
-                    slot.layer.request_keyframe(now)
+                    slot.layer.on_picture_loss(now)
 
     # Timers
 
