@@ -142,7 +142,7 @@ def assign_video(
     free = [slot for slot in slots if slot.track is None]
     for track in subscribed:
         if all(slot.track is not track for slot in slots):
-            # `wanted` is no longer than `slots`, so a slot is free.
+            # `subscribed` is no longer than `slots`, so a slot is free.
             connect(free.pop(0), track)
     requests: list[LayerRequest] = []
     ranks: dict[int, list[int]] = {}
