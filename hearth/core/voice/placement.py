@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Mapping, Set
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.commits import Commit
@@ -77,6 +78,14 @@ class DeferredCall(Struct, frozen=True):
 
     operation: str
     params: Mapping[str, int | str]
+
+
+def _apply_transfers(state: VoiceState, calls: list[DeferredCall]) -> VoiceState:
+    """Return a voice state with the gateway session that owns it once `calls` have run."""
+    for call in calls:
+        if call.operation == "pass_voice" and call.params["session"] == state.session:
+            state = replace(state, session=str(call.params["successor"]))
+    return state
 
 
 class _NodeRecord(Struct):
@@ -201,7 +210,12 @@ class VoiceNodeRegistry:
     def end_unadopted(self, aggregate_id: int, matches: Callable[[VoiceState], bool]) -> None:
         """Remember a leave that may have overtaken the adoption of its voice state."""
         if self._is_adopting(aggregate_id):
-            self._ended.setdefault(aggregate_id, []).append(matches)
+            earlier = {
+                key[1]: calls for key, calls in self._deferred.items() if key[0] == aggregate_id
+            }
+            self._ended.setdefault(aggregate_id, []).append(
+                lambda state: matches(_apply_transfers(state, earlier.get(state.user_id, [])))
+            )
 
     def has_ended(self, state: VoiceState) -> bool:
         """Return whether a previous leader's voice state was ended here before it arrived."""

@@ -127,6 +127,7 @@ async def test_adopted_users_need_access_and_a_gateway_session(
         (["readmit", "readmit"], 1, False),
         (["readmit another connection"], 0, False),
         (["transfer"], 1, False),
+        (["transfer", "expire the lost session"], 1, False),
         (["share", "unshare"], 0, False),
         (["share", "unshare", "share"], 0, True),
     ],
@@ -146,6 +147,7 @@ async def test_calls_that_overtake_an_adoption_take_effect(
         "readmit": ("readmit_voice", {"session_id": "old"}),
         "readmit another connection": ("readmit_voice", {"session_id": "older"}),
         "transfer": ("pass_voice", transfer),
+        "expire the lost session": ("leave_voice", {"session": "lost"}),
         "share": ("set_streaming", {"session_id": "old", "on": 1}),
         "unshare": ("set_streaming", {"session_id": "old", "on": 0}),
     }
@@ -159,7 +161,9 @@ async def test_calls_that_overtake_an_adoption_take_effect(
     assert (state.session, state.self_stream) == (bob.session.id, is_streaming)
 
 
-@pytest.mark.parametrize("change", ["none", "leave", "hang up", "other node", "end call", "ban"])
+@pytest.mark.parametrize(
+    "change", ["none", "leave", "inherit and leave", "hang up", "other node", "end call", "ban"]
+)
 async def test_adoption_undoes_no_change(voice_env: VoiceEnv, rooms: Rooms, change: str) -> None:
     env = voice_env.gateway_env
     await rooms.run(TICK_INTERVAL_S)
@@ -168,6 +172,11 @@ async def test_adoption_undoes_no_change(voice_env: VoiceEnv, rooms: Rooms, chan
     [kept] = collect_voice_states(rooms.runtime)
     kept.states = [replace(kept.states[0], user_id=BOB, session=bob.session.id, session_id="old")]
     if change == "leave":
+        await voice_env.join(bob, None)
+    elif change == "inherit and leave":
+        kept.states = [replace(kept.states[0], session="lost")]
+        at = {"user_id": BOB, "session": "lost", "successor": bob.session.id, "endpoint": "a"}
+        await call_as_system(rooms.runtime, "pass_voice", home_id=GUILD_ID, **at)
         await voice_env.join(bob, None)
     elif change in ("hang up", "other node"):
         at = {"user_id": BOB, "session_id": "old", "node": "here" if change == "hang up" else "x"}
