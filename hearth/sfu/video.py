@@ -190,8 +190,8 @@ class VideoLayer:
                 self._last_picture = info.picture
             if info.level_at:
                 self._last_level = info.level
-            if info.keyframe or (timestamp == self._throttle.timestamp and payload):
-                self._throttle.on_packet(timestamp, now)
+            if info.keyframe or (packet.timestamp == self._throttle.timestamp and payload):
+                self._throttle.on_packet(packet.timestamp, now)
             if info.keyframe:
                 self._throttle.wanted = False
                 self.keyframe = sequence
@@ -217,6 +217,17 @@ class VideoLayer:
             viewer.send(start + slot.template(slot.ssrc, VIDEO_TAIL) + rest)
         if self._assembler is not None:
             self._send_frames(self._assembler, now)
+
+    def forward_encrypted(self, packet: RtpPacket, payload: bytes, now: float) -> None:
+        """Forward a packet through the gate. A keyframe that it holds counts as arriving."""
+        if admitted := self.gate.admit(packet, payload):
+            for each, data in admitted:
+                self.forward(each, data, now)
+        elif payload and (
+            packet.timestamp == self._throttle.timestamp
+            or PAYLOAD_PARSERS[self.codec](payload).keyframe
+        ):
+            self._throttle.on_packet(packet.timestamp, now)
 
     def _send_frames(self, assembler: FrameAssembler, now: float) -> None:
         """Send the frames that have become complete."""
@@ -354,10 +365,12 @@ class VideoLayer:
         self._throttle.wanted = True
         self.tick(now)
 
-    def on_picture_loss(self, now: float) -> None:
-        """Request a keyframe for a viewer, unless one is on its way. Viewers ask again."""
-        if not self._throttle.is_in_flight(now):
-            self.request_keyframe(now)
+    def on_picture_loss(self, now: float) -> bool:
+        """Request a keyframe for a viewer, or return False if one is on its way. Viewers retry."""
+        if self._throttle.is_in_flight(now):
+            return False
+        self.request_keyframe(now)
+        return True
 
     def is_unrecoverable(self, sequence: int) -> bool:
         """Return whether a packet is gone that viewers need to decode the current video."""
@@ -434,8 +447,7 @@ class VideoTrack:
         if not permissions.video_in:
             return
         if permissions.frames == "encrypted":
-            for admitted, data in layer.gate.admit(packet, payload):
-                layer.forward(admitted, data, now)
+            layer.forward_encrypted(packet, payload, now)
         else:
             layer.forward(packet, payload, now)
 

@@ -2,6 +2,9 @@
 
 from types import SimpleNamespace
 
+import pytest
+
+from hearth.sfu.frame_policy import MAGIC_MARKER
 from hearth.sfu.frames import packetize_vp8
 from hearth.sfu.rtp import RtpPacket
 from hearth.sfu.video import VideoTrack
@@ -13,10 +16,11 @@ TICK_S = 0.125
 class Uplink:
     """A layer that receives one packet per tick, and the times of its keyframe requests."""
 
-    def __init__(self):
+    def __init__(self, frames="any"):
         self.now = 0.0
         self.requests = []
-        (self.layer,) = VideoTrack(SimpleNamespace(), "0", (), self._request).layers
+        publisher = SimpleNamespace(permissions=SimpleNamespace(video_in=True, frames=frames))
+        (self.layer,) = VideoTrack(publisher, "0", (), self._request).layers
         self.layer.bind(1, "VP8", None)
 
     def _request(self, ssrc):
@@ -26,9 +30,10 @@ class Uplink:
     def send_keyframe(self, seconds):
         """Send a keyframe. Once it takes long, a viewer keeps asking for one."""
         payloads = packetize_vp8(vp8_frame(100_000, keyframe=True), 1)
-        for sequence, payload in enumerate(payloads[: int(seconds / TICK_S) + 1]):
-            packet = RtpPacket(False, 0, sequence, 0, 1, 0, 0, False, 0, len(payload))
-            self.layer.forward(packet, payload, self.now)
+        last = int(seconds / TICK_S)
+        for sequence, payload in enumerate([*payloads[:last], payloads[last] + MAGIC_MARKER]):
+            packet = RtpPacket(sequence == last, 0, sequence, 0, 1, 0, 0, False, 0, len(payload))
+            self.layer.track.forward(self.layer, packet, payload, self.now)
             if sequence:
                 self.layer.on_picture_loss(self.now)
             self.wait(TICK_S)
@@ -39,8 +44,9 @@ class Uplink:
             self.layer.tick(self.now)
 
 
-def test_a_slow_keyframe_causes_no_further_ones():
-    uplink = Uplink()
+@pytest.mark.parametrize("frames", ["any", "encrypted"])
+def test_a_slow_keyframe_causes_no_further_ones(frames):
+    uplink = Uplink(frames)
     uplink.send_keyframe(3)
     uplink.wait(10)
     assert uplink.requests == []

@@ -21,6 +21,7 @@ from hearth.core.voice.media_messages import (
 from hearth.sfu.codecs import parse_vp8
 from hearth.sfu.frames import DEPACKETIZERS, CachedPacket, FrameAssembler, packetize_vp8
 from hearth.sfu.transport.websocket import MAX_VIDEO_BACKLOG_BYTES
+from hearth.sfu.video import VideoTrack
 from tests.sfu.support.call import Call, virtual
 from tests.sfu.support.listener import ALL_PERMISSIONS
 from tests.sfu.test_video import Camera
@@ -235,6 +236,23 @@ async def test_a_keyframe_above_the_backlog_limit_does_not_cause_another(call: C
     one.wants_keyframe = True
     await one.stream(40, keyframe_size=500_000)
     assert [len(item.payload) for item in two.video[20:]] == [500_000] + [2000] * 39
+
+
+@virtual
+async def test_a_slowly_uploaded_keyframe_does_not_cause_another(call: Call) -> None:
+    one, two = Caller(call, 1), Caller(call, 2)
+    await one.stream(20)
+    two.peer.receive_media("video", MediaMessage(KEYFRAME_REQUEST, source=two.video[0].source))
+    await asyncio.sleep(0.2)
+    packets, before = [], one.keyframes
+    with pytest.MonkeyPatch.context() as patch:  # Deliver it packet by packet, as WebRTC does.
+        patch.setattr(VideoTrack, "forward", lambda *args: packets.append(args[:-1]))
+        await one.stream(1, keyframe_size=40_000)
+    for packet in packets:
+        VideoTrack.forward(*packet, asyncio.get_running_loop().time())
+        await asyncio.sleep(0.05)
+    await one.stream(100)
+    assert (one.keyframes, len(two.video)) == (before + 1, 121)
 
 
 @virtual

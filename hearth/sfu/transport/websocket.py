@@ -298,12 +298,11 @@ class WebSocketTransport(FrameViewer):
             for slot in self._video_slots
             if slot.layer and (slot.needs_keyframe or slot.keyframe_requested)
         ]
-        for layer in layers:
-            layer.request_keyframe(now)
-        if layers:
+        requested = [layer.on_picture_loss(now) for layer in layers]
+        if any(requested):
             self._recover_at = now + self._recovery_interval_s
             self._recovery_interval_s = min(2 * self._recovery_interval_s, MAX_RECOVERY_INTERVAL_S)
-        elif now - self._recover_at > self._recovery_interval_s:
+        elif not layers and now - self._recover_at > self._recovery_interval_s:
             self._recovery_interval_s = MIN_RECOVERY_INTERVAL_S
 
     def close(self) -> None:
