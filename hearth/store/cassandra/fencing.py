@@ -12,13 +12,14 @@ import os
 import secrets
 from collections import defaultdict
 from collections.abc import Collection
+from contextlib import suppress
 from pathlib import Path
 
 from msgspec import Struct
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ids import MAX_ID
-from hearth.core.ports.errors import StorageOpenError
+from hearth.core.ports.errors import StorageOpenError, StorageUnavailableError
 from hearth.store.cassandra.connection import SCHEMA_TIMEOUT_S, CassandraConnection
 from hearth.store.cassandra.mutations import in_lists, write_mutations
 from hearth.store.cassandra.session import CassandraSession, Rows
@@ -73,7 +74,9 @@ async def read_partitions(
 ) -> dict[int, PartitionRow]:
     """Return the rows of partitions."""
     if len(partitions) > PARTITIONS // 2:
-        return _decode_rows(await session.select(_PARTITIONS), partitions)
+        # A scan is faster, but waits for a hung replica: only reads by key are speculative.
+        with suppress(StorageUnavailableError):
+            return _decode_rows(await session.select(_PARTITIONS), partitions)
     rows: Rows = []
     for some in in_lists([*partitions], _PARTITIONS_PER_REQUEST):
         rows += await session.select(_PARTITIONS + " WHERE part IN ?", some)

@@ -1,5 +1,6 @@
 """Checks a keyspace, creates its tables, and binds it to a data directory."""
 
+import logging
 import secrets
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
@@ -17,8 +18,20 @@ from hearth.store.cassandra.fencing import StartupHistory, read_partitions
 from hearth.store.cassandra.tables import FORMAT, TABLES
 from hearth.store.cassandra.url import KeyspaceLocation
 
+logger = logging.getLogger(__name__)
+
 MIN_VERSION = 5
 """The oldest version of Cassandra that works."""
+
+_SPECULATIVE_RETRY = "speculative_retry = '50ms'"
+"""How long a coordinator waits for a replica before it asks another.
+
+The default is the table's 99th percentile, which starts at 2.5 s. That exceeds the request timeout,
+and reads from a hung replica keep it there.
+"""
+
+_DEFAULT_SPECULATIVE_RETRIES = "99p", "99.0PERCENTILE"
+"""The default, as Cassandra and ScyllaDB spell it."""
 
 _SET = "INSERT INTO {}.server (name, value) VALUES (?, ?)"
 
@@ -101,6 +114,7 @@ def prepare_keyspace(
                 f"There are messages in {name}, but no users in this data directory. Restore the"
                 " metadata from a backup first."
             )
+    set_speculative_retry(connection)
     # Offline commands must know of other nodes, and must not resume a load after new writes.
     if may_join and "cluster" not in stored:
         connection.all(_SET, ("cluster", "yes"))
@@ -159,9 +173,25 @@ def create_tables(connection: CassandraConnection) -> None:
     existing = {table for table, _ in columns}
     for table, definition in TABLES.items():
         if table not in existing:
-            connection.execute_ddl(f"CREATE TABLE IF NOT EXISTS {{}}.{table} {definition}")
+            option = f"{'AND' if ' WITH ' in definition else 'WITH'} {_SPECULATIVE_RETRY}"
+            connection.execute_ddl(f"CREATE TABLE IF NOT EXISTS {{}}.{table} {definition} {option}")
     if "messages" in existing and ("messages", "tallies") not in columns:
         connection.execute_ddl("ALTER TABLE {}.messages ADD tallies blob")
+
+
+def set_speculative_retry(connection: CassandraConnection) -> None:
+    """Update the tables that have Cassandra's default. After a failure, the next start retries."""
+    tables = connection.all(
+        "SELECT table_name, speculative_retry FROM system_schema.tables WHERE keyspace_name = ?",
+        (connection.location.keyspace,),
+    )
+    for table, value in tables:
+        if table in TABLES and value in _DEFAULT_SPECULATIVE_RETRIES:
+            try:
+                connection.execute_ddl(f"ALTER TABLE {{}}.{table} WITH {_SPECULATIVE_RETRY}")
+            except StorageUnavailableError as error:
+                logger.warning("speculative_retry not set table=%s reason=%s", table, error)
+                return
 
 
 def read_server_table(connection: CassandraConnection) -> dict[str, str]:

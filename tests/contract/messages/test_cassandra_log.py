@@ -24,6 +24,7 @@ from hearth.net.workers.log_reads import handle_log_read
 from hearth.store.broker.memory import MemoryBroker
 from hearth.store.cassandra import id_index, write_ahead, writer
 from hearth.store.cassandra.connection import CassandraConnection
+from hearth.store.cassandra.fencing import read_partitions
 from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
 from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
@@ -272,6 +273,23 @@ async def test_a_slow_channel_delays_only_itself(open_log: Open, then: str) -> N
     assert await asyncio.gather(created, *edits) == [None] * 3
     await job
     assert await texts(await open_log(GUILD)) == ([] if then == "purge" else ["third"])
+
+
+async def test_partitions_are_read_by_key_if_a_scan_fails(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    log = await open_log(GUILD)
+    assert await post(log, 1) is None
+    select = log.session.select
+
+    async def select_by_key(cql: str, *values: Any, **options: Any) -> Any:
+        if " WHERE " not in cql:
+            raise unavailable_error("It does not answer.")
+        return await select(cql, *values, **options)
+
+    monkeypatch.setattr(log.session, "select", select_by_key)
+    rows = await read_partitions(log.session)
+    assert (len(rows), rows[GUILD].checkpoint.count) == (PARTITIONS, 1)
 
 
 def test_a_write_needs_a_quorum() -> None:

@@ -77,6 +77,18 @@ async def test_a_crash_keeps_messages_but_no_purged_text(server: Server, ann: Cl
     assert ("three" in stored, "forget-this" in stored) == (True, False)
 
 
+def test_a_start_replaces_only_the_default_speculative_retry(server: Server) -> None:
+    connection = cassandra.shared_connection()
+    alter = "ALTER TABLE {}.%s WITH speculative_retry = '%s'"
+    server.kill()
+    connection.execute_ddl(alter % ("fenced", "99p"))
+    connection.execute_ddl(alter % ("heads", "20ms"))
+    server.start()
+    cql = "SELECT table_name, speculative_retry FROM system_schema.tables WHERE keyspace_name = ?"
+    found = dict(connection.all(cql, (connection.location.keyspace,)))
+    assert found.items() >= (dict.fromkeys(TABLES, "50ms") | {"heads": "20ms"}).items()
+
+
 async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> None:
     """Cached pages stay readable. Later, messages are stored again without a restart."""
     async with TcpProxy(cassandra.port()) as tcp_proxy:
