@@ -5,15 +5,14 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import AsyncExitStack, closing, suppress
 from pathlib import Path
 
 import pytest
 
-from hearth.core.ports.errors import StorageUnavailableError
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.keyspace import create_tables
-from hearth.store.cassandra.session import _driver
+from hearth.store.cassandra.session import DriverError, _driver
 from hearth.store.cassandra.url import parse_cassandra_url
 from tests.support.cluster.leader_faults import Leaders, check_faults
 from tests.support.harness import Client, Server
@@ -56,18 +55,31 @@ class Ring:
         return closing(CassandraConnection(parse_cassandra_url(self.address)))
 
     def wait_until_whole(self) -> None:
-        """Wait until the nodes, in turn, can read all three replicas of a built-in table."""
-        cql = "SELECT * FROM system_distributed.view_build_status LIMIT 1"
+        """Wait until each node reaches the others, and all have the same schema."""
         end = time.monotonic() + cassandra.START_TIMEOUT_S
-        with self.connect() as connection:
-            while True:
-                with suppress(StorageUnavailableError):
-                    for _ in HOSTS * 2:
-                        read = _driver.create_statement(cql, consistency=_driver.Consistency.ALL)
-                        connection.run(connection.session.execute(read), None)
+        while True:
+            with suppress(DriverError):
+                if len({asyncio.run(self._schema_version(host)) for host in HOSTS}) == 1:
                     return
-                assert time.monotonic() < end, "the nodes don't find each other"
-                time.sleep(0.2)
+            assert time.monotonic() < end, "the nodes don't find each other"
+            time.sleep(0.2)
+
+    async def _schema_version(self, host: str) -> str:
+        """Raise `DriverError` unless the node can read all three replicas of a built-in table."""
+        # Without the whitelist, the driver would retry at another node.
+        cluster = _driver.create_cluster(
+            [host], port=self.port, whitelist_hosts=host, use_schema=False, log_level="critical"
+        )
+        async with AsyncExitStack() as stack:
+            stack.callback(cluster.destroy)
+            stack.push_async_callback((session := await cluster.create_session()).close)
+            for cql in (
+                "SELECT * FROM system_distributed.view_build_status LIMIT 1",
+                "SELECT schema_version FROM system.local",
+            ):
+                read = _driver.create_statement(cql, consistency=_driver.Consistency.ALL)
+                result = await session.execute(read)
+            return str(result.first().as_tuple()[0])
 
     def kill(self, host: str) -> None:
         node = self.nodes.pop(host)

@@ -265,21 +265,21 @@ def delete_all_rows(shared: "CassandraConnection") -> None:
         if kind == "partition_key" and table not in ("epochs", "fenced", "server"):
             keys.setdefault(table, {})[position] = column
 
-    async def empty(table: str) -> None:
+    def empty(table: str) -> None:
         *first, last = columns = [name for _, name in sorted(keys[table].items())]
         groups: dict[tuple[object, ...], list[object]] = {}
         # In Cassandra 5.0.5, DISTINCT fails on a live row inside a range tombstone.
         cql = f"SELECT {', '.join(columns)} FROM {{}}.{table}"
-        for key in {*await shared.session.select(cql)}:
+        for key in {row for page in shared.pages(cql, size=5_000) for row in page}:
             groups.setdefault(key[:-1], []).append(key[-1])
         where = " AND ".join([*(f"{name} = ?" for name in first), f"{last} IN ?"])
         cql = f"DELETE FROM {{}}.{table} USING TIMESTAMP ? WHERE {where}"
         for prefix, values in groups.items():
             for some in in_lists(values):
-                await shared.session.write((cql, (timestamp, *prefix, some)))
+                shared.all(cql, (timestamp, *prefix, some))
 
     for table in keys:
-        shared.run(empty(table), 60)
+        empty(table)
     for name, written in shared.all("SELECT name, WRITETIME(value) FROM {}.server"):
         shared.all("DELETE FROM {}.server USING TIMESTAMP ? WHERE name = ?", (written, name))
 
