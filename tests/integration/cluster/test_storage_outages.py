@@ -152,8 +152,11 @@ async def lose_cassandra(scene: Scene) -> None:
 
 
 async def lose_valkey(scene: Scene) -> None:
+    async def probe(who: Client) -> ApiResponse:
+        return await who.post(f"/channels/{channel['id']}/messages", {"content": "hello"})
+
     async def is_refused(who: Client) -> None:
-        response = await who.post(f"/channels/{channel['id']}/messages", {"content": "hello"})
+        response = await probe(who)
         assert (response.status, "Retry-After" in response.headers) == (503, True)
         assert await scene.has_history(who)
 
@@ -162,17 +165,20 @@ async def lose_valkey(scene: Scene) -> None:
     scene.cables.refuse(shared_valkey().port)
     await scene.during_outage(is_refused)
     scene.cables.refuse(shared_valkey().port, False)
+    for who in scene.people:
+        await until_accepted(lambda who=who: probe(who))
     await scene.recover()
 
 
 async def lose_postgresql(scene: Scene, database: postgres.PostgresServer) -> None:
     """Messages go on, because the guild is in memory."""
-    place = f"/guilds/{scene.guild}/channels"
+    place, turn = f"/guilds/{scene.guild}/channels", asyncio.Lock()
 
     async def only_writes_messages(who: Client) -> None:
         check_refusal(await who.post(place, {"name": "refused"}), "database away")
-        assert (await scene.say(who)).status == 200
-        assert await scene.has_history(who)
+        async with turn:  # Another node's post could be stored, but not yet acknowledged.
+            assert (await scene.say(who)).status == 200
+            assert await scene.has_history(who)
 
     await asyncio.to_thread(database.stop, "immediate")
     await scene.during_outage(only_writes_messages, 30.0)
