@@ -131,6 +131,21 @@ NOTE_WORDS = """() => {
 }"""
 """Records all texts of the voice panel from now on."""
 
+AUDIO_STATE = """async () => ({
+  panel: document.querySelector('[data-voice]')?.textContent,
+  analyzer: [ears.state, ears.currentTime],
+  streams: [...(await connections.at(-1)?.getStats())?.values() ?? []]
+    .filter(({ type, kind }) => type === 'inbound-rtp' && kind === 'audio')
+    .filter(({ packetsReceived }) => packetsReceived)
+    .map((stream) => ({
+      packets: stream.packetsReceived,
+      bytes: stream.bytesReceived,
+      decodedSamples: stream.jitterBufferEmittedCount,
+      idleMs: stream.timestamp - stream.lastPacketReceivedTimestamp,
+    })),
+})"""
+"""Tells whether missing audio stopped before the network, the decoder or the analyzer."""
+
 PRIVACY_CODE = """() =>
   document.querySelector('[data-encryption=encrypted] code')?.textContent.replaceAll(' ', '')"""
 
@@ -183,7 +198,8 @@ class Speaker(WebUser):
                     await asyncio.sleep(0.1)
                     last = await self.page.evaluate("tones()")
         except TimeoutError:
-            raise AssertionError(f"hears {last}, not {wanted}; {self.faults}") from None
+            state = await self.page.evaluate(AUDIO_STATE)
+            raise AssertionError(f"hears {last}, not {wanted}; {self.faults}; {state}") from None
 
     async def plays(self, volume: float) -> None:
         """Wait until a user is played at this volume, from 0 to 1."""
