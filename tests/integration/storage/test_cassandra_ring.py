@@ -49,7 +49,8 @@ class Ring:
                 assert self.nodes[host].poll() is None, (self.folder / host / "output").read_text()
                 assert time.monotonic() < end, "Cassandra does not start"
                 time.sleep(0.1)
-        self.wait_until_whole()
+        if len(self.nodes) == len(HOSTS):
+            self.wait_until_whole()
 
     def connect(self) -> closing[CassandraConnection]:
         return closing(CassandraConnection(parse_cassandra_url(self.address)))
@@ -92,7 +93,9 @@ def shared_ring(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Ring]:
     cassandra.require_programs()
     created = Ring(tmp_path_factory.mktemp("ring"))
     try:
-        created.start(*HOSTS)
+        # The others fetch the schema when they join. If all three form the ring at once, one can
+        # miss schema changes for good.
+        created.start(HOSTS[0])
         with created.connect() as connection:
             connection.execute_ddl(
                 "CREATE KEYSPACE {} WITH replication ="
