@@ -219,7 +219,7 @@ async def test_plain_frames_and_rate_limits_with_workers(with_workers: VoiceGuil
     for _ in range(4):
         others.append(await join(talk))
         await wait_for_group(third, *others)
-    await third.respond(*[(23, {"transition_id": 1})] * 10)
+    await third.respond(*[(23, {"transition_id": 1})] * 5)
     assert await third.close_code() == 4021
 
 
