@@ -202,6 +202,13 @@ def _serve_forks(line: socket.socket) -> bool:
     return True
 
 
+def _reap(*_: object) -> None:
+    """Wait for ended forks. With SIGCHLD ignored, their CPU time would not be counted."""
+    with contextlib.suppress(ChildProcessError):
+        while os.waitpid(-1, os.WNOHANG)[0]:
+            pass
+
+
 def _exit_fast(codes: list[int]) -> None:
     """End with the command's exit code, if it has one. Unloading all modules would take 0.08 s."""
     if codes:
@@ -232,7 +239,7 @@ def _main() -> None:
     app.StaticRoutes = cache(app.StaticRoutes)
     app.StaticRoutes(bucket=None)
     gc.freeze()
-    signal.signal(signal.SIGCHLD, signal.SIG_IGN)
+    signal.signal(signal.SIGCHLD, _reap)
     if _serve_forks(socket.socket(fileno=int(sys.argv[1]))):
         crash_injection.arm()
         try:
