@@ -18,7 +18,7 @@ from playwright.async_api import Page, async_playwright  # noqa: E402
 
 from tests.demo.community import Demo, create_demo  # noqa: E402
 from tests.demo.content import COMMUNITY, OWNER  # noqa: E402
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser  # noqa: E402
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser  # noqa: E402
 from tests.support.harness import Server  # noqa: E402
 from tests.support.samples.dce_export import write_export  # noqa: E402
 

@@ -16,6 +16,10 @@ if TYPE_CHECKING:
     from tests.support.services.s3 import S3Server
     from tests.support.services.seaweedfs import SeaweedServer
 
+# Failed assertions in these helpers show their values, as those in tests do.
+pytest.register_assert_rewrite(
+    *(f"tests.support.{level}" for level in ("actions", "contract", "e2e", "integration"))
+)
 fork_server.enable()
 # Every server of a test inherits this, whichever way it starts. A test of previews turns them on.
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"

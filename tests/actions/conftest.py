@@ -8,7 +8,7 @@ from argon2 import PasswordHasher
 from argon2.profiles import CHEAPEST
 
 from hearth.actions.users.auth import passwords
-from tests.actions.support.app import AppHarness, SharedStores
+from tests.support.actions.app import AppHarness, SharedStores
 from tests.support.services.postgres import shared_store
 
 

@@ -7,7 +7,7 @@ import json
 from typing import Any
 
 from hearth.core.permissions import resolve_permissions
-from tests.conformance.test_random_permissions import GUILD_ID, NOW_MS, random_guild, to_snapshot
+from tests.support.conformance.random_guilds import GUILD_ID, NOW_MS, random_guild, to_snapshot
 from tests.support.paths import ROOT
 
 FILE = ROOT / "hearth/web/tests/vectors/permissions.json"

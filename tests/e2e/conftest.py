@@ -9,7 +9,7 @@ import pytest_asyncio
 from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, HEADLESS_SHELL
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, HEADLESS_SHELL
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.requirements import missing
 

@@ -4,19 +4,19 @@ from pathlib import Path
 
 import pytest
 
-from tests.integration.backups.test_console_restore import (
+from tests.packages.chroot import Chroot, Release
+from tests.support import earlier_versions
+from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.harness import reserve_port
+from tests.support.integration.console_restore import (
     back_up,
     confirmation,
     run_restarting_step,
     step,
 )
-from tests.integration.backups.test_console_restore_sftp import PASSWORD, typed
-from tests.integration.support.maintenance import run_task
-from tests.packages.chroot import Chroot, Release
-from tests.packages.test_formats import executable
-from tests.support import earlier_versions
-from tests.support.earlier_versions import FILES, TEXTS, history
-from tests.support.harness import reserve_port
+from tests.support.integration.maintenance import run_task
+from tests.support.integration.sftp_restore import PASSWORD, typed
+from tests.support.packages.formats import executable
 from tests.support.services.sftp import SftpServer
 
 

@@ -9,23 +9,9 @@ from pathlib import Path
 import pytest
 
 from tests.packages.chroot import PACKAGES, Chroot, Release, output
+from tests.support.packages.formats import LOAD_EVERYTHING
 from tests.support.paths import ROOT
 from tests.support.samples.photos import heic, quadrants
-
-LOAD_EVERYTHING = """
-import importlib, pathlib, ssl, sys, zoneinfo
-for folder in map(pathlib.Path, sys.path[1:]):
-    for file in folder.rglob("*.so"):
-        parts = (*file.relative_to(folder).parent.parts, file.name.partition(".")[0])
-        if all(map(str.isidentifier, parts)):
-            importlib.import_module(parts[0].replace("psycopg_binary", "psycopg"))
-            importlib.import_module(".".join(parts))
-import aiosmtplib, asyncssh, joserfc.jwt, pywebpush, redis.asyncio, segno, tinytag, webauthn
-import httptools, sqlite_utils, hearth.net.outbound.upnp
-sqlite_utils.Database(memory=True).table_names()
-zoneinfo.ZoneInfo("Europe/Berlin")
-print(len(ssl.create_default_context().get_ca_certs()))
-"""
 
 
 def test_all_libraries_load_in_an_empty_root(tree: Path, place: Path) -> None:

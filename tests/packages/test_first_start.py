@@ -6,10 +6,10 @@ from pathlib import Path
 import pytest
 from playwright.async_api import async_playwright
 
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
-from tests.e2e.support.setup_page import browser_with_ca, set_up_and_chat
-from tests.e2e.voice.test_voice import MEDIA, Speaker
 from tests.packages.chroot import Chroot, ChrootServer, Release
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.calls import MEDIA, Speaker
+from tests.support.e2e.setup_page import browser_with_ca, set_up_and_chat
 from tests.support.harness import wait_until
 from tests.support.services import pebble as pebbles
 from tests.support.setup_server import setup_env, setup_links

@@ -18,8 +18,7 @@ from tests.packages.chroot import (
     output,
     require_programs,
 )
-from tests.packages.test_contents import LOAD_EVERYTHING
-from tests.packages.test_formats import FORMS, use
+from tests.support.packages.formats import FORMS, LOAD_EVERYTHING, use
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow

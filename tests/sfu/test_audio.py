@@ -3,9 +3,9 @@
 import asyncio
 
 from hearth.core.voice.ports import MICROPHONE
-from tests.sfu.conftest import SfuRig, until
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.support.peer import OPUS, TestPeer
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.peer import OPUS, TestPeer
+from tests.support.sfu.rig import SfuRig, until
 
 
 def heard(browser: TestPeer, payload: bytes) -> list[int]:

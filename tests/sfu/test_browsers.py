@@ -10,10 +10,10 @@ from playwright.async_api import Browser, Page, async_playwright
 
 from hearth.core.voice.ports import MediaPermissions
 from hearth.sfu.room import Peer
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.sfu.conftest import SfuRig
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.support.network import LossyRelay
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.network import LossyRelay
+from tests.support.sfu.rig import SfuRig
 
 PAGE = (Path(__file__).parent / "page.html").read_text()
 WAIT_S = 60.0

@@ -10,14 +10,14 @@ from hearth.sfu.room import Peer
 from hearth.sfu.routing import RoutingInput
 from hearth.sfu.transport.dtls import HANDSHAKE_TIMEOUT_S
 from hearth.sfu.transport.webrtc import MAX_UNBOUND, WebRtcTransport
-from tests.sfu.conftest import SfuRig
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.support.network import LossyRelay
-from tests.sfu.support.peer import VP8, TestPeer
-from tests.sfu.support.video import VideoReceiver
-from tests.sfu.test_bot_udp import BOT_ADDRESS, Wire
-from tests.sfu.test_video import Camera
+from tests.support.sfu.bot_udp import BOT_ADDRESS, Wire
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.camera import Camera
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.network import LossyRelay
+from tests.support.sfu.peer import VP8, TestPeer
+from tests.support.sfu.rig import SfuRig
+from tests.support.sfu.video import VideoReceiver
 from tests.support.voice_bot import GCM, PacketCipher, discovery
 
 

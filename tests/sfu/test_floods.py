@@ -5,9 +5,9 @@ import socket
 
 from hearth.sfu.transport.dtls import HANDSHAKE_TIMEOUT_S
 from hearth.sfu.transport.tcp import AUTH_TIMEOUT_S
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.support.peer import TestPeer
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.peer import TestPeer
 
 
 @virtual

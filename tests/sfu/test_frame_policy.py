@@ -2,9 +2,9 @@
 
 from hearth.core.voice.media_messages import H264, KEYFRAME
 from hearth.sfu.frame_policy import OPUS_SILENCE, PLAINTEXT_REPORT_PACKETS
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.test_websocket import H264_KEYFRAME, Caller
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.websocket import H264_KEYFRAME, Caller
 from tests.support.websocket_caller import vp8_frame
 
 TRAILER = b"auth tag\x01\x0c\xfa\xfa"

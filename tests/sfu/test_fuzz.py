@@ -12,11 +12,11 @@ from hearth.sfu.sources import TokenBucket
 from hearth.sfu.transport.aiortc_internals import srtp_protect_rtcp
 from hearth.sfu.transport.ice_lite import MAX_ADDRESSES_PER_AGENT
 from hearth.sfu.transport.webrtc import MAX_REPORTERS, MAX_SOURCES, MAX_UNBOUND
-from tests.sfu.conftest import SfuRig, until
-from tests.sfu.support.listener import ALL_PERMISSIONS
-from tests.sfu.support.peer import OPUS, RTX, VP8, TestPeer
-from tests.sfu.test_sdp import OFFER, answered
-from tests.sfu.test_video import Camera
+from tests.support.sfu.camera import Camera
+from tests.support.sfu.listener import ALL_PERMISSIONS
+from tests.support.sfu.peer import OPUS, RTX, VP8, TestPeer
+from tests.support.sfu.rig import SfuRig, until
+from tests.support.sfu.sdp import OFFER, answered
 
 SEED = 20261128
 SOAK = 1_000_000

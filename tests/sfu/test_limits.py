@@ -8,9 +8,9 @@ from hearth.sfu import rtp
 from hearth.sfu.sources import CONNECTION_RATE
 from hearth.sfu.transport.webrtc import LOST_TIMEOUT_S, PAUSE_TIMEOUT_S
 from hearth.sfu.video import VideoTrack
-from tests.sfu.conftest import SfuRig
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.peer import OPUS
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.peer import OPUS
+from tests.support.sfu.rig import SfuRig
 
 
 @virtual

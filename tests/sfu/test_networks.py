@@ -5,9 +5,9 @@ import asyncio
 import pytest
 
 from hearth.sfu import rtcp
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.peer import TestPeer
-from tests.sfu.support.video import RATES
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.peer import TestPeer
+from tests.support.sfu.video import RATES
 
 pytestmark = pytest.mark.slow
 

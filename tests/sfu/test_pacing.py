@@ -20,8 +20,8 @@ from hearth.core.voice.media_messages import (
 from hearth.sfu.frames import VideoFrame
 from hearth.sfu.pacing import MIN_WINDOW_BYTES, CongestionWindow, Reassembler
 from hearth.sfu.transport.websocket import WebSocketTransport
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.test_websocket import Caller
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.websocket import Caller
 from tests.support.websocket_caller import CAMERA, vp8_frame
 
 

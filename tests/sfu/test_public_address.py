@@ -6,9 +6,9 @@ from collections.abc import AsyncGenerator
 
 from hearth.sfu.sfu import Sfu
 from hearth.sfu.transport.public_address import REFRESH_INTERVAL_S
-from tests.sfu.support.call import Call, virtual
-from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
-from tests.sfu.support.stun_server import FakeStunServer
+from tests.support.sfu.call import Call, virtual
+from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.sfu.stun_server import FakeStunServer
 
 
 @contextlib.asynccontextmanager

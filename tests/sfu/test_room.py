@@ -3,7 +3,7 @@
 from hearth.core.voice.ports import MICROPHONE, MediaPermissions
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
 
 
 class RecordingTransport:

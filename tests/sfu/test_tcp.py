@@ -3,50 +3,16 @@
 import asyncio
 import json
 import shutil
-import socket
-from collections.abc import AsyncGenerator, Callable
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import aiohttp
 import pytest
-from aiohttp import web
 
-from hearth.net.listeners import Listener
-from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
 from hearth.net.tls.certificate import ServerCertificate
 from hearth.sfu.sfu import Sfu
-from tests.sfu.conftest import SfuRig, until
-from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
 from tests.support.cli import hearth
-
-
-async def hello(request: web.BaseRequest) -> web.Response:
-    return web.Response(text="hello")
-
-
-@asynccontextmanager
-async def listening(
-    media: Callable[[Callable[[], None]], object | None], tls: ServerCertificate | None
-) -> AsyncGenerator[tuple[int, HttpServer]]:
-    """Listen on a port that accepts HTTP and `Media.stream`."""
-    http = HttpServer(
-        hello,
-        limiter=ConnectionLimiter(100, lambda address: False),
-        head_timeout_s=10.0,
-        body_rate_bytes=1,
-    )
-    http.media = media
-    sock = socket.socket()
-    sock.bind(("127.0.0.1", 0))
-    listener = Listener(http, sock, tls)
-    await listener.open()
-    try:
-        yield sock.getsockname()[1], http
-    finally:
-        listener.close()
-        await listener.finish_handshakes(1.0)
-        await http.shutdown(1.0)
+from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.sfu.rig import SfuRig, listening, until
 
 
 @pytest.fixture(params=["plain", "tls"])

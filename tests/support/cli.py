@@ -3,7 +3,10 @@
 import os
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from pathlib import Path
+
+import click
 
 from tests.support import fork_server
 
@@ -30,3 +33,11 @@ def hearth(*words: str | Path, stdin: str = "", **env: str) -> subprocess.Comple
         for item in (out, err):
             item.seek(0)
         return subprocess.CompletedProcess(reported, code, out.read().decode(), err.read().decode())
+
+
+def commands(command: click.Command, path: tuple[str, ...]) -> Iterator[tuple[str, click.Command]]:
+    """Return every command and group below `command`, by its full name."""
+    yield " ".join(path), command
+    if isinstance(command, click.Group):
+        for name, item in command.commands.items():
+            yield from commands(item, (*path, name))

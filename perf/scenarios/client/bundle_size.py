@@ -11,7 +11,7 @@ from playwright.async_api import async_playwright
 from perf.support import servers
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 
 GOAL_KB = 150
 

@@ -13,7 +13,7 @@ from perf.scenarios.client.scrolling import write_messages
 from perf.support import servers
 from perf.support.harness import format_spread, median, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 
 RTT_S = 0.170
 BYTES_PER_S = 9_000_000 / 8

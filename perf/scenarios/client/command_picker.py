@@ -12,7 +12,7 @@ from playwright.async_api import Page, async_playwright
 from perf.support import seed, servers
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 from tests.support.harness import Client, Server
 
 GOAL_MS = 50

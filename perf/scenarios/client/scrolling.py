@@ -18,7 +18,7 @@ from hearth.store.messages.log import LmdbLog
 from perf.support import servers
 from perf.support.harness import BenchmarkError, format_spread, median, progress
 from perf.support.registry import Result, Scale, scenario, seed_guild
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 
 MESSAGES = 12_000
 FRAME_MS = 18.2

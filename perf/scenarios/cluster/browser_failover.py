@@ -14,10 +14,10 @@ from playwright.async_api import Browser, async_playwright
 from perf.scenarios.voice.recovery import create_voice_guild
 from perf.support.harness import BenchmarkError, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.voice.test_voice import Speaker
 from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import Outage, take_down, three_nodes
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.calls import Speaker
 from tests.support.harness import Client
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server

@@ -19,10 +19,10 @@ from perf.support.harness import (
     progress,
 )
 from perf.support.registry import Result, Scale, Values, scenario
-from tests.integration.conftest import GuildEnv
 from tests.support.cluster.nodes import Node
 from tests.support.cluster.outages import ClusterGuild, Outage, take_down, three_nodes
 from tests.support.harness import Client
+from tests.support.integration.guilds import GuildEnv
 from tests.support.services.s3 import S3Server
 
 FAILURES: dict[str, tuple[Outage, int]] = {

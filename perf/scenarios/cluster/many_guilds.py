@@ -17,11 +17,11 @@ from perf.scenarios.cluster.failover import GOAL_S
 from perf.support.harness import BenchmarkError, cpu_ns, format_spread, progress
 from perf.support.population import Population, SeededUser, run_in_cluster, run_on_one_machine
 from perf.support.registry import Result, Scale, Values, scenario
-from tests.integration.workers.test_workers import leader_pid
 from tests.support.cluster.nodes import Node, coordinator
 from tests.support.cluster.outages import kill, start_all
 from tests.support.cluster.text_traffic import FailoverClient, Listener
 from tests.support.harness import Client, Server, wait_until
+from tests.support.integration.workers import leader_pid
 
 PARTS = "login", "posts", "pages", "pause", "stop", "lost"
 

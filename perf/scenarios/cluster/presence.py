@@ -21,10 +21,10 @@ from hearth.core.users.presence import PresencePut, SessionPresence
 from hearth.net.gateway.connection import Gateway
 from hearth.store.presence import PresenceStore
 from perf.support.registry import Result, Scale
-from tests.integration.support.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient, token_of
-from tests.integration.support.gossip_workers import GossipWorkers
 from tests.sim.presence_network import measure_convergence
 from tests.support.harness import wait_until
+from tests.support.integration.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient, token_of
+from tests.support.integration.gossip_workers import GossipWorkers
 
 FIRST_USER_ID = 1 << 60
 WORKERS, LOGINS_PER_ROUND = 100, 5

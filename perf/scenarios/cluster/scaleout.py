@@ -27,11 +27,11 @@ from perf.support.harness import cpu_ns, format_spread, median, progress
 from perf.support.population import Population, SeededUser, create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import create_token
-from tests.integration.conftest import GuildEnv
 from tests.support.cluster.nodes import Node, assignment, shared_valkey, wait_balanced
 from tests.support.cluster.outages import START_TIMEOUT_S, start_all
 from tests.support.cluster.resumes import resume_after_kill
 from tests.support.harness import Client
+from tests.support.integration.guilds import GuildEnv
 from tests.support.services import cassandra
 
 GUILDS = 600

@@ -9,9 +9,9 @@ import sys
 
 from perf.support.harness import BenchmarkError, format_spread, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.integration.cluster.test_chaos import GAP_S, PAUSE_S, SEEDS
-from tests.sim.test_gossip import SETTLE_S, Cluster
+from tests.support.integration.chaos import GAP_S, PAUSE_S, SEEDS
 from tests.support.paths import ROOT
+from tests.support.sim.gossip import SETTLE_S, Cluster
 
 NODES = 100
 

@@ -11,9 +11,9 @@ from pathlib import Path
 
 from perf.support.harness import format_spread, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.integration.conftest import GuildEnv
-from tests.integration.workers.test_workers import WORKERS, connect_many, leader_pid
 from tests.support.harness import Server, poll_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.workers import WORKERS, connect_many, leader_pid
 
 GOAL_S = 2
 

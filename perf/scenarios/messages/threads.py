@@ -21,7 +21,7 @@ from perf.support import harness, seed
 from perf.support import servers as support_servers
 from perf.support.harness import BenchmarkError, Server, format_spread, median, progress
 from perf.support.registry import Result, Scale, Values, ratios, scenario
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
 
 MAX_RATIO = 1.1
 MEMBERS, CHANNELS, JOINED = 1000, 20, 3

@@ -17,8 +17,8 @@ from hearth.core.permissions import P
 from hearth.net.gateway.protocol import MAX_USER_MESSAGE_BYTES
 from perf.support.harness import BenchmarkError, cpu_ns, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.integration.rest.test_operations import REST, RoleMatrixEnv
 from tests.support.harness import Client, Server
+from tests.support.integration.role_matrix import REST, RoleMatrixEnv
 from tests.support.samples.oversized_requests import fields_of
 
 MAX_CPU_MS, MAX_MEMORY_MB = 100, 50

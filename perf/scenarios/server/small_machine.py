@@ -32,7 +32,7 @@ from perf.support.harness import BenchmarkError, LoadGenerator, Server, median, 
 from perf.support.memory_sampler import MemorySampler
 from perf.support.registry import Result, Scale, scenario
 from perf.support.year_dataset import YEAR_S, YearDataset
-from tests.sfu.support.peer import SEND_TIME, TestPeer
+from tests.support.sfu.peer import SEND_TIME, TestPeer
 from tests.support.voice_bot import VoiceBot
 
 GOAL_MB = 400

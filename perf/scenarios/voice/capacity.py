@@ -37,11 +37,11 @@ from perf.support.harness import (
     progress,
 )
 from perf.support.registry import Result, Scale, scenario, seed_guild
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.voice.test_voice import Speaker
-from tests.sfu.support.peer import TestPeer
-from tests.sfu.support.video import remb
 from tests.support import harness as test_harness
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.calls import Speaker
+from tests.support.sfu.peer import TestPeer
+from tests.support.sfu.video import remb
 from tests.support.voice_bot import VoiceBot
 
 LISTENERS = 60

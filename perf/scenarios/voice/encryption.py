@@ -24,11 +24,11 @@ from perf.support.harness import (
     rotate_order,
 )
 from perf.support.registry import Result, Scale, ratios, scenario
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.voice.test_voice import Speaker
-from tests.sfu.support.peer import TestPeer
 from tests.support.dave.caller import DaveCaller, until
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.calls import Speaker
 from tests.support.harness import Server
+from tests.support.sfu.peer import TestPeer
 
 PARTICIPANTS = 25
 MODES = ["required", "off"]

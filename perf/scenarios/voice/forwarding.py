@@ -1,6 +1,6 @@
 """Measures the CPU time per forwarded packet, against Debian's Janus in the same rounds.
 
-Each participant is a browser without codecs (tests/sfu/support/peer.py) that opens every packet.
+Each participant is a browser without codecs (tests/support/sfu/peer.py) that opens every packet.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from perf.support.harness import (
     rotate_order,
 )
 from perf.support.registry import Result, Scale, scenario
-from tests.sfu.support.peer import SEND_TIME, TestPeer
+from tests.support.sfu.peer import SEND_TIME, TestPeer
 
 PARTICIPANTS, VIEWERS = 30, 50
 AUDIO_BYTES, VIDEO_BYTES = 120, 1100

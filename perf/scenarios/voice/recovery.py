@@ -20,12 +20,12 @@ from perf.scenarios.voice.capacity import join_voice
 from perf.scenarios.voice.forwarding import HearthSfu
 from perf.support.harness import LOAD_CORE, BenchmarkError, format_spread, median, progress
 from perf.support.registry import Result, Scale, scenario
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.voice.test_voice import Speaker
-from tests.sfu.support.network import LossyRelay
-from tests.sfu.support.peer import TestPeer
-from tests.sfu.support.video import RATES, VideoReceiver, VideoSender
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.calls import Speaker
 from tests.support.harness import PASSWORD, Client, Server
+from tests.support.sfu.network import LossyRelay
+from tests.support.sfu.peer import TestPeer
+from tests.support.sfu.video import RATES, VideoReceiver, VideoSender
 
 PACKET_INTERVAL_S = 0.0125
 """The shortest interval that the media server accepts."""

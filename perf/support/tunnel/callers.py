@@ -11,8 +11,8 @@ from playwright.async_api import Browser, Page, async_playwright
 
 from perf.support.harness import BenchmarkError, progress
 from perf.support.tunnel.link import SERVER_IP
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS
-from tests.e2e.support.firefox import Firefox, Tab
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.e2e.firefox import Firefox, Tab
 from tests.support.harness import Server
 
 URL = f"https://{SERVER_IP}"

@@ -7,8 +7,8 @@ from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import decode
 from hearth.runtime.dispatch import dispatch
-from tests.actions.bots.test_developer_portal import create, field_errors
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.commands import create, field_errors
 from tests.support.samples.images import data_uri, still
 
 TICK = {"name": "tick", "image": data_uri(still())}

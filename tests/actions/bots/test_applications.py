@@ -11,7 +11,7 @@ from hearth.core.serialization import decode
 from hearth.core.users.models import Application, User
 from hearth.runtime.dispatch import dispatch
 from hearth.store.sql.database import SqlConnection
-from tests.actions.support.app import ANN, AppHarness
+from tests.support.actions.app import ANN, AppHarness
 
 BOT = 5000
 PATHS = ("get_my_application", "get_my_oauth2_application")

@@ -17,8 +17,8 @@ from hearth.core.errors import (
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.runtime.scopes import ChannelScope
-from tests.actions.bots.test_commands import BOT, CHANGED, HERE, add_bots, index, put, slash
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.commands import BOT, CHANGED, HERE, add_bots, index, put, slash
 
 SET = "set_guild_application_command_permissions"
 LIST = "list_guild_application_command_permissions"

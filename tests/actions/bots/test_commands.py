@@ -11,52 +11,26 @@ from hearth.core.errors import (
     MISSING_ACCESS,
     UNKNOWN_APPLICATION_COMMAND,
 )
-from hearth.core.guilds.members import Member
 from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import BearerGrant, Principal
-from hearth.core.users.models import Application, User
-from tests.actions.support.app import ANN, BOB, GUILD, AppHarness
-
-BOT, OTHER = 4001, 4002
-CHANGED = "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
-APP: dict[str, Any] = {"application_id": BOT}
-HERE: dict[str, Any] = {**APP, "guild_id": GUILD}
-
-
-async def add_bots(app: AppHarness) -> None:
-    """Create two bots of Ann. Only the first is in the guild."""
-    for id, name in ((BOT, "robot"), (OTHER, "other")):
-        application = Application(id=id, bot_id=id, owner_id=ANN, name=name)
-        await app.leader.save([User(id=id, username=name, bot=True), application])
-        app.bots.add(id)
-    aggregate = await app.leader.load_aggregate(GUILD)
-    async with aggregate.call_state.lock:
-        await app.leader.commit(
-            aggregate, [Member(guild_id=GUILD, user_id=BOT, joined_at_ms=4)], [], []
-        )
-    app.take_events()
+from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
+from tests.support.actions.commands import (
+    APP,
+    BOT,
+    CHANGED,
+    HERE,
+    OTHER,
+    add_bots,
+    index,
+    put,
+    slash,
+)
 
 
 @pytest.fixture
 async def guild_env(app: AppHarness) -> AppHarness:
     await add_bots(app)
     return app
-
-
-def slash(name: str, **more: Any) -> dict[str, Any]:
-    """Return the request for a slash command, or with `type` for an option."""
-    return {"name": name, "description": f"About {name}", **more}
-
-
-async def put(app: AppHarness, commands: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Replace the bot's global commands."""
-    app.clock.seconds += 1
-    return await app.call("bulk_set_application_commands", BOT, commands, **APP)
-
-
-async def index(app: AppHarness, who: int = BOB, **query: str) -> dict[str, Any]:
-    """Return the guild's index."""
-    return await app.call("get_guild_command_index", who, query=query, guild_id=GUILD)
 
 
 async def test_a_post_replaces_the_command_with_its_name_and_type(guild_env: AppHarness) -> None:

@@ -10,11 +10,10 @@ from hearth.core.errors import EMPTY_MESSAGE, INVALID_FORM, NOT_THE_AUTHOR
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.notifications.formatting import render_plain_text
 from hearth.core.operations import Principal
-from tests.actions.messages.files.test_attachments import post, uploaded_file
-from tests.actions.messages.test_embeds import at
-from tests.actions.messages.test_search import result_ids
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import post, uploaded_file
+from tests.support.actions.messages import at, result_ids
 from tests.support.samples.components import (
     V2,
     button,

@@ -1,51 +1,16 @@
 """Users create, change and delete applications, and reset their secrets."""
 
-from typing import Any
-
 import pytest
 
 from hearth.actions.bots.request_log import find_application_by_token
-from hearth.actions.users.auth.passwords import make_credential
-from hearth.actions.users.auth.tokens import issue_token
 from hearth.core import errors
-from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.core.users.models import is_client_secret
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
+from tests.support.actions.commands import PROOF, create, field_errors, log_in
 from tests.support.samples.images import data_uri, still
-
-PROOF = {"password": "correct horse"}
-
-
-async def log_in(app: AppHarness, user_id: int) -> None:
-    """Give a user the password of `PROOF` and a session."""
-    await app.leader.write([await make_credential(user_id, PROOF["password"])])
-    await app.leader.load_users([user_id])
-    token = await issue_token(app.leader, app.leader.user(user_id))
-    who = await app.entry.tokens.authenticate(token)
-    assert who is not None
-    app.principals[user_id] = who
-
-
-async def create(app: AppHarness, name: str = "Pinger", owner: int = BOB) -> int:
-    """Create an application, and return its ID."""
-    await log_in(app, owner)
-    created = int((await app.call("create_application", owner, {"name": name}))["id"])
-    app.bots.add(created)
-    return created
-
-
-def field_errors(refused: ApiError) -> dict[str, Any]:
-    """Return the code of each wrong field, as a tree."""
-
-    def codes(tree: dict[str, Any]) -> Any:
-        if "_errors" in tree:
-            return tree["_errors"][0]["code"]
-        return {key: codes(inner) for key, inner in tree.items()}
-
-    return codes(refused.extra["errors"])
 
 
 async def test_a_bot_keeps_the_capitals_of_its_name(app: AppHarness) -> None:

@@ -4,8 +4,8 @@ import pytest
 
 from hearth.actions.bots import request_log
 from hearth.core.bots.request_log import MAX_LOG_ENTRIES, RequestLogEntry, merge_log_entries
-from tests.actions.bots.test_developer_portal import create
-from tests.actions.support.app import BOB, AppHarness
+from tests.support.actions.app import BOB, AppHarness
+from tests.support.actions.commands import create
 from tests.support.harness import poll_until
 
 

@@ -18,7 +18,7 @@ from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.core.users.presence import Presence
 from hearth.core.voice.models import VoiceState
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.support.samples.images import data_uri, still
 
 DAN = 1004

@@ -13,20 +13,21 @@ from hearth.core.errors import (
 )
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.onboarding import (
+from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.onboarding import (
     DAN,
     EVE,
+    RULES,
     call_in_guild,
     create_accounts,
     create_invite,
     form_errors,
     get_member,
+    offer,
     set_mod_permissions,
 )
-from tests.conformance.facts import response_errors
 
-RULES = {"field_type": "TERMS", "label": "Rules", "values": ["Be kind"]}
 WHY = {"field_type": "TEXT_INPUT", "label": "Why?"}
 TEA = {"field_type": "MULTIPLE_CHOICE", "label": "Tea?", "choices": ["Yes", "No"]}
 HELLO = {"content": "hello"}
@@ -155,11 +156,6 @@ async def test_a_rejection_lasts_a_day_and_a_ban_stops_an_approval(app: AppHarne
         )
     await call_in_guild(app, "delete_my_join_request", DAN)
     assert (await call_in_guild(app, "get_guild_join_requests"))["total"] == 0
-
-
-def offer(*role_ids: Any, **prompt: Any) -> dict[str, Any]:
-    options = [{"title": f"Role {i}", "role_ids": [item]} for i, item in enumerate(role_ids)]
-    return {"enabled": True, "prompts": [{"id": 0, "title": "Pick", "options": options, **prompt}]}
 
 
 async def test_members_choose_roles_and_change_their_mind(app: AppHarness) -> None:

@@ -1,14 +1,11 @@
 """Scheduled events: validation, lifecycle, attendees and reminders."""
 
-import asyncio
 import json
 from typing import Any
 
 import pytest
 
 from hearth.actions.community.scheduled_events import manage
-from hearth.actions.community.scheduled_events.scheduler import advance_events
-from hearth.core.community.scheduled_events.events import EventReminder
 from hearth.core.errors import (
     EVENT_FINISHED,
     INVALID_FORM,
@@ -17,41 +14,29 @@ from hearth.core.errors import (
     UNKNOWN_SCHEDULED_EVENT,
 )
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
-from hearth.core.serialization import encode, timestamp
+from hearth.core.serialization import encode
 from hearth.core.voice.models import VoiceState
 from hearth.runtime.voice import apply_voice_changes
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 from tests.conformance.facts import schema_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.scheduled_events import (
+    CREATE,
+    DAY,
+    HOUR,
+    UPDATE,
+    At,
+    advance_to,
+    picnic,
+    plan,
+    time,
+)
 from tests.support.samples.images import data_uri, still
 
-HOUR, DAY = 3600, 86_400
-START = 1_800_001_000 + DAY
-"""The start of the events, a day after the start of each test."""
-
-CREATE, UPDATE = "create_guild_scheduled_event", "update_guild_scheduled_event"
 EXCEPT = "create_guild_scheduled_event_exception"
 SECRET = [{"id": GUILD, "deny": P.VIEW_CHANNEL}, {"id": MODS, "allow": P.VIEW_CHANNEL}]
 
-At = dict[str, Any]
-
-
-def time(after_s: int = 0) -> str:
-    return timestamp((START + after_s) * 1000)
-
 
 DAILY = {"start": time(), "frequency": 3}
-
-
-def picnic(**more: Any) -> dict[str, Any]:
-    place = {"entity_type": 3, "entity_metadata": {"location": "Park"}}
-    times = {"scheduled_start_time": time(), "scheduled_end_time": time(HOUR)}
-    return {"name": "Picnic", **place, **times, **more}
-
-
-async def plan(app: AppHarness, who: int = ANN, **more: Any) -> At:
-    created = await app.call(CREATE, who, picnic(**more), guild_id=GUILD)
-    app.take_events()
-    return {"guild_id": GUILD, "guild_scheduled_event_id": int(created["id"])}
 
 
 async def room(app: AppHarness, kind: int = 2, overwrites: Any = ()) -> int:
@@ -81,16 +66,6 @@ async def first_told(app: AppHarness) -> Any:
     if "id" not in data:
         assert data.pop("guild_id") == str(GUILD)
     return data
-
-
-async def advance_to(app: AppHarness, after_s: int) -> list[tuple[int, str]]:
-    """Move the clock, let the server look at the events, and return the reminders."""
-    app.take_events()
-    app.clock.seconds += START + after_s - app.clock.wall()
-    await advance_events(app.leader)
-    await asyncio.sleep(0)
-    received = [event for commit in app.commits for event in commit.events]
-    return [(item.user, item.notice.body) for item in received if isinstance(item, EventReminder)]
 
 
 async def state(app: AppHarness, at: At, after_s: int) -> tuple[int, str]:

@@ -4,7 +4,7 @@ from typing import Any
 
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 
 
 async def channel(app: AppHarness, **body: Any) -> str:

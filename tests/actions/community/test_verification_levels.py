@@ -4,14 +4,13 @@ import pytest
 
 from hearth.core.errors import VERIFICATION_TOO_HIGH
 from hearth.core.guilds.members import BYPASSES_VERIFICATION
-from tests.actions.community.test_onboarding import offer
-from tests.actions.support.accounts import PASSWORD, call_with_token, register
-from tests.actions.support.app import ANN, BOB, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.oauth import APP, add_bot, create_application
-from tests.actions.support.onboarding import call_in_guild, create_invite
-from tests.actions.support.sanctions import sanction, set_member
-from tests.actions.support.undo import create_role, send_message
-from tests.actions.users.test_email import box, register_confirmed
+from tests.support.actions.accounts import PASSWORD, call_with_token, register
+from tests.support.actions.app import ANN, BOB, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.email import box, register_confirmed
+from tests.support.actions.oauth import APP, add_bot, create_application
+from tests.support.actions.onboarding import call_in_guild, create_invite, offer
+from tests.support.actions.sanctions import sanction, set_member
+from tests.support.actions.undo import create_role, send_message
 from tests.support.services.smtp import Mailbox
 
 __all__ = ["box"]

@@ -22,11 +22,15 @@ from hearth.core.errors import (
 from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import User
-from tests.actions.support.accounts import PASSWORD, call_with_token, expect_error, log_in, register
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.console import ConsoleClient, run_admin
-from tests.actions.support.imported_guild import EVE, GUS, ImportedGuild
-from tests.actions.users.test_email import ADDRESS, box, register_confirmed  # noqa: F401
+from tests.support.actions.accounts import PASSWORD, call_with_token, expect_error, log_in, register
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.console import ConsoleClient, run_admin
+from tests.support.actions.email import (
+    ADDRESS,
+    box,  # noqa: F401
+    register_confirmed,
+)
+from tests.support.actions.imported_guild import EVE, GUS, ImportedGuild
 from tests.support.services.smtp import Mailbox, text_of
 
 

@@ -25,7 +25,7 @@ from hearth.core.errors import (
 from hearth.core.operations import OPERATIONS, BearerGrant, FileDownload
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.runtime.scopes import OperatorGuildScope, OperatorScope, Scope
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
     call_with_token,
@@ -34,8 +34,8 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import BOB, AppHarness
-from tests.actions.support.console import ConsoleClient, run_admin
+from tests.support.actions.app import BOB, AppHarness
+from tests.support.actions.console import ConsoleClient, run_admin
 
 assert MODULES
 

@@ -4,8 +4,8 @@ from hearth.actions.operator.server_settings import ServerSettingsForm, summariz
 from hearth.config import Config
 from hearth.config.stored_settings import EDITABLE_SETTINGS, WRITE_ONLY_SETTINGS
 from hearth.server.operator.stored_settings import LiveSettings
-from tests.actions.support.app import AppHarness
-from tests.actions.support.console import ConsoleClient
+from tests.support.actions.app import AppHarness
+from tests.support.actions.console import ConsoleClient
 
 
 async def test_the_log_names_changed_settings_but_no_secret(app: AppHarness) -> None:

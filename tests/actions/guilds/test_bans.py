@@ -20,7 +20,7 @@ from hearth.core.guilds.bans import BanSweep
 from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
 from hearth.core.users.models import User
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 DAN = 1004
 DAY_S = 24 * 3600

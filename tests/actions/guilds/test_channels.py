@@ -9,7 +9,7 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Channel, ChannelCreateForm, ChannelType, topic_problems
 from hearth.core.permissions import P
 from hearth.core.serialization import decode
-from tests.actions.support.app import ANN, BOB, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, MODS, TEXT, AppHarness
 
 HIDE = {"id": str(GUILD), "type": 0, "deny": str(P.VIEW_CHANNEL)}
 SHOW_MODS = {"id": str(MODS), "type": 0, "allow": str(P.VIEW_CHANNEL)}

@@ -3,8 +3,8 @@
 from hearth.core.errors import CANNOT_MESSAGE_USER, MFA_NEEDED
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.threads import send_message
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.threads import send_message
 from tests.support.samples.images import data_uri, still
 
 

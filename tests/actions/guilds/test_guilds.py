@@ -26,7 +26,7 @@ from hearth.core.permissions import P
 from hearth.core.users.auth.models import DISABLED, SUSPENDED, Account
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 STRANGER = 1004
 CHANGED = ["GUILD_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]

@@ -29,7 +29,7 @@ from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.core.users.presence import PresencePut
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 DAN, EVE = 1004, 1005
 DAY_S = 24 * 3600

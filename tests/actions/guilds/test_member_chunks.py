@@ -8,7 +8,7 @@ import pytest
 from msgspec.structs import replace
 
 from hearth.core.guilds.members import member_object
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
 
 
 async def names(app: AppHarness, *user_ids: int) -> dict[int, tuple[str | None, str | None]]:

@@ -20,7 +20,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import P
 from hearth.core.users.models import Application, User
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 
 BOT = 1009
 

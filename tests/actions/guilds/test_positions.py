@@ -12,7 +12,7 @@ from hearth.core.errors import (
 from hearth.core.guilds.channels import MAX_GUILD_CHANNELS
 from hearth.core.guilds.roles import MAX_GUILD_ROLES
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 
 async def role(app: AppHarness) -> int:

@@ -16,8 +16,9 @@ from hearth.core.errors import (
 )
 from hearth.core.messages.files.attachments import Upload
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.onboarding import (
+from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.onboarding import (
     DAN,
     EVE,
     call_in_guild,
@@ -27,7 +28,6 @@ from tests.actions.support.onboarding import (
     get_member,
     set_mod_permissions,
 )
-from tests.conformance.facts import response_errors
 
 VANITY = "update_guild_vanity_url"
 

@@ -32,17 +32,17 @@ from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.users.models import User
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.slack.source import SlackSource
-from tests.actions.messages.test_search import result_ids
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.console import run_admin
-from tests.actions.support.imported_guild import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.console import run_admin
+from tests.support.actions.imported_guild import (
     EVE,
     GUS,
     ImportedGuild,
     form_error_code,
     single_process,
 )
-from tests.actions.support.undo import undo
+from tests.support.actions.messages import result_ids
+from tests.support.actions.undo import undo
 from tests.support.import_sources import read_all
 from tests.support.samples.slack_export import slack_message, write_export
 

@@ -14,8 +14,8 @@ from hearth.core.errors import UNKNOWN_CHANNEL, UNKNOWN_INVITE
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.foreign import ForeignBan, ForeignUser
 from hearth.core.operations import ANONYMOUS, Principal
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, AppHarness
-from tests.actions.support.imported_guild import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.imported_guild import (
     EVE,
     GUS,
     ImportedGuild,

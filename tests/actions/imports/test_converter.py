@@ -1,7 +1,6 @@
 """Import conversion stores only safe values, whatever the source sends."""
 
 import random
-from collections import Counter
 from typing import Any
 
 import msgspec
@@ -21,49 +20,17 @@ from hearth.core.imports.foreign import (
     ForeignSticker,
     ForeignUser,
 )
-from hearth.core.imports.reasons import REASONS
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.permissions import ALL_PERMISSIONS, P
-from hearth.runtime.maintenance import check_stores
-from tests.actions.imports.test_runs import ImportEnv, move, single_process
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.support.app import ANN, BOB, GUILD, HIDDEN, MODS, TEXT
-from tests.actions.support.fake_source import EVE, NEWS, OLD, ROLE, TALK, THREAD, channel, old_id
-from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, MODS, TEXT
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.converter import eve, losses, read, run_import
+from tests.support.actions.fake_source import NEWS, OLD, ROLE, TALK, THREAD, channel, old_id
+from tests.support.actions.import_runs import ImportEnv, move, single_process
 from tests.support.samples.components import button, row
 from tests.support.samples.images import data_uri, still
 
 assert move
-
-eve = ForeignUser(id=EVE, username="eve")
-
-
-def losses(run: Any) -> dict[str, int]:
-    """Return the number of losses for each reason."""
-    found = Counter[str]()
-    for loss in run["losses"]:
-        found[loss["reason"]] += loss["count"]
-    return dict(found)
-
-
-async def run_import(move: ImportEnv) -> dict[str, int]:
-    """Import the old community, check the stores, and return the losses."""
-    run = await move.whole()
-    assert (run["state"], run["problem"]) == ("done", None)
-    await move.consume()
-    assert await check_stores(move.runtime) == []
-    assert set(losses(run)) <= set(REASONS)
-    return losses(run)
-
-
-async def read(move: ImportEnv, channel_id: int) -> list[Any]:
-    """Return the messages of a channel, the oldest first. They must have the API's form."""
-    query = {"limit": "100"}
-    result = await move.app.call("list_messages", move.owner, query=query, channel_id=channel_id)
-    assert [
-        item for item in response_errors("list_messages", result) if ".imported" not in item
-    ] == []
-    return result[::-1]
 
 
 async def test_a_structure_is_cut_to_fit_and_fails_closed(move: ImportEnv) -> None:

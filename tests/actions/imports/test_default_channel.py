@@ -4,10 +4,10 @@ import pytest
 
 from hearth.actions.messages.consumers import unread
 from hearth.core.ids import MAX_ID
-from tests.actions.operator.test_account_deletion import operate
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, AppHarness
-from tests.actions.support.console import run_admin
-from tests.actions.support.default_channel import add_default_channel
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.console import run_admin
+from tests.support.actions.default_channel import add_default_channel
 
 
 @pytest.fixture

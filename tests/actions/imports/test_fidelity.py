@@ -22,10 +22,10 @@ from hearth.core.messages.log import EntryKind
 from hearth.core.permissions import P
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.hearth_export import HearthExportSource
-from tests.actions.imports.test_converter import eve, losses, read, run_import
-from tests.actions.imports.test_runs import ImportEnv, move, single_process
-from tests.actions.support.console import run_admin
-from tests.actions.support.fake_source import EVE, NEWS, OLD, ROLE, TALK, channel, old_id
+from tests.support.actions.console import run_admin
+from tests.support.actions.converter import eve, losses, read, run_import
+from tests.support.actions.fake_source import EVE, NEWS, OLD, ROLE, TALK, channel, old_id
+from tests.support.actions.import_runs import ImportEnv, move, single_process
 from tests.support.samples.images import still
 
 assert move

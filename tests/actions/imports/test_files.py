@@ -25,8 +25,8 @@ from hearth.core.imports.ports import ImportSourceError
 from hearth.core.operations import OPERATIONS
 from hearth.runtime.dispatch import dispatch
 from hearth.store.imports.import_folder import UPLOAD_TTL_S, DiskImportFolder
-from tests.actions.support.app import AppHarness
-from tests.actions.support.console import ConsoleClient
+from tests.support.actions.app import AppHarness
+from tests.support.actions.console import ConsoleClient
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 
 from hearth.actions.imports.throttle import BUSY_MESSAGES_PER_S, ImportThrottle
 from hearth.runtime import load
-from tests.actions.support.app import AppHarness
+from tests.support.actions.app import AppHarness
 
 
 async def test_the_pieces_of_a_step_fill_its_time(app: AppHarness, monkeypatch: pytest.MonkeyPatch):

@@ -11,7 +11,7 @@ from hearth.core.guilds.channels import ChannelType
 from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
 from hearth.runtime.scopes import MessageScope
-from tests.actions.support.app import ANN, BOB, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, AppHarness
 
 ABOUT_MESSAGES = ("/messages", "/pins", "/attachments", "/typing")
 """Parts of paths below a channel that lead to its messages."""

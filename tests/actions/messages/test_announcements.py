@@ -20,14 +20,13 @@ from hearth.core.errors import (
     WRONG_CHANNEL_TYPE,
 )
 from hearth.core.permissions import P
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_forwards import post
-from tests.actions.messages.test_polls import question
-from tests.actions.support.accounts import operate
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.onboarding import call_in_guild
-from tests.actions.support.undo import undo
 from tests.conformance.facts import response_errors
+from tests.support.actions.accounts import operate
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.messages import post, question
+from tests.support.actions.onboarding import call_in_guild
+from tests.support.actions.undo import undo
 from tests.support.samples.components import Json
 
 

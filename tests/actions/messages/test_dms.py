@@ -26,7 +26,7 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
 from hearth.runtime.maintenance import check_stores, purge_orphans
-from tests.actions.support.app import ANN, BOB, CAT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, AppHarness
 from tests.support.samples.images import animation, data_uri, still
 
 DAN, EVE = 1004, 1005

@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from hearth.core.messages.files.attachments import IS_ANIMATED
 from hearth.core.messages.previews.embed_images import MAX_COPIES, portable_embeds
 from hearth.core.permissions import P
-from tests.actions.messages.files.test_attachments import follow, uploaded_file
-from tests.actions.messages.test_gifs import configure, delete, served_type
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import follow, uploaded_file
+from tests.support.actions.gifs import configure, delete, served_type
 from tests.support.fakes.gif_site import GifSite, gif_site
 
 

@@ -6,8 +6,9 @@ import pytest
 
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.models import Message, message_object
-from tests.actions.messages.files.test_attachments import follow, post, uploaded_file
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import follow, post, uploaded_file
+from tests.support.actions.messages import at
 
 PLACES = ["image", "thumbnail", "video", "author", "footer"]
 
@@ -23,10 +24,6 @@ def url_of(shown: Any, place: str) -> str | None:
     (found,) = shown["embeds"]
     media = found.get(place, {})
     return media.get("icon_url", media.get("url"))
-
-
-def at(shown: Any) -> dict[str, int]:
-    return {"channel_id": TEXT, "message_id": int(shown["id"])}
 
 
 @pytest.mark.parametrize("place", PLACES)

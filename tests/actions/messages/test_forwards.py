@@ -17,13 +17,13 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.permissions import P
-from tests.actions.bots.test_commands import BOT, add_bots
-from tests.actions.bots.test_interactions import InteractionEnv
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_polls import question
-from tests.actions.moderation.test_automod import rule
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.conformance.facts import response_errors, schema_errors
+from tests.conformance.facts import schema_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.automod import rule
+from tests.support.actions.commands import BOT, add_bots
+from tests.support.actions.interactions import InteractionEnv
+from tests.support.actions.messages import post, question
 from tests.support.samples.components import Json
 
 
@@ -31,14 +31,6 @@ def of(message: Json, **more: Any) -> Json:
     """Return the request that forwards a message."""
     place = {"channel_id": message["channel_id"], "message_id": message["id"]}
     return {"message_reference": {"type": 1, **place}, **more}
-
-
-async def post(app: AppHarness, who: int, channel: int, body: Json, *uploads: Any) -> Json:
-    app.clock.seconds += 1
-    created = await app.call("create_message", who, body, uploads=uploads, channel_id=channel)
-    assert response_errors("create_message", created) == []
-    app.take_events()
-    return created
 
 
 async def deny(app: AppHarness, channel: int, permissions: int) -> None:

@@ -4,22 +4,18 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
-from aiohttp.test_utils import make_mocked_request
 
 from hearth.actions.messages.gifs import picker
-from hearth.actions.messages.previews.unfurl import LinkUnfurler
 from hearth.config.sections import Config, GifsConfig, OutboundConfig
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.messages.files.attachments import IS_ANIMATED, SIGNED_URL_TTL_S
 from hearth.core.permissions import P
-from hearth.net.rest.files import FileRoutes
-from hearth.server.gifs import configure_gifs, start_gifs
+from hearth.server.gifs import start_gifs
 from hearth.server.operator.stored_settings import LiveSettings
-from hearth.server.previews import create_page_reader
-from tests.actions.messages.files.test_attachments import post, uploaded_file
-from tests.actions.messages.test_previews import PreviewEnv
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import post, uploaded_file
+from tests.support.actions.gifs import configure, delete, served_type
 from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
 from tests.support.samples.images import animation
 
@@ -30,26 +26,6 @@ SIZE = {"width": 24, "height": 16}
 async def site() -> AsyncIterator[GifSite]:
     async with gif_site() as running:
         yield running
-
-
-def configure(app: AppHarness, site: GifSite, **settings: Any) -> PreviewEnv:
-    outside = OutboundConfig(allowed_hosts=(site.host,))
-    config = Config(outside=outside, gifs=GifsConfig(api_url=site.url, **settings))
-    for leader in app.leaders:
-        configure_gifs(config, leader)
-    previews = LinkUnfurler(app.leader, create_page_reader(config, app.leader))
-    app.leader.messages.preview_links = previews.enqueue
-    return PreviewEnv(app, previews)
-
-
-async def served_type(app: AppHarness, src: str) -> str | None:
-    """Return the content type under which the server serves a URL, or None if it rejects."""
-    request = make_mocked_request("HEAD", src.removeprefix("http://localhost"))
-    try:
-        response = await FileRoutes(app.leader).respond(request, request.path.split("/", 2)[2])
-    except ApiError:
-        return None
-    return response.content_type
 
 
 async def favorites(app: AppHarness) -> list[Any]:
@@ -63,10 +39,6 @@ async def star_upload(app: AppHarness) -> Any:
     message = await post(app, upload, who=ANN)
     await app.call("add_favorite_gif", BOB, {"src": message["attachments"][0]["url"], **SIZE})
     return message
-
-
-async def delete(app: AppHarness, message: Any) -> None:
-    await app.call("delete_message", ANN, channel_id=TEXT, message_id=int(message["id"]))
 
 
 async def test_links_to_gifs_and_videos_play(app: AppHarness, site: GifSite) -> None:

@@ -11,7 +11,7 @@ from hearth.core.errors import UNKNOWN_MESSAGE, USERS_ONLY
 from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
 from hearth.core.users.models import User
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
 DAY_S = 86_400
 BOT = 1005

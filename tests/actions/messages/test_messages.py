@@ -11,7 +11,7 @@ from hearth.actions.users.auth.tokens import make_token
 from hearth.core.errors import SLOWMODE, UNKNOWN_MESSAGE, ApiError
 from hearth.core.messages.events import MessageCreate
 from hearth.core.users.models import Application, User
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 
 DAN = 1004
 """A user who shares no guild with anyone and was not loaded since the start."""

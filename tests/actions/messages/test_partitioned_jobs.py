@@ -29,11 +29,11 @@ from hearth.runtime.runtime import Runtime
 from hearth.server import scheduler
 from hearth.server.jobs import LOG_JOBS
 from hearth.server.scheduler import Job, JobScope, start_job
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_search import say
-from tests.actions.notifications.test_delivery import dm
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.imported_guild import EVE, ImportedGuild
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.imported_guild import EVE, ImportedGuild
+from tests.support.actions.messages import say
+from tests.support.actions.push import dm
 from tests.support.harness import wait_until
 from tests.support.memory_log import MemoryLog
 

@@ -19,7 +19,7 @@ from hearth.core.ids import EPOCH_MS
 from hearth.core.messages.pins import MAX_CHANNEL_PINS
 from hearth.core.messages.record import decode_record
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 
 PINNED = ["MESSAGE_UPDATE", "CHANNEL_PINS_UPDATE"]
 

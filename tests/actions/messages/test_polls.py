@@ -28,19 +28,14 @@ from hearth.core.messages.search.index import build_document
 from hearth.core.operations import Principal
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
-from tests.actions.bots.test_commands import BOT, add_bots
-from tests.actions.bots.test_interactions import NOBODY, InteractionEnv
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.undo import undo
 from tests.conformance.facts import response_errors, schema_errors
-from tests.support.samples.components import Json
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.commands import BOT, add_bots
+from tests.support.actions.interactions import NOBODY, InteractionEnv
+from tests.support.actions.messages import question
+from tests.support.actions.undo import undo
 
 HOUR_S = 3600
-
-
-def question(*texts: str, **more: Any) -> Json:
-    answers = [{"poll_media": {"text": text}} for text in texts or ("Tea", "Coffee", "Water")]
-    return {"question": {"text": "Drink?"}, "answers": answers, **more}
 
 
 async def ask(app: AppHarness, who: int = BOB, **more: Any) -> dict[str, int]:

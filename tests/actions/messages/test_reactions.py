@@ -23,7 +23,7 @@ from hearth.core.guilds.roles import Role
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.record import decode_record
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.memory_log import MemoryLog
 
 OWN, SECRET, AWAY, GONE = 5001, 5002, 5003, 5004

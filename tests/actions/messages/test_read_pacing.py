@@ -7,7 +7,7 @@ import pytest
 from hearth.actions.messages import history
 from hearth.core.errors import ApiError
 from hearth.runtime.load import MAX_WAIT_S, READ_INTERVAL_S
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 
 
 def simulate_pending_append(app: AppHarness, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -9,7 +9,7 @@ from hearth.actions.notifications.saved_messages import send_due_reminders
 from hearth.core.errors import INVALID_FORM, MISSING_ACCESS, UNKNOWN_MESSAGE
 from hearth.core.messages.saved.events import MessageReminderDue
 from hearth.core.serialization import timestamp
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 
 HOUR_S = 3600
 

@@ -13,10 +13,10 @@ from hearth.core.errors import INVALID_FORM, MISSING_ACCESS, MISSING_PERMISSIONS
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import SUSPENDED, Account
-from tests.actions.messages.expressions.test_stickers import make as make_sticker
-from tests.actions.messages.files.test_attachments import announce_upload, follow, put_upload
-from tests.actions.support.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
-from tests.contract.files.test_blobs import pieces
+from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.attachments import announce_upload, follow, put_upload
+from tests.support.actions.stickers import make as make_sticker
+from tests.support.contract.blobs import pieces
 
 HOUR_S = 3600
 

@@ -19,8 +19,7 @@ from hearth.runtime import load
 from hearth.runtime.maintenance import check_stores
 from hearth.store.search import bulk
 from hearth.store.search.fts import FtsIndex
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.support.app import (
+from tests.support.actions.app import (
     ANN,
     BOB,
     CAT,
@@ -31,8 +30,10 @@ from tests.actions.support.app import (
     AppHarness,
     overwrite,
 )
-from tests.actions.support.undo import expire
-from tests.contract.search.test_bulk import writers
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.messages import result_ids, run_search, say
+from tests.support.actions.undo import expire
+from tests.support.contract.leftovers import writers
 
 
 @pytest.fixture
@@ -40,29 +41,6 @@ async def solo_app() -> AsyncIterator[AppHarness]:
     env = await AppHarness.build(1)
     yield env
     await env.close()
-
-
-async def say(app: AppHarness, who: int, content: str, channel: int = TEXT, **more: Any) -> int:
-    body = {"content": content, **more}
-    sent = await app.call("create_message", who, body, channel_id=channel)
-    app.clock.seconds += 10
-    return int(sent["id"])
-
-
-async def run_search(app: AppHarness, who: int = ANN, **query: Any) -> dict[str, Any]:
-    """Search in the guild, after indexing all messages."""
-    await search.catch_up(app.leader)
-    app.clock.seconds += 10
-    requested = {name: str(value) for name, value in query.items()}
-    return await app.call("guild_search", who, query=requested, guild_id=GUILD)
-
-
-async def result_ids(app: AppHarness, who: int = ANN, **query: Any) -> list[int]:
-    """Return the IDs of the results, and check that the total counts all of them."""
-    reply = await run_search(app, who, **query)
-    ids = [int(message["id"]) for (message,) in reply["messages"]]
-    assert reply["total_results"] == len(ids)
-    return ids
 
 
 async def test_words_are_found_newest_first(app: AppHarness) -> None:

@@ -13,8 +13,8 @@ from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
 from hearth.runtime.maintenance import check_stores, purge_orphans, trim_journal
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.undo import expire
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.undo import expire
 
 
 @pytest.fixture

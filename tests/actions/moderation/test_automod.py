@@ -18,26 +18,10 @@ from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.automod import ALERT, BLOCK, CATS, HOLD, NAMES, alerts, mods, rule
 
-BLOCK, HOLD = {"type": 1}, {"type": 4}
-ALERT = {"type": 2, "metadata": {"channel_id": str(HIDDEN)}}
 TIMEOUT = {"type": 3, "metadata": {"duration_seconds": 60}}
-CATS = {
-    "name": "Cats",
-    "event_type": 1,
-    "trigger_type": 1,
-    "trigger_metadata": {"keyword_filter": ["cat"]},
-    "actions": [BLOCK],
-    "enabled": True,
-}
-NAMES = {**CATS, "event_type": 2, "trigger_type": 6, "actions": [HOLD, ALERT]}
-
-
-async def rule(app: AppHarness, who: int = ANN, **more: Any) -> dict[str, Any]:
-    created = await app.call("create_auto_moderation_rule", who, {**CATS, **more}, guild_id=GUILD)
-    app.take_events()
-    return {"guild_id": GUILD, "rule_id": int(created["id"])}
 
 
 async def say(app: AppHarness, who: int, text: str, channel: int = TEXT, **more: Any) -> Any:
@@ -51,22 +35,6 @@ async def blocked(app: AppHarness, who: int, text: str, channel: int = TEXT, **m
     assert caught.value.error is MESSAGE_BLOCKED
     await asyncio.sleep(0)
     return caught.value.body
-
-
-async def alerts(app: AppHarness, channel: int = HIDDEN) -> list[dict[str, str]]:
-    found = await app.call("list_messages", ANN, channel_id=channel)
-    embeds = [item["embeds"][0] for item in found if item["type"] == 24]
-    return [
-        {"text": embed.get("description")}
-        | {field["name"]: field["value"] for field in embed["fields"]}
-        for embed in embeds
-    ]
-
-
-async def mods(app: AppHarness, permissions: int) -> None:
-    body = {"permissions": str(permissions)}
-    await app.call("update_guild_role", ANN, body, guild_id=GUILD, role_id=MODS)
-    app.take_events()
 
 
 async def test_a_rule_is_created_changed_and_deleted(app: AppHarness) -> None:

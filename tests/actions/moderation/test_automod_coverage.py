@@ -10,10 +10,10 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.runtime.scopes import GuildScope
-from tests.actions.messages.expressions.test_emojis import IMAGE
-from tests.actions.messages.files.test_attachments import post, uploaded_file
-from tests.actions.moderation.test_automod import ALERT, BLOCK, alerts, mods, rule
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import post, uploaded_file
+from tests.support.actions.automod import ALERT, BLOCK, alerts, mods, rule
+from tests.support.actions.emojis import IMAGE
 
 DECIDED = {
     "checked by message rules": """

@@ -13,9 +13,9 @@ from hearth.core.errors import ApiError
 from hearth.core.guilds.channels import Overwrite
 from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.serialization import timestamp
-from tests.actions.support.accounts import PASSWORD, call_with_token, log_in, operate, register
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.oauth import (
+from tests.support.actions.accounts import PASSWORD, call_with_token, log_in, operate, register
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.oauth import (
     APP,
     NO_TOKEN,
     add_bot,
@@ -23,9 +23,9 @@ from tests.actions.support.oauth import (
     obtain_tokens,
     use_token,
 )
-from tests.actions.support.onboarding import call_in_guild, create_invite
-from tests.actions.support.sanctions import sanction, set_everyone_permissions
-from tests.actions.support.undo import history, list_undoable, undo
+from tests.support.actions.onboarding import call_in_guild, create_invite
+from tests.support.actions.sanctions import sanction, set_everyone_permissions
+from tests.support.actions.undo import history, list_undoable, undo
 
 EVERYTHING = {"invite", "webhook", "template", "bot reads", "bot writes"}
 

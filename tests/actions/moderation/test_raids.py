@@ -8,9 +8,9 @@ from hearth.core.errors import CANNOT_MESSAGE_USER, INVITES_PAUSED, MISSING_PERM
 from hearth.core.messages.events import MessageCreate
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.oauth import APP, add_bot, create_application, obtain_tokens
-from tests.actions.support.onboarding import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.oauth import APP, add_bot, create_application, obtain_tokens
+from tests.support.actions.onboarding import (
     DAN,
     DAY_MS,
     add_old_members,

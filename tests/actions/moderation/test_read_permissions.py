@@ -21,7 +21,7 @@ from hearth.core.serialization import timestamp
 from hearth.core.users.models import User
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.session import Session
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
 
 SKIPPED = {
     "invite_resolve": "the code is the permission to see the channel's name",

@@ -11,19 +11,8 @@ from hearth.core.errors import CASE_DECIDED, INVALID_FORM, NO_APPEAL, UNKNOWN_BA
 from hearth.core.guilds.bans import Ban
 from hearth.core.operations import OPERATOR
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-
-SPAM = {"category": "spam", "comment": "Again"}
-
-
-async def say(app: AppHarness, who: int, text: str, channel: int = TEXT) -> dict[str, int]:
-    app.clock.seconds += 10
-    sent = await app.call("create_message", who, {"content": text}, channel_id=channel)
-    return {"channel_id": channel, "message_id": int(sent["id"])}
-
-
-async def queue(app: AppHarness, who: int, name: str = "list_reports", **query: str) -> list[Any]:
-    return await app.call(name, who, query=query, guild_id=GUILD)
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.reports import SPAM, queue, say
 
 
 async def moderate(app: AppHarness, role: int = MODS) -> None:

@@ -19,10 +19,11 @@ from hearth.core.permissions import P
 from hearth.core.users.models import Application, User
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import check_stores, purge_orphans
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.operator.test_account_deletion import operate
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.undo import (
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.forums import make_forum
+from tests.support.actions.undo import (
     GUILD_PARAMS,
     MOD_PERMISSIONS,
     WEEK_S,
@@ -37,7 +38,6 @@ from tests.actions.support.undo import (
     undo,
     wait_for_deletions,
 )
-from tests.actions.threads.test_forums import make_forum
 from tests.support.memory_log import MemoryLog
 
 PIXEL = base64.b64encode(

@@ -16,12 +16,12 @@ from hearth.core.moderation.retention.files import EXPIRED_TEXT
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import decode
 from hearth.runtime.dispatch import dispatch
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_erasure import WRITTEN, Scene, remains
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.console import run_admin
-from tests.actions.support.default_channel import add_default_channel
-from tests.actions.support.undo import undo
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.console import run_admin
+from tests.support.actions.default_channel import add_default_channel
+from tests.support.actions.erasure import WRITTEN, Scene, remains
+from tests.support.actions.undo import undo
 
 DAY_S = 86_400
 OFF = {"message_days": None, "file_days": None}

@@ -5,11 +5,11 @@ import pytest
 from hearth.core.errors import CANNOT_MESSAGE_USER, MISSING_ACCESS, MISSING_PERMISSIONS
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.core.serialization import timestamp
-from tests.actions.support.accounts import operate
-from tests.actions.support.app import ANN, BOB, CAT, TEXT, AppHarness
-from tests.actions.support.oauth import APP, NO_TOKEN, add_bot, create_application
-from tests.actions.support.sanctions import sanction, set_everyone_permissions
-from tests.actions.voice.test_calls import dm
+from tests.support.actions.accounts import operate
+from tests.support.actions.app import ANN, BOB, CAT, TEXT, AppHarness
+from tests.support.actions.calls import dm
+from tests.support.actions.oauth import APP, NO_TOKEN, add_bot, create_application
+from tests.support.actions.sanctions import sanction, set_everyone_permissions
 
 HELLO = {"content": "hello"}
 REASONS = {

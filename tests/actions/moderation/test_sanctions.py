@@ -18,12 +18,12 @@ from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.moderation.sanctions import ALWAYS_ALLOWED
 from hearth.runtime.scopes import ChannelScope, GuildScope, PublicScope
-from tests.actions.messages.test_polls import question
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.onboarding import call_in_guild, create_invite, get_member
-from tests.actions.support.sanctions import HOLDS, sanction, set_everyone_permissions, set_member
-from tests.actions.support.undo import send_message
-from tests.actions.voice.test_calls import dial, dm, snapshot
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.calls import dial, dm, snapshot
+from tests.support.actions.messages import question
+from tests.support.actions.onboarding import call_in_guild, create_invite, get_member
+from tests.support.actions.sanctions import HOLDS, sanction, set_everyone_permissions, set_member
+from tests.support.actions.undo import send_message
 
 
 def names(text: str) -> set[str]:

@@ -12,12 +12,11 @@ from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, UNKNOWN_ACTION
 from hearth.core.guilds.members import Hold
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
-from tests.actions.community.test_onboarding import RULES
-from tests.actions.moderation.test_automod import NAMES, rule
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.onboarding import call_in_guild
-from tests.actions.support.threads import PRIVATE, archive_and_evict, member_ids, start_thread
-from tests.actions.support.undo import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.automod import NAMES, rule
+from tests.support.actions.onboarding import RULES, call_in_guild
+from tests.support.actions.threads import PRIVATE, archive_and_evict, member_ids, start_thread
+from tests.support.actions.undo import (
     GUILD_PARAMS,
     MOD_PERMISSIONS,
     capture_state,

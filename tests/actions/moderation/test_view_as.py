@@ -10,7 +10,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.users.models import User
-from tests.actions.support.app import (
+from tests.support.actions.app import (
     ANN,
     BOB,
     CAT,

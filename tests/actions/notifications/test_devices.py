@@ -10,8 +10,8 @@ from hearth.actions.notifications.push.vapid import vapid_public_key
 from hearth.core.errors import INVALID_FORM
 from hearth.core.notifications.push.models import MAX_DEVICES
 from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
-from tests.actions.support.accounts import PASSWORD, call_with_token, expect_error, log_in, register
-from tests.actions.support.app import AppHarness
+from tests.support.actions.accounts import PASSWORD, call_with_token, expect_error, log_in, register
+from tests.support.actions.app import AppHarness
 
 POINT = vapid_public_key(bytes(32))
 AUTH = base64.urlsafe_b64encode(bytes(range(16))).rstrip(b"=").decode()

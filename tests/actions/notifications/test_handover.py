@@ -13,12 +13,11 @@ from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.runtime.runtime import Runtime
-from tests.actions.notifications import test_delivery, test_email_digests
-from tests.actions.notifications.test_delivery import DeviceEnv, dm, line_up, say
-from tests.actions.notifications.test_email_digests import DigestEnv
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.digests import DigestEnv, post
+from tests.support.actions.push import DeviceEnv, dm, line_up, phones, say
 
-phones, post = test_delivery.phones, test_email_digests.post
+__all__ = ["phones", "post"]
 
 
 @pytest.fixture

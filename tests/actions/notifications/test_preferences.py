@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from hearth.core.errors import INVALID_FORM, USERS_ONLY, ApiError
-from tests.actions.support.app import ANN, BOB, AppHarness
+from tests.support.actions.app import ANN, BOB, AppHarness
 
 NIGHT = {"days": [0, 1, 2, 3, 4], "start": "22:00", "end": "07:00"}
 

@@ -29,8 +29,9 @@ from hearth.core.permissions import (
 from hearth.core.serialization import encode, timestamp
 from hearth.core.visibility import message_access, visible_channels
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.oauth import (
+from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.oauth import (
     APP,
     NO_TOKEN,
     add_bot,
@@ -41,7 +42,6 @@ from tests.actions.support.oauth import (
     obtain_tokens,
     token_form,
 )
-from tests.conformance.facts import response_errors
 
 AUDIT = "GUILD_AUDIT_LOG_ENTRY_CREATE"
 YES = {"authorize": True, "guild_id": GUILD}

@@ -24,14 +24,18 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.models import SUSPENDED, Account
 from hearth.core.users.models import User
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.accounts import PASSWORD, call_with_token, operate, register
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
-from tests.actions.support.oauth import (
+from tests.conformance.facts import response_errors
+from tests.contract.samples.entities import rows
+from tests.support.actions.accounts import PASSWORD, call_with_token, operate, register
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from tests.support.actions.oauth import (
     APP,
     BEARER,
     NO_TOKEN,
     OTHER_APP,
+    PKCE,
     REDIRECT_URI,
+    VERIFIER,
     add_bot,
     authorize,
     authorize_params,
@@ -40,15 +44,6 @@ from tests.actions.support.oauth import (
     token_form,
     use_token,
 )
-from tests.conformance.facts import response_errors
-from tests.contract.samples.entities import rows
-
-VERIFIER = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"
-PKCE = {
-    "code_challenge": "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM",
-    "code_challenge_method": "S256",
-}
-"""The example of RFC 7636."""
 
 DAN = 1004
 

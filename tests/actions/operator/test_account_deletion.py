@@ -1,8 +1,5 @@
 """Account deletion: each fact in docs/operate/accounts.md, "Deleted accounts"."""
 
-from typing import Any
-
-import msgspec
 import pytest
 
 from hearth.actions.users.auth.registration import create_one_time_link
@@ -11,13 +8,11 @@ from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
 from hearth.core.messages.files.assets import Asset
-from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.core.serialization import decode
 from hearth.core.users.auth.models import Account, RecoveryCode, SecondFactor
 from hearth.core.users.models import Application, Credential, ReadState, Token, User
 from hearth.core.users.settings import UserState
-from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 
 DAN, BOT, OTHER = 4000, 4001, 4002
 
@@ -55,15 +50,6 @@ async def dan(app: AppHarness) -> int:
         [ReadState(user_id=DAN, channel_id=TEXT, last_message_id=1)], []
     )
     return DAN
-
-
-async def operate(
-    app: AppHarness, name: str, user: str, *, purge: bool = False, **params: int
-) -> Any:
-    """Run an admin operation on a user."""
-    operation = OPERATIONS[name]
-    form = decode(operation.body, msgspec.json.encode({"user": user, "purge": purge}))
-    return (await dispatch(app.entry, operation, OPERATOR, params, form)).value
 
 
 async def is_refused(app: AppHarness, error: ErrorSpec, user: str, *, purge: bool = False) -> None:

@@ -24,9 +24,9 @@ from hearth.server.operator.service_alerts import check_services
 from hearth.server.upgrades.releases import OPT_IN_ALERT, offer_checks
 from hearth.store.health import StoreHealth
 from hearth.store.sql.database import SqlConnection
-from tests.actions.operator.test_moderation import is_refused, operate
-from tests.actions.support.app import ANN, BOB, AppHarness
-from tests.actions.users.test_email import ADDRESS, register_confirmed
+from tests.support.actions.app import ANN, BOB, AppHarness
+from tests.support.actions.email import ADDRESS, register_confirmed
+from tests.support.actions.operator import is_refused, operate
 from tests.support.fakes.push_service import FakeFcm
 from tests.support.harness import wait_until
 from tests.support.services.smtp import Mailbox, mailbox, text_of

@@ -4,8 +4,8 @@ import pytest
 
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, UNKNOWN_CHANNEL
 from hearth.core.operations import OPERATOR
-from tests.actions.moderation.test_reports import SPAM, queue, say
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.reports import SPAM, queue, say
 
 SHELL = 0
 """Stands for the operator at the command line."""

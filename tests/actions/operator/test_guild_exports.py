@@ -30,19 +30,16 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.maintenance import check_stores
 from hearth.store.imports.archive import ImportArchive
 from hearth.store.imports.hearth_export import HearthExportSource
-from tests.actions.imports.test_runs import ImportEnv, losses, single_process
-from tests.actions.support.accounts import PASSWORD, call_with_token, expect_error, register
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.console import run_admin
-from tests.actions.support.fake_source import FakeSource
+from tests.support.actions.accounts import PASSWORD, call_with_token, expect_error, register
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.console import run_admin
+from tests.support.actions.exports import GOLDEN
+from tests.support.actions.fake_source import FakeSource
+from tests.support.actions.import_runs import ImportEnv, losses, single_process
 from tests.support.harness import poll_until
-from tests.support.paths import GOLDEN_EXPORTS
 from tests.support.samples.audio_video import opus
 from tests.support.samples.components import link, row
 from tests.support.samples.images import animation, data_uri, still
-
-GOLDEN = GOLDEN_EXPORTS / "export_1.zip"
-"""An export of version 1, with what its readers see in `export_1.json`. Never change them."""
 
 NOBODY = 0
 

@@ -4,7 +4,7 @@ import pytest
 
 from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.core.errors import INVALID_LINK
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     call_with_token,
     create_link_code,
@@ -12,8 +12,8 @@ from tests.actions.support.accounts import (
     expect_error,
     log_in,
 )
-from tests.actions.support.app import BOB, AppHarness
-from tests.actions.support.console import ConsoleClient, run_admin
+from tests.support.actions.app import BOB, AppHarness
+from tests.support.actions.console import ConsoleClient, run_admin
 
 NEW = "another long password"
 

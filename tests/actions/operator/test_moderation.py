@@ -2,7 +2,6 @@
 
 from typing import Any
 
-import msgspec
 import pytest
 
 from hearth.actions.all import MODULES
@@ -16,15 +15,14 @@ from hearth.core.errors import (
     UNKNOWN_MEMBER,
     UNKNOWN_MESSAGE,
     ApiError,
-    ErrorSpec,
 )
 from hearth.core.messages.log import EntryKind, LogEntry
-from hearth.core.operations import OPERATIONS, OPERATOR, Principal
-from hearth.core.serialization import decode
+from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.users.models import Application, Token, User
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import OperatorGuildScope, OperatorScope, SystemUserScope
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.operator import is_refused, operate
 
 assert MODULES
 
@@ -40,22 +38,6 @@ SERVERS_OWN = [
     for operation in OPERATIONS.values()
     if operation.scope is SystemUserScope or operation.name == "delete_damaged_message"
 ]
-
-
-async def operate(app: AppHarness, name: str, **body: Any) -> Any:
-    """Run an admin operation, and return the reply as JSON data."""
-    operation = OPERATIONS[name]
-    form = None
-    if operation.body is not None:
-        form = decode(operation.body, msgspec.json.encode(body))
-    reply = await dispatch(app.entry, operation, OPERATOR, {"uid": 7}, form)
-    return msgspec.json.decode(msgspec.json.encode(reply.value))
-
-
-async def is_refused(app: AppHarness, error: ErrorSpec, name: str, **body: Any) -> None:
-    with pytest.raises(ApiError) as caught:
-        await operate(app, name, **body)
-    assert caught.value.error is error
 
 
 async def noted(app: AppHarness) -> list[tuple[str, int, int]]:

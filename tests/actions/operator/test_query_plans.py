@@ -16,11 +16,11 @@ from hearth.store.sql.database import SqlConnection, Value
 from hearth.store.sql.migrate import load_migrations, split_statements
 from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
 from hearth.store.sql.sqlite import SqliteConnection, SqliteEngine
-from tests.actions.messages.test_erasure import Scene
-from tests.actions.notifications.test_delivery import DeviceEnv
-from tests.actions.operator.test_account_deletion import operate
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
-from tests.actions.support.imported_guild import EVE, ImportedGuild
+from tests.support.actions.account_deletion import operate
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.erasure import Scene
+from tests.support.actions.imported_guild import EVE, ImportedGuild
+from tests.support.actions.push import DeviceEnv
 
 QUEUES = {"author_sweeps"}
 """Tables that hold only unfinished work."""

@@ -17,7 +17,7 @@ from hearth.core.errors import (
 )
 from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 from tests.support.memory_log import MemoryLog
 
 

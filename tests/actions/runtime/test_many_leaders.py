@@ -22,10 +22,10 @@ from hearth.runtime import handover
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.scopes import PublicScope
-from tests.actions.support.accounts import PASSWORD, register
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.cluster import InProcessRpc
-from tests.actions.support.console import run_admin
+from tests.support.actions.accounts import PASSWORD, register
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.cluster import InProcessRpc
+from tests.support.actions.console import run_admin
 
 pytestmark = pytest.mark.parametrize("app", [2], indirect=True, ids=["cluster"])
 

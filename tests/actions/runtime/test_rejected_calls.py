@@ -12,10 +12,10 @@ from hearth.core.errors import ACCOUNT_DISABLED, INVALID_FORM, SLOWMODE, STORAGE
 from hearth.core.operations import OPERATIONS
 from hearth.core.users.auth.models import DISABLED, SUSPENDED, Account
 from hearth.runtime.scopes import ChannelScope
-from tests.actions.messages.files.test_attachments import announce_upload, put_upload
-from tests.actions.support import accounts, oauth
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-from tests.actions.support.threads import edit_thread, send_message, start_thread
+from tests.support.actions import accounts, oauth
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.attachments import announce_upload, put_upload
+from tests.support.actions.threads import edit_thread, send_message, start_thread
 from tests.support.memory_log import MemoryLog
 
 POLL = {"question": {"text": "Tea?"}, "answers": [{"poll_media": {"text": "Yes"}}]}

@@ -1,7 +1,7 @@
 """The snapshot that a follower receives for a guild."""
 
 from hearth.runtime.rpc import decode_snapshot, encode_snapshot
-from tests.actions.support.app import GUILD, AppHarness
+from tests.support.actions.app import GUILD, AppHarness
 
 
 async def test_a_copy_is_equal_and_has_each_id_once(app: AppHarness) -> None:

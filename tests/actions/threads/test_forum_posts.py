@@ -12,18 +12,18 @@ from hearth.core.errors import ErrorSpec
 from hearth.core.permissions import P
 from hearth.core.threads.forums import ChannelFlag
 from hearth.core.threads.models import PINNED
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_search import result_ids
-from tests.actions.notifications.test_delivery import DeviceEnv, phones
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.support.threads import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.forums import make_forum, patch
+from tests.support.actions.messages import result_ids
+from tests.support.actions.push import DeviceEnv, phones
+from tests.support.actions.threads import (
     archive_and_evict,
     edit_thread,
     member_ids,
     send_message,
     start_thread,
 )
-from tests.actions.threads.test_forums import make_forum, patch
 
 assert phones
 

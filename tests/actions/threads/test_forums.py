@@ -6,21 +6,8 @@ import pytest
 
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS, TAG_NAMES_NOT_UNIQUE
 from hearth.core.threads.forums import ChannelFlag
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
-
-TAGS = [{"name": "bug", "emoji_name": "🐛"}, {"name": "idea"}, {"name": "done", "moderated": True}]
-
-
-async def make_forum(app: AppHarness, **more: Any) -> dict[str, Any]:
-    """Create a forum with the tags bug, idea, and the moderated tag done."""
-    body = {"name": "Help Desk", "type": 15, "available_tags": TAGS, **more}
-    created = await app.call("create_guild_channel", ANN, body, guild_id=GUILD)
-    app.commits.clear()
-    return created
-
-
-async def patch(app: AppHarness, forum: dict[str, Any], **body: Any) -> dict[str, Any]:
-    return await app.call("update_channel", ANN, body, channel_id=int(forum["id"]))
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.forums import TAGS, make_forum, patch
 
 
 @pytest.mark.parametrize("kind", [15, 16])

@@ -11,13 +11,15 @@ from hearth.core import errors
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.runtime.caches import archived_threads
-from tests.actions.bots.test_commands import BOT
-from tests.actions.bots.test_interactions import NOBODY, InteractionEnv, play
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.messages.test_search import result_ids, run_search
-from tests.actions.notifications.test_delivery import DeviceEnv, phones
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.threads import (
+from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.commands import BOT
+from tests.support.actions.exports import export, folder
+from tests.support.actions.interactions import NOBODY, InteractionEnv, play
+from tests.support.actions.messages import result_ids, run_search
+from tests.support.actions.push import DeviceEnv, phones
+from tests.support.actions.threads import (
     PRIVATE,
     archive_and_evict,
     edit_thread,
@@ -26,10 +28,8 @@ from tests.actions.support.threads import (
     send_message,
     start_thread,
 )
-from tests.actions.support.undo import set_mod_permissions, undo
-from tests.actions.users.test_exports import export, folder
-from tests.actions.webhooks.test_webhooks import Hook
-from tests.conformance.facts import response_errors
+from tests.support.actions.undo import set_mod_permissions, undo
+from tests.support.actions.webhooks import Hook
 from tests.support.harness import wait_until
 
 assert folder

@@ -9,8 +9,8 @@ from hearth.actions.messages.consumers import unread
 from hearth.actions.threads.auto_archive import archive_idle
 from hearth.core import errors
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.threads import (
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.threads import (
     PRIVATE,
     archive_and_evict,
     edit_thread,

@@ -1,6 +1,5 @@
 """Email addresses, password resets and warnings, with a real mail server on loopback."""
 
-from collections.abc import AsyncGenerator
 from sqlite3 import IntegrityError
 from typing import Any
 
@@ -9,8 +8,7 @@ import pytest
 from hearth.actions.users.email_addresses import CONFIRMATION_TTL_HOURS
 from hearth.actions.users.email_queue import MAX_HOURLY_PER_ADDRESS, send_due_emails
 from hearth.core.errors import FEATURE_DISABLED, INVALID_FORM, INVALID_LINK, INVALID_MFA_CODE
-from hearth.net.outbound.smtp import SmtpMailer, SmtpSettings
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
     call_with_token,
@@ -22,36 +20,14 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import AppHarness
+from tests.support.actions.app import AppHarness
+from tests.support.actions.email import ADDRESS, box, register_confirmed
 from tests.support.harness import poll_until, wait_until
-from tests.support.services.smtp import Mailbox, link_in, mailbox, text_of
+from tests.support.services.smtp import Mailbox, link_in, text_of
 
-ADDRESS = "dan@mail.test"
+__all__ = ["box"]
+
 FIREFOX = {"agent": "Mozilla/5.0 (X11; Linux x86_64) Firefox/153.0", "address": "203.0.113.9"}
-
-
-@pytest.fixture
-async def box(app: AppHarness) -> AsyncGenerator[Mailbox]:
-    """Run a mail server, and let both runtimes use it."""
-    async with mailbox() as created:
-        account = SmtpSettings(
-            server="127.0.0.1", port=created.port, tls="none", sender="hearth@mail.test", name="Den"
-        )
-        for runtime in (*app.leaders, app.entry):
-            runtime.email.mailer = SmtpMailer(account, runtime.clock.now)
-        yield created
-
-
-async def register_confirmed(
-    app: AppHarness, box: Mailbox, name: str = "dan", address: str = ADDRESS
-) -> str:
-    """Register a user with a confirmed address, and return the token."""
-    token = await register(app, name)
-    await call_with_token(app, token, "update_my_user", {"email": address, "password": PASSWORD})
-    await app.run_job(send_due_emails)
-    link = link_in(await box.next("Confirm"))
-    await call_with_token(app, None, "verify_email", {"token": link.partition("#verify=")[2]})
-    return token
 
 
 async def forgotten(app: AppHarness, box: Mailbox, login: str) -> str:

@@ -7,7 +7,7 @@ import pytest
 
 from hearth.core.errors import MISSING_ACCESS, ApiError
 from hearth.core.users.models import User
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 
 DAN = 1004
 """A user without a guild."""

@@ -28,7 +28,7 @@ from hearth.core.users.presence import PresencePut
 from hearth.core.users.relationships import Relationship
 from hearth.core.users.settings import UserSetting
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
 
 DAN, BOT = 1004, 1005
 """A user without a guild, and a bot."""

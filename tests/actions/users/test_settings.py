@@ -9,8 +9,8 @@ import pytest
 from hearth.actions.messages.settings_cleanup import delete_orphaned_settings
 from hearth.core.errors import INVALID_FORM, UNKNOWN_GUILD, UNKNOWN_USER, USERS_ONLY, ApiError
 from hearth.core.serialization import timestamp
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.undo import expire
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.undo import expire
 from tests.support.harness import poll_until
 
 LATER = "2030-01-01T00:00:00+00:00"

@@ -1,7 +1,6 @@
 """Calls in DMs: starting, joining, ringing, ending, and permissions."""
 
 import asyncio
-from typing import Any
 
 import pytest
 
@@ -12,24 +11,10 @@ from hearth.core.errors import (
     USERS_ONLY,
     WRONG_CHANNEL_TYPE,
 )
-from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import SYSTEM
 from hearth.core.users.models import User
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-
-
-async def dm(app: AppHarness, one: int, other: int) -> int:
-    """Open a DM between two users."""
-    created = await app.call("create_dm", one, {"recipient_id": str(other)})
-    app.take_events()
-    return int(created["id"])
-
-
-async def dial(app: AppHarness, who: int, channel: int, **more: Any) -> None:
-    """Send op 4 without a guild, from a session of `who`."""
-    body = {"channel_id": channel, **more}
-    at = {"channel_id": channel, "session_id": f"s{who}", "endpoint": "here/voice"}
-    await app.call("request_call_state", who, body, **at)
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.calls import dial, dm, snapshot
 
 
 async def hang_up(app: AppHarness, who: int, channel: int) -> None:
@@ -37,13 +22,6 @@ async def hang_up(app: AppHarness, who: int, channel: int) -> None:
     app.principals[0] = SYSTEM
     at = {"home_id": channel, "user_id": who, "session": f"s{who}"}
     await app.call("leave_voice", 0, **at)
-
-
-async def snapshot(app: AppHarness, channel: int) -> Snapshot:
-    """Return the DM as the entry process sees it."""
-    found = (await app.entry.load_aggregate(channel)).snapshot
-    assert found is not None
-    return found
 
 
 async def test_a_call_rings_and_ends_with_its_last_participant(app: AppHarness) -> None:

@@ -14,7 +14,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.users.events import VoiceRemoteSignal
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     call_with_token,
     expect_error,
@@ -22,7 +22,7 @@ from tests.actions.support.accounts import (
     operate,
     register,
 )
-from tests.actions.support.app import ANN, AppHarness
+from tests.support.actions.app import ANN, AppHarness
 
 SIGNAL = "send_voice_remote_signal"
 STATUS = "get_voice_remote_status"

@@ -18,10 +18,10 @@ from hearth.core.errors import (
 from hearth.core.permissions import P
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
 from hearth.core.voice.soundboard import MAX_GUILD_SOUNDS, Sound
-from tests.actions.bots.test_interactions import InteractionEnv
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
-from tests.actions.voice.test_voice_states import channel, grant, send_voice_state
 from tests.conformance.facts import schema_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.interactions import InteractionEnv
+from tests.support.actions.voice_states import channel, grant, send_voice_state
 from tests.support.samples.audio_video import flac, mp3, opus, wav
 from tests.support.samples.images import data_uri, still
 

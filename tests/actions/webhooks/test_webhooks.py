@@ -16,60 +16,24 @@ from hearth.actions.webhooks.avatars import RESIZE_THRESHOLD_BYTES
 from hearth.core import errors
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.messages.record import decode_record
-from hearth.core.operations import ANONYMOUS
 from hearth.core.permissions import P
 from hearth.core.webhooks.models import MAX_WEBHOOKS_PER_CHANNEL, Webhook
 from hearth.net.outbound.policy import OutboundPolicy
 from hearth.net.outbound.previews import HttpWebClient
 from hearth.runtime.caches.webhooks import WebhookCache
 from hearth.runtime.maintenance import check_stores
-from tests.actions.messages.files.test_attachments import follow, uploaded_file
-from tests.actions.messages.test_previews import Site, look_up, site
-from tests.actions.messages.test_search import result_ids
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
-from tests.actions.support.undo import expire
 from tests.conformance.facts import response_errors
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
+from tests.support.actions.attachments import follow, uploaded_file
+from tests.support.actions.messages import result_ids
+from tests.support.actions.previews import Site, look_up, site
+from tests.support.actions.undo import expire
+from tests.support.actions.webhooks import CHANGED, NOBODY, Hook
 from tests.support.harness import poll_until
 from tests.support.samples.components import button, error_codes, link, row
 from tests.support.samples.images import data_uri, still
 
 assert site
-
-NOBODY = 0
-CHANGED = ["WEBHOOKS_UPDATE", "GUILD_AUDIT_LOG_ENTRY_CREATE"]
-
-
-class Hook:
-    """A webhook, and the calls of someone who has its token."""
-
-    def __init__(self, app: AppHarness, shown: Any) -> None:
-        self.app, self.shown, self.id = app, shown, int(shown["id"])
-        self.at: dict[str, Any] = {"webhook_id": self.id, "webhook_token": shown["token"]}
-        app.principals[NOBODY] = ANONYMOUS
-
-    @classmethod
-    async def make(
-        cls, app: AppHarness, who: int = ANN, channel: int = TEXT, **body: Any
-    ) -> "Hook":
-        body = {"name": "Builds", **body}
-        instance = cls(app, await app.call("create_webhook", who, body, channel_id=channel))
-        assert app.take_events() == CHANGED
-        return instance
-
-    async def call(self, name: str, body: Any = None, **more: Any) -> Any:
-        self.app.clock.seconds += 2
-        return await self.app.call(name, NOBODY, body, **self.at | more)
-
-    async def post(self, content: str | None = "Done", **body: Any) -> Any:
-        query = {"wait": "true"}
-        created = await self.call("execute_webhook", {"content": content, **body}, query=query)
-        assert self.app.take_events() == ["MESSAGE_CREATE"]
-        return created
-
-    async def expect_error(
-        self, error: errors.ErrorSpec, name: str, body: Any = None, **more: Any
-    ) -> Any:
-        return await self.app.expect_error(error, name, NOBODY, body, **self.at | more)
 
 
 @pytest.fixture

@@ -1,6 +1,6 @@
 """discord.js manages automod rules."""
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.conformance.discord_js import JsGuildEnv
 
 
 async def test_a_rule(guild_env: JsGuildEnv) -> None:

@@ -10,8 +10,8 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.net.rest.router import Router
 from tests.conformance.call_recorder import FILE
-from tests.conformance.discord_js.conftest import JS, JsGuildEnv, node_binary
 from tests.conformance.facts import FACTS
+from tests.support.conformance.discord_js import JS, JsGuildEnv, node_binary
 from tests.support.samples.images import data_uri, still
 
 assert MODULES

@@ -1,6 +1,6 @@
 """discord.js sets up a forum, and creates and changes a post."""
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.conformance.discord_js import JsGuildEnv
 
 
 async def test_a_forum_with_tags_and_a_post(guild_env: JsGuildEnv) -> None:

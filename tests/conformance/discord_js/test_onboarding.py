@@ -1,6 +1,6 @@
 """discord.js manages the welcome screen, the onboarding, pauses and targeted invites."""
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.conformance.discord_js import JsGuildEnv
 
 
 async def test_onboarding_and_invites(guild_env: JsGuildEnv) -> None:

@@ -1,6 +1,6 @@
 """discord.js uses polls, forwards, announcement channels and the soundboard."""
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.conformance.discord_js import JsGuildEnv
 from tests.support.samples.audio_video import mp3
 
 

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
 from tests.conformance.tcp_proxy import TcpProxy
+from tests.support.conformance.discord_js import JsGuildEnv
 from tests.support.harness import Server, SocketActivatedServer
 
 

@@ -1,6 +1,6 @@
 """discord.js starts, changes, lists and deletes threads."""
 
-from tests.conformance.discord_js.conftest import JsGuildEnv
+from tests.support.conformance.discord_js import JsGuildEnv
 
 
 async def test_threads_from_their_start_to_their_deletion(guild_env: JsGuildEnv) -> None:

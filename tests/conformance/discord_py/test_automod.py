@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 
 async def test_a_rule_and_its_actions(guild_env: PyGuildEnv) -> None:

@@ -3,8 +3,8 @@
 import discord
 from discord import app_commands
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
 from tests.conformance.facts import object_errors
+from tests.support.conformance.discord_py import PyGuildEnv
 
 CHANGED = "GUILD_APPLICATION_COMMAND_INDEX_UPDATE"
 

@@ -7,7 +7,7 @@ from typing import Any
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 
 def context_without_zstd(monkeypatch: pytest.MonkeyPatch) -> Any:

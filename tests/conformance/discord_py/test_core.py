@@ -12,8 +12,8 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.net.rest.router import Router
 from tests.conformance.call_recorder import FILE
-from tests.conformance.discord_py.conftest import PyGuildEnv
 from tests.conformance.facts import FACTS
+from tests.support.conformance.discord_py import PyGuildEnv
 
 assert MODULES
 

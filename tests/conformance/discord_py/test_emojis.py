@@ -3,7 +3,7 @@
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.samples.images import animation, decode_image, still
 
 PNG = still("png")

@@ -5,8 +5,8 @@ import io
 import aiohttp
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
 from tests.conformance.facts import response_errors
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.samples.images import still
 
 

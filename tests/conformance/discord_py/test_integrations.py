@@ -4,7 +4,7 @@ from urllib.parse import urlsplit
 
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 
 async def test_an_integration_is_added_listed_and_deleted(guild_env: PyGuildEnv) -> None:

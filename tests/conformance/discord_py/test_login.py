@@ -3,7 +3,7 @@
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import ADMINISTRATOR, PyGuildEnv
+from tests.support.conformance.discord_py import ADMINISTRATOR, PyGuildEnv
 
 
 async def test_login_fills_the_caches(guild_env: PyGuildEnv) -> None:

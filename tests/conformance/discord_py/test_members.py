@@ -5,7 +5,7 @@ from datetime import timedelta
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 
 def member(guild_env: PyGuildEnv, bot: discord.Client, user_id: int) -> discord.Member:

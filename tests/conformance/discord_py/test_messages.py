@@ -5,7 +5,7 @@ from datetime import UTC, datetime
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import ADMINISTRATOR, PyGuildEnv
+from tests.support.conformance.discord_py import ADMINISTRATOR, PyGuildEnv
 
 VIEW_SEND_HISTORY = 1 << 10 | 1 << 11 | 1 << 16
 

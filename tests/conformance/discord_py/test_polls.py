@@ -5,8 +5,7 @@ from datetime import timedelta
 import discord
 
 from hearth.core.voice.default_sounds import render_default_sound
-from tests.conformance.discord_py.conftest import PyGuildEnv
-from tests.conformance.discord_py.test_voice_states import enter
+from tests.support.conformance.discord_py import PyGuildEnv, enter
 from tests.support.samples.audio_video import mp3
 
 

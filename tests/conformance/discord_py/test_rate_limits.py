@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import aiohttp
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv, point_library_at
+from tests.support.conformance.discord_py import PyGuildEnv, point_library_at
 from tests.support.harness import Server
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.paths import ROOT
 
 JS = ROOT / "tests" / "conformance" / "js"

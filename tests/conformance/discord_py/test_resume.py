@@ -7,13 +7,13 @@ import aiohttp
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import (
+from tests.conformance.tcp_proxy import TcpProxy
+from tests.support.conformance.discord_py import (
     RESTART_TIMEOUT_S,
     Bot,
     PyGuildEnv,
     point_library_at,
 )
-from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.harness import Server
 
 

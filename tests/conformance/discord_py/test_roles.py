@@ -3,7 +3,7 @@
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 MANAGE_ROLES = 1 << 28
 

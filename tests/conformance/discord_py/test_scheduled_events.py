@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.samples.images import still
 
 START = datetime(2070, 1, 1, 10, tzinfo=UTC)

@@ -2,7 +2,7 @@
 
 import discord
 
-from tests.conformance.discord_py.conftest import ADMINISTRATOR, Bot, PyGuildEnv
+from tests.support.conformance.discord_py import ADMINISTRATOR, Bot, PyGuildEnv
 
 
 class Sharded(Bot, discord.AutoShardedClient):

@@ -5,7 +5,7 @@ import io
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.samples.images import still
 
 PNG = still("png")

@@ -2,7 +2,7 @@
 
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 
 
 async def test_threads_from_their_start_to_their_deletion(guild_env: PyGuildEnv) -> None:

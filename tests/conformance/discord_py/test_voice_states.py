@@ -3,15 +3,7 @@
 import discord
 import pytest
 
-from tests.conformance.discord_py.conftest import Bot, PyGuildEnv
-
-
-async def enter(guild_env: PyGuildEnv, bot: Bot, channel: discord.abc.Snowflake) -> None:
-    """Join a channel without a voice connection."""
-    await guild_env.guild(bot).change_voice_state(channel=channel)
-    await bot.next_event(
-        "voice_state_update", lambda m, _, now: m.id == bot.account.id and now.channel
-    )
+from tests.support.conformance.discord_py import PyGuildEnv, enter
 
 
 async def test_voice_states_of_members_are_known(guild_env: PyGuildEnv) -> None:

@@ -4,7 +4,7 @@ import io
 
 import discord
 
-from tests.conformance.discord_py.conftest import PyGuildEnv
+from tests.support.conformance.discord_py import PyGuildEnv
 from tests.support.samples.images import still
 
 

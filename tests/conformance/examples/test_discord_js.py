@@ -4,8 +4,8 @@ import shutil
 
 import pytest
 
-from tests.conformance.examples.conftest import BotSandbox, require_installed
 from tests.conformance.examples.members import text
+from tests.support.conformance.sandbox import BotSandbox, require_installed
 
 pytestmark = pytest.mark.slow
 

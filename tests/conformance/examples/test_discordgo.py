@@ -5,8 +5,8 @@ import signal
 
 import pytest
 
-from tests.conformance.examples.conftest import BotSandbox, Program, require_installed
 from tests.conformance.examples.members import component, is_ephemeral, text
+from tests.support.conformance.sandbox import BotSandbox, Program, require_installed
 from tests.support.samples import images
 
 pytestmark = pytest.mark.slow

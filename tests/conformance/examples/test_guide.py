@@ -5,13 +5,13 @@ import re
 
 import pytest
 
-from tests.conformance.discord_js.conftest import INSTALLED, JS
-from tests.conformance.examples.conftest import HERE, BotSandbox, require_installed
 from tests.conformance.examples.members import TIMEOUT_S, is_ephemeral, text
+from tests.support.conformance.discord_js import INSTALLED, JS
+from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, require_installed
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.requirements import require_program
 
-BOTS = HERE / "bots"
+BOTS = EXAMPLES / "bots"
 
 
 async def order(stage: BotSandbox, *, gateway: bool = True) -> None:

@@ -6,8 +6,8 @@ from urllib.parse import urlencode, urlsplit
 import aiohttp
 import pytest
 
-from tests.conformance.examples.conftest import BotSandbox, require_installed
 from tests.conformance.examples.members import is_ephemeral, text
+from tests.support.conformance.sandbox import BotSandbox, require_installed
 from tests.support.harness import PASSWORD
 from tests.support.samples import images
 

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.examples.conftest import HERE, BotSandbox, Program, require_installed
 from tests.conformance.examples.members import is_ephemeral, text
 from tests.support.cluster import namespaces
+from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, Program, require_installed
 from tests.support.harness import Server
 from tests.support.requirements import unsupported
 
@@ -76,7 +76,7 @@ async def start_red(stage: BotSandbox) -> Program:
         programs / "python",
         script,
         *("red", "--no-prompt", "--token", stage.bot.token, "--prefix", "!"),
-        *("--cog-path", str(HERE / "bots" / "red")),
+        *("--cog-path", str(EXAMPLES / "bots" / "red")),
     )
     await red.prints("Invite URL")
     await stage.ann.ask("!load workshop general mod", "Loaded")

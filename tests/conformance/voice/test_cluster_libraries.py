@@ -8,11 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance.discord_py.conftest import point_library_at
-from tests.conformance.voice.conftest import VOICE, Room
-from tests.conformance.voice.test_voice import connect_both, wait_for_audio
 from tests.support.cluster.nodes import Node
 from tests.support.cluster.outages import Outage, log_progress, take_down, three_nodes
+from tests.support.conformance.discord_py import point_library_at
+from tests.support.conformance.voice import VOICE, Room, connect_both, wait_for_audio
 from tests.support.harness import Server, reserve_port
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server

@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from tests.conformance.voice.conftest import Room
+from tests.support.conformance.voice import Room
 from tests.support.dave.library_bots import Library, LibraryBot, library_bot, opus_tone
 
 

@@ -7,9 +7,8 @@ from pathlib import Path
 import discord
 import pytest
 
-from tests.conformance.examples.conftest import require_installed
-from tests.conformance.voice.conftest import AudioRecorder, Room
-from tests.conformance.voice.test_voice import CONNECT_S, until
+from tests.support.conformance.sandbox import require_installed
+from tests.support.conformance.voice import CONNECT_S, AudioRecorder, Room, until
 
 pytestmark = pytest.mark.slow
 

@@ -3,7 +3,7 @@
 import asyncio
 import os
 import signal
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from itertools import pairwise
 from typing import Any
 
@@ -12,79 +12,24 @@ import discord
 import pytest
 
 from hearth.net.gateway.connection import OFFLINE_DELAY_S
-from tests.conformance.discord_js.conftest import NodeProcess
-from tests.conformance.discord_py.conftest import Bot
-from tests.conformance.voice.conftest import (
-    JOIN_JS,
+from tests.support.conformance.voice import (
+    CONNECT_S,
+    PATIENCE_S,
     PLAY_JS,
-    RECEIVED_JS,
     AudioRecorder,
     Frames,
     Room,
     Tone,
+    connect_both,
+    heard,
+    play,
+    until,
+    wait_for_audio,
 )
-from tests.integration.workers.test_workers import connections, leader_pid
 from tests.support.harness import poll_until
+from tests.support.integration.workers import connections, leader_pid
 
 MANY, LEAST = 100, 95
-PATIENCE_S = 30.0
-CONNECT_S = 60.0
-"""Timeout of discord.py for a connection, in seconds. If it passes after a crash, the library gives
-up for good. A slow server takes long to load its media libraries.
-"""
-
-
-async def until(check: Callable[[], object], within: float = PATIENCE_S) -> None:
-    """Wait until received UDP packets have an effect."""
-    async with asyncio.timeout(within):
-        while not check():  # noqa: ASYNC110
-            await asyncio.sleep(0.02)
-
-
-async def play(client: discord.VoiceClient, source: discord.AudioSource) -> None:
-    """Play an audio source to its end."""
-    done, loop = asyncio.Event(), asyncio.get_running_loop()
-    client.play(source, after=lambda _: loop.call_soon_threadsafe(done.set))
-    await asyncio.wait_for(done.wait(), 30)
-
-
-async def heard(room: Room, node: NodeProcess, bot: Bot, mark: str) -> list[int]:
-    """Return the numbers of discord.py's frames that @discordjs/voice has received."""
-    assert bot.user is not None
-    return await room.run(node, RECEIVED_JS, mark=mark, user=str(bot.user.id))
-
-
-async def wait_for_audio(
-    room: Room,
-    node: NodeProcess,
-    bot: Bot,
-    client: discord.VoiceClient,
-    ear: AudioRecorder,
-    mark: str,
-) -> None:
-    """Play audio until each bot hears the other, because a receiver starts with the
-    first packet.
-    """
-    for _ in range(20):
-        # After a restart, the library reports a connection until it notices the loss.
-        await until(client.is_connected, CONNECT_S)
-        await play(client, Frames(mark, 5))
-        await room.run(node, PLAY_JS, mark=mark, many=5)
-        if ear.numbers(mark) and await heard(room, node, bot, mark):
-            return
-    raise AssertionError("one does not hear the other")
-
-
-async def connect_both(room: Room) -> tuple[Bot, discord.VoiceClient, AudioRecorder, NodeProcess]:
-    """Connect both bots to the channel, and wait until each hears the other."""
-    bot, node = await room.python(), await room.node()
-    client = await room.voice_channel(bot).connect(timeout=CONNECT_S)
-    assert client.mode == "aead_xchacha20_poly1305_rtpsize"
-    ear = AudioRecorder(client)
-    mode = await room.run(node, JOIN_JS, channel=str(room.channel))
-    assert mode == "aead_aes256_gcm_rtpsize"
-    await wait_for_audio(room, node, bot, client, ear, "first")
-    return bot, client, ear, node
 
 
 async def test_both_bots_hear_every_frame(room: Room) -> None:

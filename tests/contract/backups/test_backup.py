@@ -14,56 +14,16 @@ import pytest
 
 from hearth.core.backups.manifest import BackupCounts, BackupError
 from hearth.core.messages.files.assets import Asset
-from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.ports.errors import StorageOpenError
 from hearth.core.users.models import User
 from hearth.store.backups import files
-from hearth.store.backups.online import OnlineBackupWriter
 from hearth.store.backups.restore import restore
-from hearth.store.files.disk import DiskBlobStore
-from hearth.store.messages.log import LmdbLog
-from hearth.store.metadata import SqlMetadataStore
 from hearth.store.sql.database import Database
 from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.sqlite import SqliteEngine
+from tests.support.contract.backups import CHANNEL, Stores, bytes_of, opened
 from tests.support.harness import wait_until
 from tests.support.memory_metadata import new_database
-
-CHANNEL = 5
-
-
-class Stores:
-    """The stores of a data directory, with everything that a backup needs."""
-
-    def __init__(
-        self, data: Path, store: SqlMetadataStore, wall: Callable[[], float] = lambda: 0.0
-    ) -> None:
-        self.data = data
-        self.directory = store
-        self.outcome: list[Any] = []
-        self.log = LmdbLog(data / "messages", self.outcome.extend, reserve_bytes=0)
-        self.blobs = DiskBlobStore(data / "blobs", wall=wall)
-        files = self.blobs.scrubber
-        self.backups = OnlineBackupWriter(data, store, self.log, wall=wall, files=files)
-
-    async def pair(self, i: int) -> None:
-        """Save a user, and after that a message with the same number."""
-        await self.directory.commit([User(id=i, username=f"u{i}")], [])
-        entry = LogEntry(kind=EntryKind.CREATE, channel_id=CHANNEL, id=i, value=b"x" * 200)
-        before = len(self.outcome)
-        self.log.put(entry)
-        await wait_until(lambda: len(self.outcome) > before)
-
-    async def close(self) -> None:
-        """Close all stores."""
-        await self.backups.close()
-        await self.log.close()
-        await self.blobs.close()
-        await self.directory.close()
-
-
-async def opened(data: Path, wall: Callable[[], float] = lambda: 0.0) -> Stores:
-    return Stores(data, await SqlMetadataStore.open(data / "metadata.db"), wall)
 
 
 @pytest.fixture
@@ -140,10 +100,6 @@ async def test_no_backup_starts_after_closing(stores: Stores, tmp_path: Path) ->
     await stores.backups.close()
     with pytest.raises(BackupError, match="stopping"):
         await stores.backups.create(str(tmp_path / "backup"), None)
-
-
-async def bytes_of(text: str) -> AsyncIterator[bytes]:
-    yield text.encode()
 
 
 def damage(file: str) -> None:

@@ -6,11 +6,9 @@ import resource
 import signal
 import subprocess
 import sys
-import time
 from collections.abc import AsyncIterator
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -24,24 +22,13 @@ from hearth.core.messages.files.blobs import (
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.files.disk import DiskBlobStore
-from hearth.store.files.s3 import S3BlobStore
 from hearth.store.files.scrub import ScrubStoppedError, is_intact
+from tests.support.contract.blobs import MANY, FakeWallClock, in_bucket, pieces, put, read
 from tests.support.memory_stores import MemoryBlobStore
 from tests.support.requirements import require_strace
 from tests.support.services.s3 import S3Server
 
-MANY = 1 << 40
 LONG = os.urandom(3 * CHUNK_BYTES + 5)
-
-
-class FakeWallClock:
-    """A clock that a test moves. It begins at the real time, which an S3 server tells."""
-
-    def __init__(self) -> None:
-        self.seconds = time.time()
-
-    def __call__(self) -> float:
-        return self.seconds
 
 
 @pytest.fixture
@@ -61,35 +48,6 @@ async def blobs(
         created = in_bucket(S3Bucket(server.place()), tmp_path, wall)
     yield created
     await created.close()
-
-
-def in_bucket(
-    bucket: S3Bucket, path: Path, wall: FakeWallClock, cache_bytes: int = MANY
-) -> S3BlobStore:
-    """Return the files of a bucket that nothing refers to."""
-
-    async def held(after: bytes, limit: int) -> list[bytes]:
-        return []
-
-    async def may_delete() -> bool:
-        return True
-
-    recent = DiskBlobStore(path / "recent", wall=wall)
-    extra: dict[str, Any] = {"wall": wall, "may_delete": may_delete, "cache_bytes": cache_bytes}
-    return S3BlobStore(bucket, recent, path, held, **extra)
-
-
-async def pieces(*parts: bytes) -> AsyncIterator[bytes]:
-    for part in parts:
-        yield part
-
-
-async def put(blobs: BlobStore, data: bytes) -> bytes:
-    return (await blobs.put(pieces(data), MANY)).hash
-
-
-async def read(blobs: BlobStore, hash: bytes, *span: int) -> bytes:
-    return b"".join([piece async for piece in blobs.read(hash, *span)])
 
 
 async def older(blobs: BlobStore, than: float) -> set[bytes]:

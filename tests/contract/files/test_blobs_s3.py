@@ -19,7 +19,7 @@ from hearth.store.files import bucket as requests
 from hearth.store.files.bucket import PART_BYTES, S3Bucket
 from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.s3 import S3BlobStore
-from tests.contract.files.test_blobs import MANY, FakeWallClock, in_bucket, pieces, put, read
+from tests.support.contract.blobs import MANY, FakeWallClock, in_bucket, pieces, put, read
 from tests.support.services.s3 import S3Server, settings
 
 

@@ -18,7 +18,7 @@ from hearth.store.backups.restore import restore
 from hearth.store.files.disk import SCRUB_BATCH_SIZE, DiskBlobStore
 from hearth.store.files.scrub import HASH_PREFIXES, SCRUB_INTERVAL_S, STATE_FILE
 from hearth.store.metadata import SqlMetadataStore
-from tests.contract.backups.test_backup import CHANNEL, Stores, bytes_of, opened
+from tests.support.contract.backups import CHANNEL, Stores, bytes_of, opened
 
 DAY_S = 86_400.0
 

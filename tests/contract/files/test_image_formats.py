@@ -13,8 +13,8 @@ from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import OutputImageType
 from hearth.store.images.colors import DISPLAY_P3, profile_for
 from hearth.store.images.pool import MAX_CONVERSIONS
-from tests.contract.files.test_blobs import put, read
-from tests.contract.files.test_images import Rig, png
+from tests.support.contract.blobs import put, read
+from tests.support.contract.images import Rig, png
 from tests.support.samples.images import SECRET, decode_image, noise
 from tests.support.samples.photos import COLORS, camera_exif, corner_colors, encode, heic, quadrants
 

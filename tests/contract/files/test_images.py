@@ -1,7 +1,6 @@
 """The processes that read images: cleaning, rejections, limits, variants and their cache."""
 
 import asyncio
-import zlib
 from collections.abc import AsyncIterator
 from io import BytesIO
 from pathlib import Path
@@ -15,7 +14,8 @@ from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.store.files.disk import DiskBlobStore
 from hearth.store.images import pool
 from hearth.store.images.pool import ImagePool
-from tests.contract.files.test_blobs import FakeWallClock, pieces, put, read
+from tests.support.contract.blobs import FakeWallClock, pieces, put, read
+from tests.support.contract.images import Rig, png
 from tests.support.samples import audio_video
 from tests.support.samples.images import (
     SECRET,
@@ -27,19 +27,6 @@ from tests.support.samples.images import (
     still,
     truncated_phone_photo,
 )
-
-
-class Rig:
-    """A pool of image processes with blobs on disk."""
-
-    def __init__(self, path: Path) -> None:
-        self.blobs = DiskBlobStore(path / "blobs", wall=FakeWallClock())
-        self.cache = DiskBlobStore(path / "cache", wall=FakeWallClock())
-        self.drafts = path / "drafts"
-        self.pool = ImagePool(self.blobs, self.cache, self.drafts)
-
-    async def clean(self, data: bytes):
-        return await self.pool.store_image(pieces(data), len(data))
 
 
 @pytest.fixture
@@ -80,15 +67,6 @@ async def test_animations_are_recognised(rig: Rig, kind: str) -> None:
     blob, found = await rig.clean(animation(kind))
     assert found.animated
     assert decode_image(await read(rig.blobs, blob.hash)).n_frames == 3
-
-
-def png(width: int, height: int, rows: bytes) -> bytes:
-    def chunk(name: bytes, data: bytes) -> bytes:
-        return len(data).to_bytes(4) + name + data + zlib.crc32(name + data).to_bytes(4)
-
-    head = width.to_bytes(4) + height.to_bytes(4) + bytes((8, 0, 0, 0, 0))
-    parts = chunk(b"IHDR", head) + chunk(b"IDAT", zlib.compress(rows)) + chunk(b"IEND", b"")
-    return b"\x89PNG\r\n\x1a\n" + parts
 
 
 BAD = {

@@ -15,8 +15,8 @@ from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.store.images.downscale import decode_photo
 from hearth.store.images.heic_tiles import iter_strips
 from hearth.store.images.pool import LARGE_IMAGE_BYTES
-from tests.contract.files.test_blobs import put, read
-from tests.contract.files.test_images import Rig
+from tests.support.contract.blobs import put, read
+from tests.support.contract.images import Rig
 from tests.support.samples.images import SECRET, decode_image, noise
 from tests.support.samples.photos import camera_exif, corner_colors, encode, heic, quadrants
 

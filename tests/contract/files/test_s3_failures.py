@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 from hearth.commands.backups import backups
 from hearth.commands.doctor.files import check_files
-from hearth.config import Config, ServerConfig, StorageConfig
+from hearth.config import Config, ServerConfig
 from hearth.core import service_health
 from hearth.core.messages.files.blobs import BlobTooLargeError
 from hearth.core.retry import FailureKind
@@ -20,8 +20,8 @@ from hearth.store import retry
 from hearth.store.files import bucket as requests
 from hearth.store.files.bucket import PART_BYTES, BucketError, S3Bucket, blob_key
 from hearth.store.files.bucket_errors import CAUSES
-from tests.contract.backups.test_repository import NONE_KEPT, BackupEnv, flip
-from tests.contract.files.test_blobs import FakeWallClock, in_bucket, pieces, put
+from tests.support.contract.blobs import FakeWallClock, access, config_of, in_bucket, pieces, put
+from tests.support.contract.repository import NONE_KEPT, BackupEnv, flip
 from tests.support.fakes.s3 import error, fake_s3
 
 TEMPORARY, ITEM, OPERATOR = FailureKind
@@ -81,17 +81,6 @@ async def provider(monkeypatch):
     monkeypatch.setattr(retry, "MIN_RETRY_DELAY_S", 0)
     async with fake_s3() as s3:
         yield s3
-
-
-def access(provider):
-    return {"s3_endpoint": provider.place.endpoint, "s3_key_id": "id", "s3_secret": "hush"}
-
-
-def config_of(provider, data):
-    return Config(
-        server=ServerConfig(data=data),
-        storage=StorageConfig(files="s3://files", **access(provider)),
-    )
 
 
 async def test_each_reply_has_its_meaning(provider):

@@ -16,8 +16,7 @@ from hearth.core.errors import ApiError
 from hearth.core.messages.files.strip_metadata import FileType, file_type, may_have_location, strip
 from hearth.server.bootstrap import open_runtime
 from hearth.store.images import pool
-from tests.contract.files.test_blobs import pieces
-from tests.contract.files.test_s3_failures import config_of
+from tests.support.contract.blobs import config_of, pieces
 from tests.support.fakes.s3 import fake_s3
 from tests.support.paths import ROOT
 from tests.support.samples import audio_video

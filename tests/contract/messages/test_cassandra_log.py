@@ -3,7 +3,7 @@
 import asyncio
 import random
 import secrets
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import closing, suppress
 from copy import copy
 from functools import partial
@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
-from hearth.core.messages.log import ADDITIONS, EntryKind, LogEntry, MessageLog, NotLoadedError
-from hearth.core.messages.models import Message, MessageReference
+from hearth.core.cluster.partitions import PARTITIONS
+from hearth.core.messages.log import EntryKind, LogEntry, MessageLog, NotLoadedError
+from hearth.core.messages.models import Message
 from hearth.core.messages.record import decode_record, encode_record
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.channel_heads import channel_head
@@ -29,7 +29,18 @@ from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
 from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
 from hearth.util.clock import SystemClock
-from tests.actions.support import app as harness
+from tests.support.actions import app as harness
+from tests.support.contract.cassandra_log import (
+    ANN,
+    CHANNEL,
+    GUILD,
+    OTHER_GUILD,
+    entry,
+    grants,
+    put,
+    put_all,
+    resolve,
+)
 from tests.support.harness import wait_until
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 from tests.support.services import cassandra
@@ -37,19 +48,11 @@ from tests.support.sizes import SOAK, size
 
 pytestmark = pytest.mark.slow
 
-GUILD, OTHER_GUILD, CHANNEL, ANN = 1, 2, 10, 7
-"""The guilds' IDs are also their partitions."""
 
 BATCH, RECORD = "last_batch = ? WHERE", "SET value"
 """Parts of the statements before and after a commit."""
 
 Open = Callable[..., Awaitable[CassandraLog]]
-
-
-def resolve(outcome: Iterable[tuple[LogEntry, Exception | None]]) -> None:
-    for entry, error in outcome:
-        assert isinstance(entry.context, asyncio.Future)
-        entry.context.set_result(error)
 
 
 @pytest.fixture
@@ -70,30 +73,8 @@ async def open_log(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Open]:
         await log.close()
 
 
-def entry(
-    kind: EntryKind, id: int, text: str = "", channel: int = CHANNEL, reply_to: int = 0, **more: Any
-) -> LogEntry:
-    value = None
-    if kind in ADDITIONS or kind is EntryKind.UPDATE:
-        message = Message(id=id, channel_id=channel, author_id=ANN, type=0, content=text)
-        if reply_to:
-            message = replace(message, type=19, reference=MessageReference(channel, reply_to))
-        value = encode_record(message)
-    return LogEntry(kind, channel, id, value, **{"aggregate_id": GUILD, **more})
-
-
-def put(log: MessageLog, change: LogEntry) -> asyncio.Future[Exception | None]:
-    future = change.context = asyncio.get_running_loop().create_future()
-    log.put(change)
-    return future
-
-
 def post(log: MessageLog, id: int, text: str = "", **more: Any) -> asyncio.Future[Exception | None]:
     return put(log, entry(EntryKind.CREATE, id, text, **more))
-
-
-async def put_all(log: MessageLog, changes: Iterable[LogEntry]) -> None:
-    assert not any(await asyncio.gather(*(put(log, change) for change in changes)))
 
 
 async def texts(log: MessageLog | RemoteLog) -> list[str]:
@@ -104,10 +85,6 @@ async def indexed(log: MessageLog, user_id: int, *, marked: bool = False) -> lis
     assert log.lookup is not None
     pages = log.lookup.ids_by_user(user_id, 3, marked=marked)
     return [(channel_id, id) async for channel_id, ids in pages for id in ids]
-
-
-def grants(*partitions: int) -> list[PartitionGrant]:
-    return [PartitionGrant(partition, 1, is_clean=False) for partition in partitions]
 
 
 class Freeze:

@@ -9,7 +9,7 @@ import pytest
 
 from hearth.core.messages.log import EntryExistsError, EntryKind, LogEntry
 from hearth.store.messages import writer
-from tests.contract.messages.test_message_log import Rig
+from tests.support.contract.message_log import Rig
 
 
 @pytest.fixture

@@ -20,7 +20,7 @@ from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import journal, writer
 from hearth.store.messages.tables import UnknownLogFormatError
-from tests.contract.messages.test_message_log import TEN_MINUTES_S, Rig, message, pair, tamper
+from tests.support.contract.message_log import TEN_MINUTES_S, Rig, message, pair, tamper
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.messages import writer
 from hearth.store.messages.log import LmdbLog
-from tests.contract.messages.test_message_log import Rig, message, pair, tamper
+from tests.support.contract.message_log import Rig, message, pair, tamper
 from tests.support.memory_log import MemoryLog
 from tests.support.sizes import size
 

@@ -11,7 +11,10 @@ from hearth.commands.doctor.postgres import check_database
 from hearth.core.ports.errors import StorageOpenError, StorageUnreachableError
 from hearth.core.users.models import User
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
-from tests.contract.metadata import test_postgres_leases as leases
+from tests.support.contract.leases import (
+    check_one_holder_at_a_time,
+    check_revoked_leader_writes_nothing,
+)
 from tests.support.harness import reserve_port, wait_until
 from tests.support.requirements import require_program
 from tests.support.services import postgres
@@ -63,6 +66,6 @@ async def test_only_session_mode_is_accepted(pool: str) -> None:
 
 async def test_leases_and_the_fence_work_through_the_pool(pool: str) -> None:
     store = await PostgresClusterStore.open(f"{pool}/session")
-    await leases.test_a_partition_has_one_holder_at_a_time(store)
-    await leases.test_a_revoked_leader_writes_nothing(f"{pool}/session", store)
+    await check_one_holder_at_a_time(store)
+    await check_revoked_leader_writes_nothing(f"{pool}/session", store)
     await store.close()

@@ -4,7 +4,7 @@ import asyncio
 import socket
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, closing, nullcontext, suppress
+from contextlib import closing, nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -14,12 +14,11 @@ import psycopg
 import pytest
 
 from hearth.core.cluster.leases import Generation, LeaseState
-from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.server.cluster.join import check_clock, measure_clock_skew
 from hearth.store.sql import postgres_claim
-from hearth.store.sql.database import Database, SqlConnection
+from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import PostgresEngine
 from hearth.store.sql.postgres_claim import FencingToken
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
@@ -27,11 +26,19 @@ from hearth.store.sql.postgres_leases import lock_cluster
 from hearth.store.upgrades.cluster import SNAPSHOT_NOTE, ClusterRollback, SnapshotHolder
 from hearth.store.upgrades.metadata import StoredMetadata
 from hearth.store.upgrades.snapshot import SNAPSHOT_DIR, UPGRADE_FILE, UpgradeRecord
+from tests.support.contract.leases import (
+    GENERATION,
+    ONE,
+    TWO,
+    check_one_holder_at_a_time,
+    check_revoked_leader_writes_nothing,
+    insert,
+    items,
+    register,
+    writer,
+)
 from tests.support.harness import wait_until
 from tests.support.services.postgres import PostgresServer, server
-
-GENERATION = Generation(1, has_broker=True)
-ONE, TWO = NodeAddress("127.0.0.1", 7000), NodeAddress("127.0.0.2", 7000)
 
 
 @pytest.fixture
@@ -44,36 +51,6 @@ async def store(address: str) -> AsyncIterator[PostgresClusterStore]:
     opened = await PostgresClusterStore.open(address)
     yield opened
     await opened.close()
-
-
-async def register(store: PostgresClusterStore) -> int:
-    """Return the ID of a new, ready leader."""
-    # The server releases a closed connection's lock a moment later.
-    while (lease := await store.leases.register("node", ONE, GENERATION)) is None:  # noqa: ASYNC110
-        await asyncio.sleep(0.01)
-    await store.leases.renew(lease.holder.id, LeaseState.READY)
-    return lease.holder.id
-
-
-@asynccontextmanager
-async def writer(address: str, holder: int | None) -> AsyncIterator[Database]:
-    """Connect as a leader, or without a `holder` as an offline command."""
-    fence = None if holder is None else FencingToken(holder)
-    schema = "CREATE TABLE IF NOT EXISTS items (id BIGINT PRIMARY KEY)"
-    engine = PostgresEngine(address, "cluster", new=True, fence=fence)
-    database = await asyncio.to_thread(Database, engine, lambda sql: sql.execute(schema))
-    try:
-        yield database
-    finally:
-        await database.close()
-
-
-def insert(id: int) -> Callable[[SqlConnection], None]:
-    return lambda sql: sql.execute("INSERT INTO items VALUES (?) ON CONFLICT DO NOTHING", (id,))
-
-
-async def items(database: Database) -> list[int]:
-    return [id for (id,) in await database.read(lambda sql: sql.all("TABLE items ORDER BY id"))]
 
 
 async def test_the_first_leader_starts_alone(address: str) -> None:
@@ -92,57 +69,11 @@ async def test_the_first_leader_starts_alone(address: str) -> None:
 
 
 async def test_a_partition_has_one_holder_at_a_time(store: PostgresClusterStore) -> None:
-    leases, one, two = store.leases, await register(store), await register(store)
-
-    async def row() -> tuple[int, int, bool]:
-        assignment = (await leases.renew(0, LeaseState.READY)).assignment
-        return assignment.holders[7], assignment.epochs[7], assignment.is_clean[7]
-
-    await leases.take(one, [7])
-    await leases.take(two, [7])
-    await leases.release(two, {7: 1})
-    assert await row() == (one, 1, True)
-    await leases.release(one, {7: 1})
-    assert await row() == (0, 1, True)
-    await leases.take(one, [7])
-    await leases.release(one, {7: 1})  # A late duplicate.
-    assert not await leases.revoke(one, 3600)
-    await leases.remove(one)
-    assert await leases.revoke(one, 0)
-    await leases.renew(one, LeaseState.READY)
-    await leases.take(one, [8])
-    assert (await leases.renew(0, LeaseState.READY)).assignment.held_by(one) == [7]
-    await leases.remove(one)
-    assert await row() == (0, 2, False)
+    await check_one_holder_at_a_time(store)
 
 
 async def test_a_revoked_leader_writes_nothing(address: str, store: PostgresClusterStore) -> None:
-    one, two = await register(store), await register(store)
-    begun, thawed = threading.Event(), threading.Event()
-
-    def freeze(connection: SqlConnection) -> None:
-        insert(1)(connection)
-        begun.set()
-        thawed.wait()
-
-    async with writer(address, two) as other:
-        async with writer(address, one) as old:
-            frozen = asyncio.create_task(old.write(freeze))
-            try:
-                await asyncio.to_thread(begun.wait)
-                # An open transaction blocks neither other leaders nor its own lease.
-                await other.write(insert(2))
-                await store.leases.renew(one, LeaseState.READY)
-                assert await store.leases.revoke(one, 0)
-            finally:
-                thawed.set()
-            with pytest.raises(DatabaseUnavailableError):
-                await old.write(insert(3))
-        with pytest.raises(DatabaseUnavailableError):
-            await frozen
-        assert await items(other) == [2]
-    with pytest.raises(StorageOpenError, match="Another node of this cluster"):
-        await writer(address, one).__aenter__()
+    await check_revoked_leader_writes_nothing(address, store)
 
 
 async def test_a_write_that_races_the_fence_is_rejected(

@@ -16,7 +16,7 @@ from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import PostgresEngine
 from hearth.store.sql.postgres_claim import FencingToken
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
-from tests.contract.metadata.test_postgres_leases import register
+from tests.support.contract.leases import register
 from tests.support.services.postgres import server
 
 WAITING = """SELECT count(*) FROM pg_stat_activity

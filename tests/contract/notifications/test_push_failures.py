@@ -18,7 +18,7 @@ from hearth.net.outbound.push.fcm import FcmTransport, ServiceAccount
 from hearth.net.outbound.push.payload import build_web_push_payload
 from hearth.net.outbound.push.web_push import WebPushTransport
 from hearth.server.notifications.push_alerts import MAX_REJECTED_USERS, AlertingTransport
-from tests.actions.support.app import AppHarness
+from tests.support.actions.app import AppHarness
 from tests.support.fakes.push_service import FakeFcm
 
 NOTICE = Notification(tag="c2", title="Ann", body="Hello", path="/", kind="mention", at_ms=1)

@@ -16,6 +16,7 @@ from hearth.core.messages.search.index import IndexProgress, Phrase, SearchCrite
 from hearth.store.search import bulk, fts
 from hearth.store.search.fts import FtsIndex
 from hearth.util.priority import cpu_idle_s
+from tests.support.contract.leftovers import writers
 
 KEYED_BY_ID = (
     "DROP TABLE documents",
@@ -43,12 +44,6 @@ async def found(index: FtsIndex, word: str, *, by_relevance: bool = False) -> li
         home=1, channels=[1], phrases=[Phrase((word,))], by_relevance=by_relevance
     )
     return [id for _, id in (await index.find(wanted)).found]
-
-
-def writers(tmp_path: Path) -> list[int]:
-    """Return the IDs of this test's own processes that write the index."""
-    own = Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
-    return [int(id) for id in own if str(tmp_path) in Path(f"/proc/{id}/cmdline").read_text()]
 
 
 async def test_bulks_and_small_changes_take_turns(index: FtsIndex, tmp_path: Path):

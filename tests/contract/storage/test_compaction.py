@@ -13,13 +13,8 @@ from hearth.core.ports.errors import StorageFullError, StorageOpenError
 from hearth.store.messages import compaction, swap
 from hearth.store.messages.log import LmdbLog
 from hearth.store.sql.sqlite import SqliteEngine
-from tests.contract.messages.test_message_log import Rig
-
-SECRET = b"regretted"
-
-
-def files_with(folder: Path, word: bytes = SECRET) -> list[str]:
-    return [p.name for p in folder.rglob("*") if p.is_file() and word in p.read_bytes()]
+from tests.support.contract.leftovers import SECRET, files_with
+from tests.support.contract.message_log import Rig
 
 
 async def compact(rig: Rig, reserve_bytes: int = 0) -> None:

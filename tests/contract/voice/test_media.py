@@ -23,12 +23,12 @@ from hearth.sfu.media import open_media
 from hearth.sfu.processes import MediaProcessPool
 from hearth.sfu.transport.probe import probe_route
 from hearth.sfu.transport.udp import bind_udp
-from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
-from tests.sfu.support.peer import TestPeer
-from tests.sfu.test_tcp import listening
-from tests.sfu.test_video import Camera
 from tests.support.harness import is_running, wait_until
 from tests.support.paths import ROOT
+from tests.support.sfu.camera import Camera
+from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.sfu.peer import TestPeer
+from tests.support.sfu.rig import listening
 from tests.support.voice_bot import GCM, DatagramQueue, PacketCipher, discovery, rtp
 
 HERE = "127.0.0.1"
@@ -347,7 +347,7 @@ from hearth.core.voice.ports import MediaPermissions, MediaSettings
 from hearth.sfu.transport.probe import probe_route
 from hearth.sfu.processes import MediaProcessPool
 from hearth.sfu.transport.udp import bind_udp
-from tests.sfu.support.listener import RecordingListener
+from tests.support.sfu.listener import RecordingListener
 
 async def main():
     settings = MediaSettings(host="127.0.0.1", hosts=())

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.support.browser import WebUser, wait_indexed
+from tests.support.e2e.browser import WebUser, wait_indexed
 from tests.support.harness import Client, Server
 
 FURTHEST = 60

@@ -11,14 +11,14 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Locator, expect
 
-from tests.e2e.accessibility import test_screens
-from tests.e2e.accessibility.test_screens import Inspector
 from tests.e2e.community import test_onboarding, test_scheduled_events
 from tests.e2e.messages import test_polls
-from tests.e2e.mobile.test_touch import Finger
 from tests.e2e.moderation import test_automod, test_members, test_undo
-from tests.e2e.support.browser import WebUser
 from tests.e2e.threads import test_threads
+from tests.support.e2e import accessibility
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 
 pytestmark = pytest.mark.slow
@@ -114,7 +114,7 @@ def skip_axe(monkeypatch: pytest.MonkeyPatch) -> None:
     async def no_violations(*_: Any) -> list[str]:
         return []
 
-    for module in (test_screens, test_scheduled_events):
+    for module in (accessibility, test_scheduled_events):
         monkeypatch.setattr(module, "violations", no_violations)
 
 

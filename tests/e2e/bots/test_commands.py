@@ -5,8 +5,8 @@ from typing import Any
 
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 
 

@@ -8,10 +8,10 @@ from typing import Any
 import pytest_asyncio
 from playwright.async_api import Browser, Page, Route, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
-from tests.integration.messages.files.test_attachments import form
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
+from tests.support.integration.attachments import form
 from tests.support.samples.components import (
     V2,
     Json,

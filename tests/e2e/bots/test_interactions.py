@@ -8,10 +8,10 @@ import pytest
 from aiohttp import web
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
-from tests.integration.bots.test_interactions import EPHEMERAL, PORT, Endpoint, callback, hook
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
+from tests.support.integration.interactions import EPHEMERAL, PORT, Endpoint, callback, hook
 from tests.support.samples.components import Json, button, row
 
 ROLL = {

@@ -9,8 +9,8 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import CSP, csp_for
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
-from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.sizes import size
 

@@ -9,8 +9,8 @@ import pytest
 from playwright.async_api import expect
 
 from tests.demo.content import COMMUNITY, MEMBER
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import STOP_TIMEOUT_S, reserve_port
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser
 from tests.support.harness import POLL_INTERVAL_S, Client, Server
 
 

@@ -13,18 +13,26 @@ from playwright.async_api import Browser, expect
 
 from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
-from tests.e2e.accessibility.test_screens import AXE
-from tests.e2e.support.browser import SENT_MESSAGES, WebUser
-from tests.e2e.support.firefox import FIREFOX, Firefox, Tab
-from tests.e2e.voice.test_p2p import choose
-from tests.e2e.voice.test_voice import MEDIA, NEAR_HZ, PRIVACY_CODE, Speaker, shared_code
-from tests.e2e.voice.test_websocket import FORGET_MOTION, NO_MEDIA_PORT, SHOWS_MOTION
-from tests.sfu.support.call import Call
-from tests.sfu.support.listener import ALL_PERMISSIONS, RecordingListener
-from tests.sfu.support.network import LossyRelay
-from tests.support.harness import PASSWORD, POLL_INTERVAL_S, Client, Server
+from tests.support.e2e.accessibility import AXE
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.calls import (
+    FORGET_MOTION,
+    MEDIA,
+    NEAR_HZ,
+    NO_MEDIA_PORT,
+    PRIVACY_CODE,
+    SHOWS_MOTION,
+    Speaker,
+    choose,
+    shared_code,
+)
+from tests.support.e2e.firefox import FIREFOX, Firefox, Tab, log_in
+from tests.support.harness import POLL_INTERVAL_S, Client, Server
 from tests.support.paths import ROOT
 from tests.support.samples.images import animation
+from tests.support.sfu.call import Call
+from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
+from tests.support.sfu.network import LossyRelay
 
 pytestmark = [
     pytest.mark.slow,
@@ -50,19 +58,6 @@ async def firefox(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Fir
     """Start one Firefox for all tests of this file."""
     async with Firefox.start(tmp_path_factory.mktemp("firefox") / "profile") as running:
         yield running
-
-
-async def log_in(firefox: Firefox, server: Server, name: str, script: str = "") -> Tab:
-    """Log in in a new tab, using only the keyboard."""
-    tab = await firefox.tab(script)
-    await tab.go(server.url)
-    await tab.until("() => document.activeElement?.name === 'username'")
-    await tab.type(name)
-    await tab.press("Tab")
-    await tab.type(PASSWORD)
-    await tab.press("Enter")
-    await tab.until("() => document.querySelector('[data-connection=ready]') !== null")
-    return tab
 
 
 async def reads(tab: Tab, texts: list[str]) -> None:

@@ -10,8 +10,8 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.conformance.discord_py.conftest import point_library_at
-from tests.e2e.support.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.conformance.discord_py import point_library_at
+from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 
 

@@ -13,14 +13,12 @@ import pytest
 from playwright.async_api import Browser, BrowserContext, Error, Page, expect
 
 from hearth.actions.users.auth.sessions import session_id_hash
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.offline import KEPT, READY
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import data_uri, still
 
 Clients = Callable[[str], Client]
-
-READY = "navigator.serviceWorker.ready.then(() => true)"
-"""Wait until the service worker has all files of the client."""
 
 
 async def _open(browser: Browser, server: Server, name: str) -> WebUser:
@@ -131,12 +129,6 @@ async def test_the_last_channels_are_readable_without_a_server(
     }""")
     assert reader.faults == []
 
-
-KEPT = """async (count) => {
-  const kept = async () => (await (await caches.open("hearth.pictures")).keys()).length;
-  while (await kept() < count) await new Promise(requestAnimationFrame);
-}"""
-"""Wait until the browser has kept so many images."""
 
 GONE = """async () => {
   while (await caches.has("hearth.pictures")) await new Promise(requestAnimationFrame);

@@ -6,7 +6,7 @@ from typing import Any, Literal
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 
 NEAR_PX = 12

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
-from tests.e2e.support.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.harness import Client, Server
 
 

@@ -12,7 +12,7 @@ from playwright.async_api import Browser, Page, expect
 
 import hearth
 from hearth.net.rest.static import DIST
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server, poll_until
 
 RENEWED_MS = 45_000

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.support.webkit import ARROW_UP, ENTER, ESCAPE, WebKit, launch_webkit
+from tests.support.e2e.webkit import ARROW_UP, ENTER, ESCAPE, WebKit, launch_webkit
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 
 COMPOSER = "[data-composer]"

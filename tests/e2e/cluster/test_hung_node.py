@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser
 
-from tests.e2e.voice.test_voice import Speaker, shared_code
 from tests.support.cluster.nodes import Node, coordinator, guild_led_by, wait_connected
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.cluster.voice_traffic import run_call, wait_for_audio
+from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.services.proxies import Proxy, ProxyCommand, haproxy, nginx
 from tests.support.services.s3 import S3Server

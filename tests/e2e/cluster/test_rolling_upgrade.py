@@ -14,21 +14,21 @@ import pytest
 from playwright.async_api import Browser
 
 from hearth.net.rest.static import DIST
-from tests.conformance.discord_js.conftest import ADMINISTRATOR, INSTALLED
-from tests.conformance.discord_py.conftest import point_library_at
-from tests.e2e.support.browser import CHROMIUM
-from tests.e2e.support.scripted_clients import (
+from tests.support.cluster.nodes import Node
+from tests.support.cluster.outages import log_progress, retry_on_lease_loss, take_down, three_nodes
+from tests.support.cluster.text_traffic import describe_difference
+from tests.support.conformance.discord_js import ADMINISTRATOR, INSTALLED
+from tests.support.conformance.discord_py import point_library_at
+from tests.support.e2e.browser import CHROMIUM
+from tests.support.e2e.scripted_clients import (
     DiscordJsClient,
     DiscordPyClient,
     Event,
     ScriptedClient,
     WebClient,
 )
-from tests.integration.conftest import GuildEnv
-from tests.support.cluster.nodes import Node
-from tests.support.cluster.outages import log_progress, retry_on_lease_loss, take_down, three_nodes
-from tests.support.cluster.text_traffic import describe_difference
 from tests.support.harness import reserve_port, wait_until
+from tests.support.integration.guilds import GuildEnv
 from tests.support.paths import ROOT
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server

@@ -6,9 +6,9 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import AXE, violations
-from tests.e2e.support.browser import WebUser
-from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.e2e.accessibility import AXE, violations
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

@@ -7,8 +7,8 @@ from contextlib import closing
 
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser
 from tests.support.harness import Server
 
 IMAGES = os.environ.get("HEARTH_PICTURES")

@@ -9,14 +9,12 @@ import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.actions.support.accounts import BASE32, SECRET
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser, wait_for_history
-from tests.e2e.support.setup_page import visit
+from tests.support.actions.accounts import BASE32, SECRET
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.console_data import LONG_NAME, seed_console
+from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Client, Server
-from tests.support.samples.images import data_uri, still
-
-LONG_NAME = "<b>Wheel" + "e" * 60
 
 TOO_WIDE = "main => main.scrollWidth > main.clientWidth"
 
@@ -102,21 +100,6 @@ class ConsoleInspector(Inspector):
     async def shows(self, text: str) -> None:
         """Wait for a text on the page."""
         await expect(self.main).to_contain_text(text)
-
-
-async def seed_console(server: Server, clients: Callable[[str], Client]) -> None:
-    """Make ann an operator, and give each page something to show."""
-    server.admin_call("add_operator", {"user": "ann"})
-    server.admin_call("create_person", {"username": "cat"})
-    server.admin_call("create_bot_for", {"username": "kiln", "owner": "bob"})
-    guild, channel = server.guild(LONG_NAME, "bob")
-    server.join(guild, "cat")
-    bob, cat = clients("bob"), clients("cat")
-    sent = await cat.post(f"/channels/{channel}/messages", {"content": "<i>buy</i> " + "x" * 200})
-    await bob.post(f"/channels/{channel}/messages/{sent.body['id']}/reports", {"category": "spam"})
-    await bob.post(f"/channels/{channel}/invites", {})
-    await bob.post(f"/guilds/{guild}/roles", {"name": "Potters"})
-    await bob.post(f"/guilds/{guild}/emojis", {"name": "pot", "image": data_uri(still())})
 
 
 async def enter(

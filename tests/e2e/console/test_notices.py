@@ -8,13 +8,13 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.store.backups.swap import LAST_RESULT_FILE, RecoveryPlan, save_plan
-from tests.e2e.console.test_restore import Owner
-from tests.e2e.console.test_server import console, prove
-from tests.e2e.support.setup_page import visit
-from tests.integration.backups.test_console_restore import back_up
-from tests.integration.backups.test_restore_safety import entry_of_now
-from tests.integration.support.maintenance import run_task, wait_for_state
+from tests.support.e2e.console import console, prove
+from tests.support.e2e.restore import Owner
+from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.backups import entry_of_now
+from tests.support.integration.console_restore import back_up
+from tests.support.integration.maintenance import run_task, wait_for_state
 from tests.support.samples.dce_export import (
     CATEGORY_ID,
     channel,

@@ -7,11 +7,11 @@ from shutil import copytree
 import pytest
 from playwright.async_api import Browser, Locator, expect
 
-from tests.e2e.console.test_keyboard import _WATCHER, MAX_STOPS, Walker
-from tests.e2e.console.test_restore import Owner
-from tests.e2e.console.test_server import TASK_MS, console
-from tests.integration.backups.test_console_restore import back_up
+from tests.support.e2e.console import TASK_MS, console
+from tests.support.e2e.keyboard import _WATCHER, MAX_STOPS, Walker
+from tests.support.e2e.restore import Owner
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.console_restore import back_up
 from tests.support.services.oidc import provider
 
 pytestmark = pytest.mark.slow

@@ -5,47 +5,19 @@ import re
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Browser, Page, expect
+from playwright.async_api import Browser, expect
 
 from hearth import __version__
 from hearth.store.backups.age import generate_private_key
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.console.test_server import IMAGES, TASK_MS, console, prove
-from tests.e2e.support.browser import WebUser
-from tests.integration.backups.test_console_restore import back_up
-from tests.integration.upgrades.test_rollback import good
-from tests.integration.upgrades.test_self_upgrade import MIGRATION, Machine
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.console import TASK_MS, console, prove
+from tests.support.e2e.restore import Owner
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.console_restore import back_up
+from tests.support.integration.rollback import good
+from tests.support.integration.self_upgrade import MIGRATION, Machine
 
 pytestmark = pytest.mark.slow
-
-
-class Owner:
-    """Uses a page of the console, and inspects it."""
-
-    def __init__(self, page: Page) -> None:
-        self.page, self.inspector = page, Inspector()
-
-    async def look(self, name: str) -> None:
-        for width, scheme in ((390, "dark"), (1024, "light"), (1440, "light")):
-            await self.page.set_viewport_size({"width": width, "height": 1200})
-            await self.page.emulate_media(color_scheme="dark" if scheme == "dark" else "light")
-            await self.inspector.look(self.page, f"{name} {width}")
-            if IMAGES:
-                await self.page.screenshot(path=f"{IMAGES}/{name}-{width}.png")
-
-    async def press(self, name: str) -> None:
-        await self.page.get_by_role("button", name=name, exact=True).last.click()
-
-    async def sees(self, text: str) -> None:
-        await expect(self.page.get_by_text(text).first).to_be_visible(timeout=TASK_MS)
-
-    async def confirm(self, action: str) -> None:
-        dialog = self.page.get_by_role("dialog")
-        await expect(dialog.get_by_role("button", name=action)).to_be_disabled()
-        await dialog.get_by_role("switch").check()
-        await self.look(action.replace(" ", "-").lower())
-        await self.press(action)
 
 
 async def test_an_owner_restores_a_lost_server(

@@ -1,7 +1,6 @@
 """The pages of the console about the server: overview, settings, backups, and the others."""
 
 import asyncio
-import os
 import sqlite3
 import time
 from contextlib import closing
@@ -9,30 +8,13 @@ from math import sin
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Browser, Page, expect
+from playwright.async_api import Browser, expect
 
 from hearth.core.operator.statistics import SLOT_COUNTS
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
-from tests.support.harness import PASSWORD, Server
-
-IMAGES = os.environ.get("HEARTH_PICTURES")
-"""A directory for images of the pages, to judge their look."""
-
-TASK_MS = 90_000
-
-
-async def console(browser: Browser, server: Server, path: str) -> Page:
-    """Return the page of ann, who is an operator, at a path of the console."""
-    server.admin_call("add_operator", {"user": "ann"})
-    page = (await WebUser.open(browser, server, "ann")).page
-    await page.goto(f"{server.url}/console/{path}")
-    return page
-
-
-async def prove(page: Page) -> None:
-    await page.get_by_role("dialog").get_by_label("Password").fill(PASSWORD)
-    await page.keyboard.press("Enter")
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import TIMEOUT_MS
+from tests.support.e2e.console import IMAGES, TASK_MS, console, prove
+from tests.support.harness import Server
 
 
 async def test_a_setting_is_changed_by_keyboard(server: Server, browser: Browser) -> None:

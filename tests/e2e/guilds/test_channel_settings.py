@@ -7,9 +7,9 @@ import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
 from hearth.core.permissions import P
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import SENT_MESSAGES, WebUser
-from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

@@ -8,7 +8,7 @@ import pytest
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.permissions import P
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import PASSWORD, Client, Server
 
 SHARING = "navigator.share = async (data) => { window.shared = data.url }"

@@ -9,8 +9,8 @@ from zipfile import is_zipfile
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import AXE, STILL, violations
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import AXE, STILL, violations
+from tests.support.e2e.browser import WebUser
 from tests.support.fakes.discord_api import FakeDiscord, fake_discord_thread
 from tests.support.harness import PASSWORD, Server, poll_until, wait_until
 from tests.support.samples.discord_guild import sample

@@ -10,11 +10,11 @@ import pytest
 from playwright.async_api import Browser, Page, Route, expect
 from yarl import URL
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
-from tests.integration.imports.test_imports import start_import, wait_for_import
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.fakes.discord_api import fake_discord_thread
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.imports import start_import, wait_for_import
 from tests.support.samples import dce_export as dce
 from tests.support.samples.dce_export import save_media, write_export
 from tests.support.samples.discord_guild import sample

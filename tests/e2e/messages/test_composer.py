@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, still
 

@@ -9,8 +9,8 @@ import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import AXE, violations
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import AXE, violations
+from tests.support.e2e.browser import WebUser
 from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.images import animation

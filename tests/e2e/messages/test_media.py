@@ -10,10 +10,10 @@ import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.demo.media import video
-from tests.e2e.accessibility.test_screens import AXE, violations
-from tests.e2e.messages.test_messages import _place, _post_files
-from tests.e2e.support.browser import WebUser
-from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.e2e.accessibility import AXE, violations
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.messages import _place, _post_files
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, decode_image, still
 from tests.support.samples.photos import (

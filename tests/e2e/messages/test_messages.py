@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-import aiohttp
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
-from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.messages import _place, _post_files
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
@@ -16,19 +16,6 @@ Clients = Callable[[str], Client]
 
 NEAR_PX = 40
 """A pop-up starts at most this far from the element that opened it."""
-
-
-async def _place(client: Client) -> tuple[str, str]:
-    """Return the IDs of the guild and of its first channel."""
-    guild = (await client.get("/users/@me/guilds")).body[0]["id"]
-    return guild, (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
-
-
-async def _post_files(client: Client, channel: str, files: dict[str, tuple[bytes, str]]) -> Any:
-    form = aiohttp.FormData(quote_fields=False)
-    for number, (name, (content, kind)) in enumerate(files.items()):
-        form.add_field(f"files[{number}]", content, filename=name, content_type=kind)
-    return (await client.call("POST", f"/channels/{channel}/messages", data=form)).body
 
 
 async def _distance(page: Page, popup: str, opener: dict[str, float]) -> float:

@@ -4,11 +4,12 @@ import re
 from collections.abc import Callable
 
 import pytest
-from playwright.async_api import Browser, Locator, Page, expect
+from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import wait_for_history
-from tests.e2e.voice.test_voice import Speaker
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import wait_for_history
+from tests.support.e2e.calls import Speaker
+from tests.support.e2e.messages import button
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.audio_video import wav
 
@@ -43,10 +44,6 @@ async def open_channel(page: Page, name: str) -> None:
         page.get_by_role("navigation", name="Channels").get_by_role("link", name=name).first.click()
     )
     await expect(page.get_by_role("heading", name=name, exact=True)).to_be_visible()
-
-
-def button(place: Page | Locator, name: str) -> Locator:
-    return place.get_by_role("button", name=name, exact=True)
 
 
 async def hold_a_poll(page: Page, bob: Client, channel: str, eye: Inspector) -> None:

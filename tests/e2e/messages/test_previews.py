@@ -9,8 +9,8 @@ import pytest_asyncio
 from aiohttp import web
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.accessibility.test_screens import AXE, violations
-from tests.e2e.support.browser import WebUser, wait_for_paint
+from tests.support.e2e.accessibility import AXE, violations
+from tests.support.e2e.browser import WebUser, wait_for_paint
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

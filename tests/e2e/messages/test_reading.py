@@ -6,8 +6,8 @@ from collections.abc import Callable
 import aiohttp
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser, wait_for_paint
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, wait_for_paint
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.samples.images import still
 

@@ -8,8 +8,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.harness import Client, Server
 
 Clients = Callable[[str], Client]

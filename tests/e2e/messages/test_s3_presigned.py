@@ -6,11 +6,11 @@ from pathlib import Path
 
 from playwright.async_api import Browser, expect
 
-from tests.e2e.client.test_offline import KEPT, READY
-from tests.e2e.support.browser import WebUser
-from tests.integration.storage.test_s3_presigned import DIRECT
 from tests.support.cli import hearth
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.offline import KEPT, READY
 from tests.support.harness import Server
+from tests.support.integration.s3 import DIRECT
 from tests.support.samples import audio_video
 from tests.support.samples.images import still
 from tests.support.services.s3 import settings

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.support.browser import WebUser, wait_indexed
+from tests.support.e2e.browser import WebUser, wait_indexed
 from tests.support.harness import Client, Server
 
 Clients = Callable[[str], Client]

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 
 from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 
 

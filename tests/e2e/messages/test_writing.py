@@ -7,8 +7,8 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, Route, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

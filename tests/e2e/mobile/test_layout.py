@@ -7,10 +7,9 @@ import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.demo import media
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.mobile.test_phone import IPHONE, KEYBOARD, PHONE, SMALL
-from tests.e2e.mobile.test_touch import Finger
-from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, Finger
 from tests.support.harness import Client, Server, poll_until
 
 Clients = Callable[[str], Client]

@@ -8,18 +8,10 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
-from tests.e2e.notifications.test_notifications import WITHOUT_PUSH
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser, wait_for_history
+from tests.support.e2e.browser import TIMEOUT_MS, WITHOUT_PUSH, WebUser, wait_for_history
+from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
-
-PHONE: dict[str, Any] = {
-    "viewport": {"width": 390, "height": 844},
-    "has_touch": True,
-    "is_mobile": True,
-    "reduced_motion": "reduce",
-}
-IPHONE = "Mozilla/5.0 (iPhone; CPU iPhone OS 18_5 like Mac OS X) AppleWebKit/605.1.15 Safari/604.1"
 
 OFFER = """() => {
   const offer = new Event("beforeinstallprompt", { cancelable: true });
@@ -36,20 +28,6 @@ LOOK = """(state) => {
   document.dispatchEvent(new Event("visibilitychange"));
 }"""
 """Hides the page or shows it again. A headless browser has no other way."""
-
-KEYBOARD = """(height) => {
-  Object.defineProperty(visualViewport, "height", { value: height, configurable: true });
-  visualViewport.dispatchEvent(new Event("resize"));
-}"""
-"""Opens a keyboard that covers the page below a height, as on iPhones."""
-
-SMALL = """() => [...document.querySelectorAll("button, input, textarea, nav a")]
-  .filter((one) => one.checkVisibility() && one.tabIndex >= 0 && !one.closest("article, .unseen"))
-  .filter((one) => !document.querySelector("dialog[open]") || one.closest("dialog[open]"))
-  .map((one) => [one, (one.closest("label") ?? one).getBoundingClientRect()])
-  .filter(([, box]) => box.width && (box.width < 44 || box.height < 44))
-  .map(([one, box]) => `${one.ariaLabel ?? one.textContent}: ${box.width} x ${box.height}`)"""
-"""Returns the controls that are too small for a finger."""
 
 
 async def _enter(page: Page, channel: str) -> None:

@@ -1,71 +1,17 @@
 """Touch in the web client: long presses open menus, and swipes move panes."""
 
-import asyncio
-import time
 from collections.abc import Callable
-from typing import Any
 
 import aiohttp
-from playwright.async_api import Browser, Locator, expect
+from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
 LONGER_MS = 1000
 """Longer than a long press."""
-
-
-class Finger:
-    """One finger on the screen."""
-
-    def __init__(self, devtools: Any) -> None:
-        self._devtools = devtools
-
-    async def _tell(self, kind: str, *at: float, time_s: float | None = None) -> None:
-        points = [{"x": at[0], "y": at[1]}] if at else []
-        event = {"type": kind, "touchPoints": points, "timestamp": time_s or time.time()}
-        await self._devtools.send("Input.dispatchTouchEvent", event)
-
-    async def down(self, on: Locator) -> None:
-        """Touch the middle of an element."""
-        await self._tell("touchStart", *await _middle(on))
-
-    async def up(self) -> None:
-        """Lift the finger."""
-        await self._tell("touchEnd")
-
-    async def swipe(self, on: Locator) -> None:
-        """Swipe down without a pause at the start."""
-        x, y = await _middle(on)
-        moves = [self._tell("touchMove", x, y + 12 * step) for step in range(1, 9)]
-        await asyncio.gather(self._tell("touchStart", x, y), *moves)
-
-    async def sideways(self, x: int, y: int, by: int) -> None:
-        """Swipe from a point to the right, or to the left if `by` is negative.
-
-        The swipe takes 60 ms for the page, also on a slow machine.
-        """
-        now = time.time()
-        await asyncio.gather(
-            self._tell("touchStart", x, y, time_s=now),
-            *(
-                self._tell("touchMove", x + by * step / 5, y, time_s=now + step / 100)
-                for step in range(1, 6)
-            ),
-            self._tell("touchEnd", time_s=now + 0.06),
-        )
-
-    async def tap(self, on: Locator) -> None:
-        """Tap an element."""
-        at = await _middle(on)
-        await asyncio.gather(self._tell("touchStart", *at), self.up())
-
-
-async def _middle(of: Locator) -> tuple[float, float]:
-    box = await of.bounding_box()
-    assert box is not None
-    return box["x"] + min(box["width"] / 2, 40), box["y"] + box["height"] / 2
 
 
 async def test_a_long_press_opens_the_menu(

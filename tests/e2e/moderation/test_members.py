@@ -7,8 +7,8 @@ from contextlib import closing
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser, wait_indexed
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, wait_indexed
 from tests.support.harness import Client, Server
 
 VIEW = 1 << 10

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, Locator, Page, expect
 
-from tests.e2e.support.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.harness import PASSWORD, Client, Server
 
 Clients = Callable[[str], Client]

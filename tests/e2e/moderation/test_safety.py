@@ -3,8 +3,8 @@
 import pytest
 from playwright.async_api import expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 
 
 async def test_age_restricted_messages_wait_for_a_confirmation(server, browser, clients):

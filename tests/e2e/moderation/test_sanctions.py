@@ -5,9 +5,9 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.messages.test_polls import button
-from tests.e2e.voice.test_voice import Speaker
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.calls import Speaker
+from tests.support.e2e.messages import button
 from tests.support.harness import Client, Server
 
 pytestmark = pytest.mark.slow

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WITHOUT_PUSH, WebUser
 from tests.support.harness import Client, Server, wait_until
 
 pytestmark = pytest.mark.whole_browser
@@ -21,16 +21,6 @@ SHOWN = """async () => {
   const all = await (await navigator.serviceWorker.ready).getNotifications();
   return all.map((one) => [one.title, one.body, one.tag, one.data.path]).sort();
 }"""
-
-WITHOUT_PUSH = """
-  // Chromium would ask a push service on the internet.
-  delete ServiceWorkerRegistration.prototype.pushManager;
-  const send = ServiceWorker.prototype.postMessage;
-  ServiceWorker.prototype.postMessage = function (...words) {
-    window.asked?.();
-    send.apply(this, words);
-  };
-"""
 
 
 async def _shows(page: Page, expected: list[list[str]]) -> None:

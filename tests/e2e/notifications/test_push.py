@@ -5,8 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.e2e.client.test_firefox import log_in
-from tests.e2e.support.firefox import FIREFOX, Firefox
+from tests.support.e2e.firefox import FIREFOX, Firefox, log_in
 from tests.support.fakes.push_service import PushService, serve_app
 from tests.support.harness import PASSWORD, Server
 

@@ -8,9 +8,9 @@ from urllib.parse import parse_qs, urlencode, urlsplit
 from playwright.async_api import Browser, expect
 
 from hearth.core.permissions import P
-from tests.actions.oauth.test_oauth import PKCE, VERIFIER
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
+from tests.support.actions.oauth import PKCE, VERIFIER
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser
 from tests.support.harness import Client, Server
 
 IMAGES = os.environ.get("HEARTH_PICTURES")

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

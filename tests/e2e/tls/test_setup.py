@@ -11,7 +11,7 @@ from PIL import Image
 from playwright.async_api import Browser, Error, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.support.setup_page import browser_with_ca, create_community, set_up_and_chat, visit
+from tests.support.e2e.setup_page import browser_with_ca, create_community, set_up_and_chat, visit
 from tests.support.services import pebble as pebbles
 from tests.support.setup_server import SetupServer
 

@@ -13,7 +13,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.oidc import provider
 

@@ -10,8 +10,8 @@ import pytest_asyncio
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.services.smtp import Mailbox, link_in, mailbox
 

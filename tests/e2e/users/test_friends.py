@@ -7,16 +7,9 @@ from typing import Any
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.guilds.channels import ChannelType
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, befriend
 from tests.support.harness import PASSWORD, Client, Server, poll_until
-
-
-async def befriend(one: Client, other: Client) -> None:
-    """Make two users friends."""
-    ids = [(await item.get("/users/@me")).body["id"] for item in (one, other)]
-    await one.put(f"/users/@me/relationships/{ids[1]}", json={})
-    await other.put(f"/users/@me/relationships/{ids[0]}", json={})
 
 
 async def _without_answer(route: Route) -> None:

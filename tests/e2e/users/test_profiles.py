@@ -6,11 +6,10 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.mobile.test_touch import Finger
-from tests.e2e.support.browser import WebUser
-from tests.e2e.support.crop_dialog import apply_crop
-from tests.e2e.users.test_friends import befriend
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import WebUser, befriend
+from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

@@ -5,27 +5,9 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.voice.test_p2p import SCREEN_HZ, SOUNDING_SCREEN
-from tests.e2e.voice.test_voice import Speaker
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.calls import PEAKS, PLAYERS, SCREEN_HZ, SOUNDING_SCREEN, Speaker, hears_level
 from tests.support.harness import Client, Server
-
-PEAKS = """() => {
-  const context = new AudioContext();
-  const analysers = new Map();
-  const peak = ({ srcObject, volume }) => {
-    if (!analysers.has(srcObject)) {
-      const source = context.createMediaStreamSource(srcObject);
-      analysers.set(srcObject, source.connect(new AnalyserNode(context)));
-    }
-    const samples = new Float32Array(2048);
-    analysers.get(srcObject).getFloatTimeDomainData(samples);
-    return Math.max(...samples) * volume;
-  };
-  window.peaks = () => players.filter((player) => player.srcObject && !player.muted)
-    .map(peak).filter((level) => level > 0.01);
-}"""
-"""Defines `peaks()`: the amplitude of each audible player."""
 
 IPHONE = """() => {
   Object.defineProperty(document, 'fullscreenEnabled', { value: false });
@@ -43,12 +25,6 @@ UNPLUG = """label => {
 """Unplugs the device with this label, and plugs all others in."""
 
 SENDERS = "connections.at(-1).getSenders()"
-PLAYERS = "players.filter((player) => player.srcObject)"
-
-
-async def hears_level(listener: Speaker, low: float, high: float) -> None:
-    """Wait until exactly one player is audible, with an amplitude in this range."""
-    await listener.until(f"peaks().map((peak) => peak > {low} && peak < {high}).join() === 'true'")
 
 
 async def test_one_click_watches_a_stream_that_follows_the_viewer(

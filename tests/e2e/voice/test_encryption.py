@@ -5,20 +5,26 @@ import json
 import re
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
-from itertools import pairwise
 from pathlib import Path
 from shutil import copytree
 
-import av
 import pytest
 from playwright.async_api import Browser, Locator, Route, expect
 
-from tests.e2e.voice.test_voice import NEAR_HZ, WAIT_S, Speaker, shared_code
-from tests.e2e.voice.test_websocket import FORGET_MOTION, SHOWS_MOTION
-from tests.sfu.support.network import LossyRelay
 from tests.support.cli import hearth
 from tests.support.dave.library_bots import library_bot, opus_tone
+from tests.support.e2e.calls import (
+    FORGET_MOTION,
+    NEAR_HZ,
+    SHOWS_MOTION,
+    WAIT_S,
+    Speaker,
+    pitch,
+    set_mode,
+    shared_code,
+)
 from tests.support.harness import Client, Server
+from tests.support.sfu.network import LossyRelay
 
 pytestmark = pytest.mark.slow
 
@@ -81,27 +87,6 @@ def lock(user: Speaker) -> Locator:
 
 def note(user: Speaker, kind: str = "encryption") -> Locator:
     return user.page.locator(f"[data-note={kind}]")
-
-
-async def set_mode(user: Speaker, label: str) -> None:
-    await user.page.get_by_role("link", name="General, voice").click(button="right")
-    await user.page.get_by_role("menuitem", name="Edit channel").click()
-    select = user.page.get_by_role("combobox", name="End-to-end encryption")
-    await select.select_option(label=label)
-    await user.page.get_by_role("button", name="Save").click()
-    await expect(select).to_have_count(0)
-
-
-def pitch(packets: list[bytes]) -> float:
-    """Return the frequency of a tone in Opus packets, by counting zero crossings."""
-    decoder = av.AudioCodecContext.create("opus", "r")
-    samples = [
-        sample
-        for packet in packets
-        for frame in decoder.decode(av.Packet(packet))
-        for sample in memoryview(bytes(frame.planes[0])).cast("f")[: frame.samples]
-    ]
-    return sum(a < 0 <= b for a, b in pairwise(samples)) * 48_000 / max(1, len(samples))
 
 
 @pytest.mark.timeout(300)

@@ -9,10 +9,10 @@ from collections.abc import Callable
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import TIMEOUT_MS
-from tests.e2e.voice.test_voice import WAIT_S, Speaker, shared_code
-from tests.e2e.voice.test_voice import rooms as rooms
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import TIMEOUT_MS
+from tests.support.e2e.calls import WAIT_S, Speaker, shared_code
+from tests.support.e2e.calls import rooms as rooms
 from tests.support.harness import POLL_INTERVAL_S, Server
 
 LOUD = """() => {

@@ -10,14 +10,13 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.voice.test_voice import WAIT_S, Speaker, shared_code
+from tests.support.e2e.calls import SCREEN_HZ, SOUNDING_SCREEN, WAIT_S, Speaker, choose, shared_code
 from tests.support.harness import PASSWORD, Client, Server
 
 logger = logging.getLogger(__name__)
 
 EVERY_MS = 50
 
-SCREEN_HZ = 1320
 
 LISTEN = """([hertz, everyMs]) => {
   const ears = new AudioContext();
@@ -59,22 +58,6 @@ If the machine is too busy to play audio at all, the clock of the audio stands s
 the longest time in which the page itself stood still.
 """
 
-SOUNDING_SCREEN = """hertz => {
-  const devices = navigator.mediaDevices;
-  const silent = devices.getDisplayMedia;
-  devices.getDisplayMedia = async (wanted) => {
-    const screen = await silent(wanted);
-    const context = new AudioContext();
-    const tone = new OscillatorNode(context, { frequency: hertz });
-    const out = context.createMediaStreamDestination();
-    tone.connect(out);
-    tone.start();
-    screen.getAudioTracks().forEach((one) => screen.removeTrack(one));
-    screen.addTrack(out.stream.getAudioTracks()[0]);
-    return screen;
-  };
-}"""
-"""A shared screen whose audio is a tone."""
 
 SENT = """() => Promise.all(connections.map(async (connection) => {
   const found = { audio: 0, video: 0 };
@@ -144,14 +127,6 @@ def server(tmp_path: Path) -> Iterator[Server]:
     log = running.log.read_text()
     assert "Traceback" not in log, log
     assert "typ host" not in log
-
-
-async def choose(who: Speaker, on: bool) -> None:
-    """Turn the setting for direct calls on or off."""
-    await who.page.get_by_role("button", name="Settings", exact=True).click()
-    await who.page.get_by_role("link", name="Voice").click()
-    await who.page.get_by_role("switch", name="Peer-to-peer calls").set_checked(on)
-    await who.page.get_by_role("button", name="Close settings").click()
 
 
 async def is_direct(*people: Speaker) -> None:

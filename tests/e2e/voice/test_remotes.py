@@ -9,11 +9,10 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.trust_page import CA_FILE
-from tests.e2e.support.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
-from tests.e2e.voice.test_encryption import pitch, set_mode
-from tests.e2e.voice.test_voice import NEAR_HZ, WAIT_S, Speaker, shared_code
 from tests.support.companion import build_companion, open_desktop
 from tests.support.dave.library_bots import library_bot, opus_tone
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.calls import NEAR_HZ, WAIT_S, Speaker, pitch, set_mode, shared_code
 from tests.support.harness import Client, Server, reserve_port
 
 pytestmark = pytest.mark.slow

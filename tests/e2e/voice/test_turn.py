@@ -7,8 +7,8 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import DIST
-from tests.e2e.voice.test_voice import Speaker
-from tests.e2e.voice.test_voice import rooms as rooms
+from tests.support.e2e.calls import Speaker
+from tests.support.e2e.calls import rooms as rooms
 from tests.support.harness import PASSWORD, Server
 from tests.support.services.coturn import COTURN, SECRET, coturn
 

@@ -4,116 +4,29 @@ import asyncio
 import os
 import re
 import signal
-from collections.abc import AsyncIterator, Callable
-from typing import Any
+from collections.abc import Callable
 
 import pytest
-import pytest_asyncio
-from playwright.async_api import Browser, Locator, expect
+from playwright.async_api import Browser, expect
 
 from hearth.core.permissions import P
-from tests.e2e.accessibility.test_screens import Inspector
-from tests.e2e.support.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.accessibility import Inspector
+from tests.support.e2e.browser import TIMEOUT_MS
+from tests.support.e2e.calls import (
+    WAIT_S,
+    Speaker,
+    rooms,
+    shared_code,
+)
 from tests.support.harness import Client, Server
 
-NEAR_HZ = 15.0
-WAIT_S = 30.0
+__all__ = ["rooms"]
 
-MEDIA = """hertz => {
-  // On a busy CPU, a slow ICE check would start the WebSocket fallback, which needs this class.
-  const decoder = window.AudioDecoder;
-  delete window.AudioDecoder;
-  window.allowFallback = () => { window.AudioDecoder = decoder; };
-  const connections = window.connections = [];
-  window.RTCPeerConnection = class extends RTCPeerConnection {
-    constructor(...words) { super(...words); connections.push(this); }
-  };
-  const sockets = window.sockets = [];
-  window.WebSocket = class extends WebSocket {
-    constructor(...words) { super(...words); sockets.push(this); }
-  };
-  const players = window.players = [];
-  window.Audio = class extends Audio {
-    constructor(...words) { super(...words); players.push(this); }
-  };
-  // Chromium plays decoded and amplified audio from a mixer, which counts as a player too.
-  const { connect, disconnect } = AudioNode.prototype;
-  GainNode.prototype.connect = function (target) {
-    const { context } = this;
-    if (target === context.destination && this.gain.value && !this.isEffect) {
-      const srcObject = connect.call(this, context.createMediaStreamDestination()).stream;
-      players.push(this.player = { srcObject, volume: 1, get sinkId() { return context.sinkId; } });
-    }
-    return connect.call(this, target);
-  };
-  GainNode.prototype.disconnect = function () {
-    if (this.player) this.player.srcObject = null;
-    disconnect.call(this);
-  };
-  AudioScheduledSourceNode.prototype.connect = function (target) {
-    target.isEffect = true;
-    return connect.call(this, target);
-  };
-  // Pages without https have none.
-  const devices = navigator.mediaDevices ?? {};
-  // The CPU generates, encodes and draws every frame. A test of sizes sets a larger `videoSize`.
-  window.videoSize = { width: 320, height: 180 };
-  const cheap = (wanted, frameRate) =>
-    ({ ...wanted, video: { ...wanted.video, ...videoSize, frameRate } });
-  const real = devices.getUserMedia?.bind(devices);
-  const screen = devices.getDisplayMedia?.bind(devices);
-  devices.getDisplayMedia = (wanted) => screen(cheap(wanted, 3));
-  devices.getUserMedia = async (wanted) => {
-    if (!wanted.audio) return real(cheap(wanted, 8));
-    if (!hertz) throw new DOMException('no', 'NotAllowedError');
-    const context = new AudioContext();
-    const tone = new OscillatorNode(context, { frequency: hertz });
-    const out = context.createMediaStreamDestination();
-    window.loud = new GainNode(context);
-    tone.connect(loud).connect(out);
-    tone.start();
-    return out.stream;
-  };
-  window.audioTracks = () => connections.filter((one) => one.connectionState !== 'closed')
-    .flatMap((one) => one.getReceivers().map(({ track }) => track))
-    .filter(({ kind }) => kind === 'audio');
-  const listening = new Map();
-  window.tones = () => {
-    window.ears ??= new AudioContext();
-    const found = [];
-    for (const track of audioTracks()) {
-      if (!listening.has(track)) {
-        const analyser = new AnalyserNode(ears, { fftSize: 16384, smoothingTimeConstant: 0 });
-        ears.createMediaStreamSource(new MediaStream([track])).connect(analyser);
-        listening.set(track, analyser);
-      }
-      const analyser = listening.get(track);
-      const bins = new Float32Array(analyser.frequencyBinCount);
-      analyser.getFloatFrequencyData(bins);
-      let best = 0;
-      for (let i = 1; i < bins.length; i += 1) if (bins[i] > bins[best]) best = i;
-      const peak = best * ears.sampleRate / analyser.fftSize;
-      // A track whose packets have stopped can keep an inaudible rumble.
-      if (bins[best] > -60 && peak > 50) found.push(peak);
-    }
-    return found;
-  };
-}"""
-"""Replaces the microphone with a tone (0 Hz: permission denied), and measures received
-tones in Hz. Calls stay on WebRTC unless the test calls `allowFallback()`.
-"""
 
 LAYERS_SENT = """connections.flatMap((one) => one.getSenders())
   .filter((one) => one.track?.kind === "video")
   .flatMap((one) => one.getParameters().encodings).filter((one) => one.active).length"""
 
-MOVING = """async () => {
-  let many = 0;
-  for (const one of (await connections.at(-1).getStats()).values())
-    if (one.type === 'inbound-rtp' && one.kind === 'video' && one.framesDecoded > 5) many += 1;
-  return many;
-}"""
-"""Number of videos that arrive over the newest connection."""
 
 APART = """() => {
   const video = document.pictureInPictureElement;
@@ -130,143 +43,6 @@ NOTE_WORDS = """() => {
     .observe(told, { subtree: true, childList: true, characterData: true });
 }"""
 """Records all texts of the voice panel from now on."""
-
-AUDIO_STATE = """async () => ({
-  panel: document.querySelector('[data-voice]')?.textContent,
-  analyzer: [ears.state, ears.currentTime],
-  streams: [...(await connections.at(-1)?.getStats())?.values() ?? []]
-    .filter(({ type, kind }) => type === 'inbound-rtp' && kind === 'audio')
-    .filter(({ packetsReceived }) => packetsReceived)
-    .map((stream) => ({
-      packets: stream.packetsReceived,
-      bytes: stream.bytesReceived,
-      decodedSamples: stream.jitterBufferEmittedCount,
-      idleMs: stream.timestamp - stream.lastPacketReceivedTimestamp,
-    })),
-})"""
-"""Tells whether missing audio stopped before the network, the decoder or the analyzer."""
-
-PRIVACY_CODE = """() =>
-  document.querySelector('[data-encryption=encrypted] code')?.textContent.replaceAll(' ', '')"""
-
-
-class Speaker(WebUser):
-    """A user with a tone as their voice."""
-
-    @classmethod
-    async def come(
-        cls,
-        browser: Browser,
-        server: Server,
-        name: str,
-        hertz: float,
-        trouble: str = "",
-        **context: Any,
-    ) -> "Speaker":
-        """Open the guild as a user. `trouble` is a JavaScript function that changes
-        the browser.
-        """
-        script = f"({MEDIA})({hertz});" + (f"({trouble})();" if trouble else "")
-        created = await cls.open(browser, server, name, script, **context)
-        await created.go("Den")
-        return created
-
-    async def join(self, channel: str) -> None:
-        """Click a voice channel, and wait until the connection works."""
-        tree = self.page.get_by_role("navigation", name="Channels")
-        await tree.get_by_role("link", name=re.compile(f"^{channel}, (voice|live stage)")).click()
-        await self.is_in()
-
-    async def leave(self) -> None:
-        """Leave the voice channel."""
-        await self.page.get_by_role("button", name="Disconnect").click()
-        await expect(self.page.locator("[data-voice]")).to_have_count(0)
-
-    async def is_in(self) -> None:
-        """Wait until media is connected. The first call also starts the media server."""
-        state = self.page.locator("[data-voice]")
-        await expect(state).to_have_attribute("data-voice", "connected", timeout=1000 * WAIT_S)
-
-    async def hears(self, *wanted: float) -> None:
-        """Wait until exactly these tones are heard."""
-        last: list[float] = await self.page.evaluate("tones()")
-        try:
-            async with asyncio.timeout(WAIT_S):
-                while len(last) != len(wanted) or not all(
-                    abs(a - b) < NEAR_HZ for a, b in zip(sorted(last), sorted(wanted), strict=True)
-                ):
-                    await asyncio.sleep(0.1)
-                    last = await self.page.evaluate("tones()")
-        except TimeoutError:
-            state = await self.page.evaluate(AUDIO_STATE)
-            raise AssertionError(f"hears {last}, not {wanted}; {self.faults}; {state}") from None
-
-    async def plays(self, volume: float) -> None:
-        """Wait until a user is played at this volume, from 0 to 1."""
-        played: list[float] = []
-        try:
-            async with asyncio.timeout(WAIT_S):
-                while volume not in played:
-                    await asyncio.sleep(0.1)
-                    played = await self.page.evaluate("players.map((one) => one.volume)")
-        except TimeoutError:
-            raise AssertionError(f"plays at {played}, not {volume}") from None
-
-    async def sees(self, picture: Locator) -> None:
-        """Wait until a user's video has arrived."""
-        width = 0
-        async with asyncio.timeout(WAIT_S):
-            while not width:
-                await asyncio.sleep(0.1)
-                width = await picture.evaluate("video => video.videoWidth")
-
-    async def until(self, script: str) -> None:
-        """Wait until a script returns a true value."""
-        given: Any = None
-        try:
-            async with asyncio.timeout(WAIT_S):
-                while not given:
-                    await asyncio.sleep(0.1)
-                    given = await self.page.evaluate(script)
-        except TimeoutError:
-            raise AssertionError(f"never {script}; {self.faults}") from None
-
-    async def connections(self) -> int:
-        """Return how many WebRTC connections the page has opened."""
-        return await self.page.evaluate("connections.length")
-
-    async def sees_again(self, connections: int) -> None:
-        """Wait for a video over a connection that is newer than the first ones."""
-        await self.until(f"connections.length > {connections} && ({MOVING})()")
-
-    def voice(self, channel: str, name: str) -> Locator:
-        """Return a user's entry below a channel."""
-        line = self.page.locator("li[data-place]").filter(
-            has=self.page.get_by_role("link", name=re.compile(f"^{channel}, (voice|live stage)"))
-        )
-        return line.get_by_role("list", name="In voice").get_by_role("button").filter(has_text=name)
-
-
-async def shared_code(*users: Speaker) -> str:
-    """Wait until all users show the same privacy code, and return it."""
-    async with asyncio.timeout(WAIT_S):
-        while True:
-            first, *others = [await user.page.evaluate(PRIVACY_CODE) for user in users]
-            if first and all(code == first for code in others):
-                return first
-            await asyncio.sleep(0.1)
-
-
-@pytest_asyncio.fixture(loop_scope="session")
-async def rooms(server: Server, clients: Callable[[str], Client]) -> AsyncIterator[tuple[str, str]]:
-    """Return the IDs of the guild's two voice channels."""
-    ann = clients("ann")
-    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    created = [
-        (await ann.post(f"/guilds/{guild}/channels", {"name": name, "type": 2})).body["id"]
-        for name in ("Kitchen", "Attic")
-    ]
-    yield created[0], created[1]
 
 
 async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(

@@ -3,35 +3,19 @@
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.voice.test_call_view import PEAKS, PLAYERS, hears_level
-from tests.e2e.voice.test_p2p import SCREEN_HZ, SOUNDING_SCREEN
-from tests.e2e.voice.test_voice import Speaker, shared_code
+from tests.support.e2e.calls import (
+    FORGET_MOTION,
+    NO_MEDIA_PORT,
+    PEAKS,
+    PLAYERS,
+    SCREEN_HZ,
+    SHOWS_MOTION,
+    SOUNDING_SCREEN,
+    Speaker,
+    hears_level,
+    shared_code,
+)
 from tests.support.harness import Server
-
-NO_MEDIA_PORT = """() => {
-  allowFallback();
-  window.blocked = true;
-  window.RTCPeerConnection = class extends RTCPeerConnection {
-    setRemoteDescription({ type, sdp }) {
-      if (blocked && sdp.includes('a=ice-lite'))
-        sdp = sdp.replace(/^a=(candidate:.*|end-of-candidates)\\r\\n/gm, '');
-      return super.setRemoteDescription({ type, sdp });
-    }
-  };
-  window.audioTracks = () => players.filter((player) => player.srcObject && !player.muted)
-    .flatMap((player) => player.srcObject.getAudioTracks());
-}"""
-"""Hides the server's ICE candidates while `blocked` is set, and measures tones at the players."""
-
-SHOWS_MOTION = """() => [...document.querySelectorAll('video')].some((video) => {
-  const label = video.srcObject?.getVideoTracks()[0].label ?? '';
-  if (!video.videoWidth || /fake|screen|default/i.test(label)) return false;
-  const context = new OffscreenCanvas(32, 18).getContext('2d');
-  context.drawImage(video, 0, 0, 32, 18);
-  const pictures = video.srcObject.pictures ??= new Set();
-  return pictures.add(context.getImageData(0, 0, 32, 18).data.join()).size > 4;
-})"""
-"""Whether another user's video has shown several different pictures. Call it repeatedly."""
 
 SWALLOW_MEDIA = """sockets.forEach((socket) => {
   const send = socket.send.bind(socket);
@@ -75,8 +59,6 @@ HOLD_PROBES = """() => {
   };
 }"""
 """Delays the first probe until `unblock()`, so that the test needn't wait out a backoff."""
-
-FORGET_MOTION = "document.querySelectorAll('video').forEach((v) => v.srcObject?.pictures?.clear())"
 
 
 @pytest.mark.slow

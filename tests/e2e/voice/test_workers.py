@@ -9,10 +9,10 @@ from shutil import copytree
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import TIMEOUT_MS
-from tests.e2e.voice.test_voice import Speaker, shared_code
-from tests.integration.workers.test_workers import leader_pid
+from tests.support.e2e.browser import TIMEOUT_MS
+from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import Client, Server
+from tests.support.integration.workers import leader_pid
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ import aiohttp
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.e2e.support.browser import WebUser
-from tests.e2e.support.crop_dialog import apply_crop
+from tests.support.e2e.browser import WebUser
+from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 

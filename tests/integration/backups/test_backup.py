@@ -19,6 +19,7 @@ import pytest
 
 from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, Client, Server, poll_until, wait_until
+from tests.support.integration.backups import history, made, open_to_others, send
 
 AT_ONCE = 3
 BEFORE = 30
@@ -49,13 +50,6 @@ async def ann(server: Server) -> AsyncIterator[Client]:
     await client.close()
 
 
-def made(data: Path, *words: str | Path) -> dict[str, Any]:
-    """Run a command that must succeed, and return its JSON."""
-    done = hearth("admin", "--data", data, *words, "--json")
-    assert (done.returncode, done.stderr) == (0, ""), done
-    return json.loads(done.stdout)
-
-
 def expect_error(*words: str | Path, **env: str) -> str:
     """Return the error message of a command."""
     done = hearth("admin", *words, **env)
@@ -64,36 +58,6 @@ def expect_error(*words: str | Path, **env: str) -> str:
     reported = done.stderr.splitlines()[-1]
     assert reported.startswith("Error: "), done.stderr
     return reported
-
-
-def open_to_others(folder: Path) -> list[Path]:
-    """Return files that other users of the machine can read."""
-    return [item for item in (folder, *folder.rglob("*")) if item.stat().st_mode & 0o077]
-
-
-async def send(ann: Client, channel: int, data: bytes | None) -> dict[str, Any]:
-    path = f"/channels/{channel}/messages"
-    if data is None:
-        response = await ann.post(path, {"content": "words only"})
-    else:
-        form = aiohttp.FormData(default_to_multipart=True)
-        form.add_field("files[0]", data, filename="f.bin")
-        form.add_field("payload_json", json.dumps({"content": hashlib.sha256(data).hexdigest()}))
-        response = await ann.call("POST", path, data=form)
-    assert response.status == 200, response.body
-    return response.body
-
-
-async def history(ann: Client, channel: int) -> dict[str, dict[str, Any]]:
-    """Return all messages of a channel by ID."""
-    found: dict[str, dict[str, Any]] = {}
-    before: dict[str, str] = {}
-    while messages := (
-        await ann.get(f"/channels/{channel}/messages", params={"limit": "100", **before})
-    ).body:
-        before = {"before": messages[-1]["id"]}
-        found |= {message["id"]: message for message in messages}
-    return found
 
 
 async def found_again(reader: Client, path: str) -> bool:

@@ -2,11 +2,12 @@
 
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-from tests.integration.backups.test_console_restore import (
+from tests.support import earlier_versions
+from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.integration.console_restore import (
     Start,
     back_up,
     confirmation,
@@ -17,16 +18,13 @@ from tests.integration.backups.test_console_restore import (
     start,
     step,
 )
-from tests.integration.support.maintenance import run_task, wait_for_state
-from tests.support import earlier_versions
-from tests.support.earlier_versions import FILES, TEXTS, history
+from tests.support.integration.maintenance import run_task, wait_for_state
+from tests.support.integration.sftp_restore import PASSWORD, typed
 from tests.support.services.sftp import SftpServer
 
 __all__ = ["start"]
 
 pytestmark = pytest.mark.slow
-
-PASSWORD = "the password of the place"
 
 
 @pytest.fixture
@@ -34,16 +32,6 @@ async def sftp(tmp_path: Path) -> AsyncIterator[SftpServer]:
     async with SftpServer(tmp_path / "home") as server:
         server.password = PASSWORD
         yield server
-
-
-def typed(sftp: SftpServer) -> dict[str, Any]:
-    """Return the destination as an operator types it. The console takes no SSH key."""
-    settings = sftp.settings()
-    return {
-        "backups.place": settings["place"],
-        "backups.sftp_host_keys": list(settings["sftp_host_keys"]),
-        "backups.sftp_password": PASSWORD,
-    }
 
 
 async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, start: Start) -> None:

@@ -4,10 +4,10 @@ import json
 from pathlib import Path
 from typing import Any
 
-from tests.contract.storage.test_compaction import files_with
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
+from tests.support.contract.leftovers import files_with
 from tests.support.harness import Server
+from tests.support.integration.guilds import GuildEnv
 
 
 async def test_a_restore_repeats_deletions_and_purges(tmp_path: Path) -> None:

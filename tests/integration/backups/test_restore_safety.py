@@ -2,7 +2,6 @@
 
 import shutil
 import sqlite3
-import time
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -21,7 +20,10 @@ from hearth.store.backups.carry_over import find_revived, readonly_uri
 from hearth.store.backups.swap import LAST_RESULT_FILE, STAGING_DIR, RecoveryPlan
 from hearth.store.data_directory import PLAN_FILE
 from hearth.store.upgrades.snapshot import REPORT_FILE
-from tests.integration.backups.test_console_restore import (
+from tests.support import earlier_versions
+from tests.support.harness import Server, wait_until
+from tests.support.integration.backups import entry_of_now
+from tests.support.integration.console_restore import (
     Start,
     back_up,
     confirmation,
@@ -29,10 +31,8 @@ from tests.integration.backups.test_console_restore import (
     start,
     step,
 )
-from tests.integration.upgrades.test_rollback import good
-from tests.integration.upgrades.test_self_upgrade import MIGRATION, Machine
-from tests.support import earlier_versions
-from tests.support.harness import Server, wait_until
+from tests.support.integration.rollback import good
+from tests.support.integration.self_upgrade import MIGRATION, Machine
 from tests.support.paths import GOLDEN_SCHEMAS
 
 __all__ = ["start"]
@@ -47,11 +47,6 @@ def run(data: Path, statement: str, *values: Any) -> list[Any]:
 
 def objections(data: Path) -> dict[str, int]:
     return dict(run(data, "SELECT mark, state FROM objections"))
-
-
-def entry_of_now() -> OperatorLogEntry:
-    at_ms = int(time.time() * 1000)
-    return OperatorLogEntry(id=1, at_ms=at_ms, uid=0, action="start_recovery", target_id=0)
 
 
 def concluded(data: Path, entry: OperatorLogEntry) -> RecoveryPlan:

@@ -21,10 +21,10 @@ import pytest
 
 from hearth.commands.doctor.backups import check_backups
 from hearth.config.load import load
-from tests.integration.backups.test_backup import history, open_to_others, send
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator
 from tests.support.harness import Client, Server, is_running, wait_until
+from tests.support.integration.backups import history, open_to_others, send
 from tests.support.paths import ROOT
 from tests.support.requirements import missing, probe
 from tests.support.services import postgres

@@ -1,28 +1,19 @@
 """Interactions on a real server: shards, files, workers, restarts, and endpoints of bots."""
 
 import asyncio
-import json
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
 import aiohttp
 import pytest
 from aiohttp import web
-from cryptography.exceptions import InvalidSignature
-from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-from tests.integration.bots.test_request_log import logged
-from tests.integration.conftest import GuildEnv
-from tests.integration.messages.files.test_attachments import form
-from tests.support.harness import ApiResponse, Client, Gateway, Server, reserve_port
+from tests.support.harness import ApiResponse, Client, Gateway, Server
+from tests.support.integration.attachments import form
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.interactions import EPHEMERAL, PORT, Endpoint, callback, hook, logged
 from tests.support.samples.components import Json, button, row
-
-PORT = reserve_port()
-"""The port of the endpoint. The operator allows no other."""
-
-EPHEMERAL = 64
 
 
 @pytest.fixture(scope="module")
@@ -46,14 +37,6 @@ async def clicker(guild_env: GuildEnv, bot: Client) -> Json:
     message = await guild_env.say(bot, "Go", components=[row(button())])
     place = {"application_id": bot.id, "channel_id": guild_env.channel, "message_id": message["id"]}
     return {"type": 3, **place, "nonce": "n", "data": {"component_type": 2, "custom_id": "b"}}
-
-
-def callback(got: Json) -> str:
-    return f"/interactions/{got['id']}/{got['token']}/callback"
-
-
-def hook(got: Json) -> str:
-    return f"/webhooks/{got['application_id']}/{got['token']}"
 
 
 async def downloaded(url: str) -> bytes:
@@ -132,50 +115,6 @@ async def test_tokens_and_ephemeral_buttons_outlast_a_restart(tmp_path: Path) ->
         for client in guild_env.clients:
             await client.close()
         assert await asyncio.to_thread(server.stop) == 0
-
-
-class Endpoint:
-    """A bot without a gateway connection. It checks signatures as libraries do."""
-
-    def __init__(self, bot: Client, key: str) -> None:
-        self.bot = bot
-        self.key = Ed25519PublicKey.from_public_bytes(bytes.fromhex(key))
-        self.paths: list[str] = []
-        self.answer: Callable[[Json], Awaitable[web.StreamResponse]] | None = None
-
-    @classmethod
-    @asynccontextmanager
-    async def running(cls, bot: Client) -> AsyncIterator["Endpoint"]:
-        """Listen on `PORT` during the block."""
-        instance = cls(bot, (await bot.get("/applications/@me")).body["verify_key"])
-        runner = web.ServerRunner(web.Server(instance.handle))
-        await runner.setup()
-        try:
-            await web.TCPSite(runner, "127.0.0.1", PORT).start()
-            yield instance
-        finally:
-            await runner.cleanup()
-
-    async def handle(self, request: web.BaseRequest) -> web.StreamResponse:
-        self.paths.append(request.path)
-        if request.path == "/moved":
-            return web.Response(status=307, headers={"Location": "/target"})
-        body, headers = await request.read(), request.headers
-        try:
-            signature = bytes.fromhex(headers["X-Signature-Ed25519"])
-            self.key.verify(signature, headers["X-Signature-Timestamp"].encode() + body)
-        except InvalidSignature:
-            if request.path != "/careless":
-                return web.Response(status=400 if request.path == "/hikari" else 401)
-        got = json.loads(body)
-        if got["type"] == 1:
-            return web.json_response({"type": 2 if request.path == "/confused" else 1})
-        assert self.answer is not None
-        return await self.answer(got)
-
-    async def choose(self, url: str | None) -> ApiResponse:
-        """Set the address of the endpoint."""
-        return await self.bot.patch("/applications/@me", {"interactions_endpoint_url": url})
 
 
 @pytest.fixture

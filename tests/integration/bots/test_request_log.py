@@ -9,8 +9,9 @@ import pytest
 
 from hearth.core.events.base import Intent
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
-from tests.support.harness import PASSWORD, Client, Gateway, Server, poll_until
+from tests.support.harness import PASSWORD, Client, Gateway, Server
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.interactions import logged
 from tests.support.samples.images import data_uri, still
 
 pytestmark = pytest.mark.usefixtures("clean_log")
@@ -22,20 +23,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     running = Server(data, scale=1.0, HEARTH_SERVER_WORKERS="2").start()
     yield running
     assert running.stop() == 0
-
-
-async def logged(guild_env: GuildEnv, bot: Client, refusals: int) -> list[dict[str, Any]]:
-    """Return a bot's log, as soon as all workers have stored this number of rejections."""
-    found: list[dict[str, Any]] = []
-
-    async def is_whole() -> bool:
-        await asyncio.sleep(0.25)  # Faster polling would reach the rate limit.
-        response = await guild_env.ann.get(f"/applications/{bot.id}/request-log")
-        found[:] = response.body if response.status == 200 else []
-        return sum(item["count"] for item in found) >= refusals
-
-    await poll_until(is_whole)
-    return found
 
 
 async def test_rejected_requests_are_explained_without_secrets(guild_env: GuildEnv) -> None:

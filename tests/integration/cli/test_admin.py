@@ -15,8 +15,8 @@ from click.testing import CliRunner
 
 from hearth.cli import main
 from hearth.commands.formatting import format_size
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import data_uri, still
 
 

@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from hearth import __version__
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, STOP_TIMEOUT_S, Client, Server
+from tests.support.integration.guilds import GuildEnv
 
 
 def admin(data: Path, *words: str | int, stdin: str = "") -> dict[str, Any]:

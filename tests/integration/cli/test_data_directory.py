@@ -14,9 +14,9 @@ from click.testing import CliRunner
 
 from hearth.cli import main
 from hearth.store.secret_key import KEY_BYTES
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.guilds import GuildEnv
 from tests.support.requirements import require_chown
 
 CREATE = {

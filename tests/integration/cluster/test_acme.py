@@ -11,9 +11,9 @@ import pytest
 
 from hearth.net.tls.challenges import HTTP_01, TLS_ALPN_01
 from hearth.store.sql.postgres_connection import connect, parse_postgres_url
-from tests.integration.tls.test_acme import NAME, careless, ending_in, store
 from tests.support.cluster.nodes import Node, cluster
 from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
+from tests.support.integration.tls import NAME, careless, ending_in, store
 from tests.support.services import pebble as pebbles
 from tests.support.services.s3 import S3Server
 

@@ -11,10 +11,10 @@ from psycopg.errors import LockNotAvailable
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.sql.postgres import PostgresEngine
 from hearth.store.sql.postgres_leases import create_lease_tables
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, guild_led_by, retry_at_leader
 from tests.support.cluster.outages import kill, start_all, three_nodes
+from tests.support.integration.guilds import GuildEnv
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 

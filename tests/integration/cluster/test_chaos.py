@@ -27,18 +27,13 @@ from tests.support.cluster.outages import (
 )
 from tests.support.cluster.voice_traffic import wait_for_audio
 from tests.support.harness import Server
+from tests.support.integration.chaos import GAP_S, PAUSE_S, SEEDS
 from tests.support.requirements import unsupported
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server
 
 pytestmark = pytest.mark.slow
 
-SEEDS = 200
-"""Number of random failures in `make soak`."""
-
-PAUSE_S, GAP_S = 5.0, 2.0
-"""Longest pause of text and of sound in `make soak`. `make test` shares the machine, and does not
-check them."""
 
 RUN_S = 120.0
 """Timeout for one run, in seconds."""

@@ -23,10 +23,6 @@ from hearth.core.cluster.leases import Generation
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
-from tests.integration.bots.test_interactions import EPHEMERAL, callback, hook
-from tests.integration.imports.test_uploads import in_console
-from tests.integration.support.maintenance import change_settings, run_task
-from tests.integration.support.personal_data import download_export, wait_for_export
 from tests.support.cli import hearth
 from tests.support.cluster import namespaces
 from tests.support.cluster.nodes import (
@@ -43,6 +39,10 @@ from tests.support.cluster.nodes import (
 )
 from tests.support.cluster.outages import kill
 from tests.support.harness import PASSWORD, Client, Gateway, Server, wait_until
+from tests.support.integration.imports import in_console
+from tests.support.integration.interactions import EPHEMERAL, callback, hook
+from tests.support.integration.maintenance import change_settings, run_task
+from tests.support.integration.personal_data import download_export, wait_for_export
 from tests.support.requirements import unsupported
 from tests.support.samples.components import button, row
 from tests.support.services import postgres

@@ -13,12 +13,12 @@ from aiohttp import web
 
 from hearth.actions.notifications.audiences import REFRESH_INTERVAL_S
 from hearth.core.serialization import timestamp
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.personal_data import download_export, has_indexed, wait_for_export
 from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.fakes.push_service import PushService, SubscriptionKeys, serve_app
 from tests.support.harness import poll_until, reserve_port, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.personal_data import download_export, has_indexed, wait_for_export
 from tests.support.samples.images import still
 from tests.support.services.s3 import S3Server
 

@@ -26,9 +26,9 @@ from hearth.net.gateway import audience, ready
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists import subscriptions, tracker
 from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
-from tests.integration.support.gateway import ALL_INTENTS, BOT, GatewayEnv, MemoryClient
-from tests.integration.support.gossip_workers import GossipWorkers
 from tests.support.harness import wait_until
+from tests.support.integration.gateway import ALL_INTENTS, BOT, GatewayEnv, MemoryClient
+from tests.support.integration.gossip_workers import GossipWorkers
 from tests.support.sizes import seeds, size
 
 GUILD, TEXT, SIDE, VOICE, ROLE = range(5000, 5005)

@@ -8,7 +8,8 @@ from hearth.core.guilds.members import Member
 from hearth.net.cluster.presence import sessions
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import Session
-from tests.integration.support.gateway import (
+from tests.support.harness import wait_until
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,
@@ -20,8 +21,7 @@ from tests.integration.support.gateway import (
     presence_of,
     received_statuses,
 )
-from tests.integration.support.gossip_workers import GossipWorkers
-from tests.support.harness import wait_until
+from tests.support.integration.gossip_workers import GossipWorkers
 
 
 @pytest.fixture

@@ -19,9 +19,9 @@ from hearth.net.cluster.services import NodeServices
 from hearth.runtime.presence.gossiped import GossipDirectory
 from hearth.store import presence
 from hearth.util.tasks import BackgroundTasks
-from tests.integration.support.gateway import ANN, BOB, GatewayEnv
-from tests.integration.support.gossip_workers import worker_runtime
 from tests.support.harness import reserve_port, wait_until
+from tests.support.integration.gateway import ANN, BOB, GatewayEnv
+from tests.support.integration.gossip_workers import worker_runtime
 
 
 class RelayNode:

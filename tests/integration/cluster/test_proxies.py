@@ -7,11 +7,11 @@ from functools import partial
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.tls.test_reverse_proxies import connect
 from tests.support.cluster.nodes import Node
 from tests.support.cluster.outages import retry_on_lease_loss, three_nodes
 from tests.support.harness import Gateway, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.tls import connect
 from tests.support.services.proxies import Proxy, haproxy, nginx
 from tests.support.services.s3 import S3Server
 

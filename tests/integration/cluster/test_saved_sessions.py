@@ -9,13 +9,13 @@ import discord
 import pytest
 import yarl
 
-from tests.integration.conftest import GuildEnv
 from tests.support import earlier_versions
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import Node, coordinator, wait_balanced, wait_connected
 from tests.support.cluster.outages import start_all, three_nodes
 from tests.support.cluster.resumes import crowd_on
 from tests.support.harness import Gateway, wait_until
+from tests.support.integration.guilds import GuildEnv
 from tests.support.services.s3 import S3Server
 from tests.support.sizes import size
 from tests.support.voice_bot import VoiceBot

@@ -10,16 +10,16 @@ from typing import Any
 import pytest
 
 from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_dave import join
-from tests.integration.voice.test_gateway import connect_peer, open_voice_guild
-from tests.sfu.support.peer import TestPeer
 from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import retry_on_lease_loss, take_down, three_nodes
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
 from tests.support.dave.caller import wait_for_group
 from tests.support.harness import poll_until, wait_until
+from tests.support.integration.dave import join
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import connect_peer, open_voice_guild
 from tests.support.services.s3 import S3Server
+from tests.support.sfu.peer import TestPeer
 from tests.support.voice_bot import VoiceBot
 from tests.support.websocket_caller import websocket_caller
 

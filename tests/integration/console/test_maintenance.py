@@ -13,15 +13,15 @@ import pytest
 from hearth.config import load
 from hearth.server.bootstrap import open_runtime
 from hearth.server.operator.statistics import StatisticsCollector
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.maintenance import (
+from tests.support.cli import hearth
+from tests.support.harness import Server, SocketActivatedServer
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.maintenance import (
     change_settings,
     run_task,
     setting_errors,
     wait_for_state,
 )
-from tests.support.cli import hearth
-from tests.support.harness import Server, SocketActivatedServer
 from tests.support.services.smtp import mailbox
 
 pytestmark = pytest.mark.usefixtures("clean_log")

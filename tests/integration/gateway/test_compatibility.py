@@ -8,8 +8,8 @@ import aiohttp
 import pytest
 import zstandard
 
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 # Gateway addresses
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ALL_INTENTS, Client, Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 GUILDS, MEMBERS, PRESENCES = 1 << 0, 1 << 1, 1 << 8
 ZLIB = "?v=10&encoding=json&compress=zlib-stream"

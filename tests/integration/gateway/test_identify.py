@@ -9,7 +9,7 @@ from hearth.core.events.base import PRIVILEGED_INTENTS
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import Principal
 from hearth.net.gateway.connection import MAX_CONNECTIONS
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     BOT,
     GUILD_ID,
     OTHER_GUILD_ID,

@@ -14,9 +14,9 @@ from hearth.actions.users.auth.tokens import issue_token
 from hearth.net.gateway.connection import Gateway as Sockets
 from hearth.net.gateway.connection import GatewayConnection
 from hearth.net.gateway.session import MAX_EVENTS, STALL_TIMEOUT_S
-from tests.actions.support.app import ANN, AppHarness
-from tests.integration.conftest import GuildEnv
+from tests.support.actions.app import ANN, AppHarness
 from tests.support.harness import Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 pytestmark = pytest.mark.usefixtures("clean_log")
 

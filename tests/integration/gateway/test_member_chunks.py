@@ -14,8 +14,8 @@ from hearth.core.permissions import DEFAULT_PERMISSIONS
 from hearth.core.users.models import Application, User
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata import SqlMetadataStore
-from tests.integration.support.gateway import token_of
 from tests.support.harness import Client, Gateway, Server
+from tests.support.integration.gateway import token_of
 
 ANN, BOT, HALL = 11, 12, 1000
 CROWD = 2500

@@ -12,8 +12,8 @@ from hearth.core.permissions import P
 from hearth.core.users.models import User
 from hearth.net.gateway import saved_sessions
 from hearth.net.gateway.member_lists.subscriptions import FLUSH_INTERVAL_S, MAX_RANGES
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.gateway import (
+from tests.support.harness import wait_until
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     BOT,
@@ -25,8 +25,8 @@ from tests.integration.support.gateway import (
     GatewayEnv,
     MemoryClient,
 )
-from tests.support.harness import wait_until
-from tests.unit.gateway.test_member_lists import ClientList
+from tests.support.integration.guilds import GuildEnv
+from tests.support.unit.gateway import ClientList
 
 UPDATE = "GUILD_MEMBER_LIST_UPDATE"
 FIRST = {str(TEXT): [[0, 99]]}

@@ -20,8 +20,9 @@ from hearth.net.workers import follower
 from hearth.runtime import rpc
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from tests.integration.support.followers import InProcessMachine, in_process_machine, next_event
-from tests.integration.support.gateway import (
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.integration.followers import InProcessMachine, in_process_machine, next_event
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     BOT,
@@ -32,7 +33,6 @@ from tests.integration.support.gateway import (
     MemoryClient,
     received_statuses,
 )
-from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 
 FAR = 9000
 

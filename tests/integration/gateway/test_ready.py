@@ -11,9 +11,9 @@ from hearth.core.users.presence import Presence
 from hearth.net.gateway import ready_user
 from hearth.net.gateway.ready_user import Capability
 from hearth.net.gateway.session import ONLINE
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.gateway import ANN, BOB, CAT, GUILD_ID, TEXT, CallBarrier, GatewayEnv
 from tests.support.harness import Client, Gateway, Server, wait_until
+from tests.support.integration.gateway import ANN, BOB, CAT, GUILD_ID, TEXT, CallBarrier, GatewayEnv
+from tests.support.integration.guilds import GuildEnv
 
 NOTES, READ_STATES, SETTINGS, DEDUPE, PRIORITIZED = (1 << 0, 1 << 2, 1 << 3, 1 << 4, 1 << 5)
 EVERY = NOTES | READ_STATES | SETTINGS | DEDUPE | PRIORITIZED

@@ -13,7 +13,7 @@ from hearth.net.gateway.connection import OFFLINE_DELAY_S
 from hearth.net.gateway.hub import MAX_DETACHED
 from hearth.net.gateway.saved_sessions import SessionFile
 from hearth.net.gateway.session import MAX_BYTES, RESUME_TIMEOUT_S, LazyPayload
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,

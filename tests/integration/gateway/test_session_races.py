@@ -9,7 +9,7 @@ import pytest
 from hearth.core.operations import OPERATOR
 from hearth.net.gateway.session import LazyPayload
 from hearth.net.gateway.websocket.frames import PING
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     GUILD_ID,

@@ -16,7 +16,8 @@ from hearth.net.gateway.login_queue import BATCH_SIZE, BATCH_THRESHOLD, LoginQue
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, STALL_TIMEOUT_S, LazyPayload
 from hearth.net.gateway.websocket.codec import Payload
-from tests.integration.support.gateway import (
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
     BOB,
@@ -32,7 +33,6 @@ from tests.integration.support.gateway import (
     received_statuses,
     token_of,
 )
-from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 
 # Presence
 

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.integration.support.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient
+from tests.support.integration.gateway import GUILD_ID, TEXT, GatewayEnv, MemoryClient
 
 LOGGER = "hearth.net.gateway.trace"
 SECRET = "a private sentence"

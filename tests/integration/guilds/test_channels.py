@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ApiResponse, Client
+from tests.support.integration.guilds import GuildEnv
 
 
 async def make(guild_env: GuildEnv, who: Client | None = None, **body: Any) -> ApiResponse:

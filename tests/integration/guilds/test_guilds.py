@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import AdminError
+from tests.support.integration.guilds import GuildEnv
 
 GUILDS, MODERATION, INVITES = 1 << 0, 1 << 2, 1 << 6
 

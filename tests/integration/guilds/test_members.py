@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ApiResponse, Client
+from tests.support.integration.guilds import GuildEnv
 
 
 async def moderator(guild_env: GuildEnv, permissions: int) -> Client:

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from tests.integration.imports.test_discord import BotImport, got, history
-from tests.integration.storage.test_transfer import run_move, sides
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import FakeDiscord, fake_discord_thread
 from tests.support.harness import Client, Server, poll_until
+from tests.support.integration.discord_import import BotImport, got, history
+from tests.support.integration.transfer import run_move, sides
 from tests.support.samples.discord_guild import sample
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server

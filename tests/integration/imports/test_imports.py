@@ -20,6 +20,7 @@ from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, coordinator, leader_of, wait_balanced
 from tests.support.fakes.discord_api import fake_discord
 from tests.support.harness import POLL_INTERVAL_S, Server, wait_until
+from tests.support.integration.imports import start_import, wait_for_import
 from tests.support.samples.dce_export import GUILD_ID, write_export
 from tests.support.samples.discord_guild import sample
 from tests.support.services import cassandra, postgres
@@ -32,24 +33,6 @@ def admin(data: Path, *words: Any, stdin: str = "", code: int = 0) -> Any:
     ran = hearth("admin", "--data", data, "--json", "import", *words, stdin=stdin)
     assert ran.returncode == code, ran.stderr
     return json.loads(ran.stdout)
-
-
-def wait_for_import(server: Server, import_id: str, state: str, messages: int | None = None) -> Any:
-    """Return an import once it has a state, or has brought a number of messages."""
-    while True:
-        run = server.admin_call("show_import", {"id": import_id})
-        if run["state"] == state or (messages is not None and run["done"]["messages"] >= messages):
-            return run
-        assert run["problem"] is None
-        time.sleep(POLL_INTERVAL_S)
-
-
-def start_import(server: Server, export: Path, owner: str = "ann") -> str:
-    """Start an import, and return its ID."""
-    import_id = server.admin_call("check_import", {"kind": "dce", "path": str(export)})["id"]
-    wait_for_import(server, import_id, "checked")
-    server.admin_call("steer_import", {"id": import_id, "step": "start", "owner": owner})
-    return import_id
 
 
 def assert_whole(server: Server, import_id: str, messages: int) -> None:

@@ -4,14 +4,13 @@ import asyncio
 import io
 import shutil
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from hearth.core.imports.forms import MAX_CHUNK_BYTES
-from tests.integration.imports.test_imports import wait_for_import
 from tests.support.cluster.nodes import cluster, coordinator, wait_balanced
 from tests.support.harness import PASSWORD, Client, Server
+from tests.support.integration.imports import in_console, wait_for_import
 from tests.support.samples.images import still
 from tests.support.samples.slack_export import channel, slack_message, ts, write_export
 from tests.support.services.s3 import S3Server
@@ -32,13 +31,6 @@ def packed(folder: Path) -> bytes:
     (folder / "__uploads/F1").mkdir(parents=True)
     (folder / "__uploads/F1/cat.png").write_bytes(still())
     return Path(shutil.make_archive(str(folder), "zip", folder)).read_bytes()
-
-
-async def in_console(ann: Client, name: str, /, **arguments: Any) -> Any:
-    proof = (await ann.post("/console/proof", {"password": PASSWORD})).body["proof"]
-    headers = {"X-Hearth-Proof": proof}
-    response = await ann.post(f"/console/calls/{name}", {"arguments": arguments}, headers=headers)
-    return response.body["value"]
 
 
 async def upload(ann: Client, data: bytes, end: int) -> int:

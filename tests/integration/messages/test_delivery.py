@@ -1,6 +1,6 @@
 """The basic path: a message reaches the other user, also after a reconnect."""
 
-from tests.integration.conftest import GuildEnv
+from tests.support.integration.guilds import GuildEnv
 
 
 async def test_a_message_reaches_the_other_user(guild_env: GuildEnv) -> None:

@@ -7,8 +7,8 @@ from hearth.actions.messages.consumers import unread
 from hearth.core.commits import Commit
 from hearth.core.events.base import Intent
 from hearth.core.guilds.members import Member
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.gateway import (
+from tests.support.harness import Gateway, Server
+from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
     BOB,
@@ -18,7 +18,7 @@ from tests.integration.support.gateway import (
     GatewayEnv,
     MemoryClient,
 )
-from tests.support.harness import Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import data_uri, still
 
 

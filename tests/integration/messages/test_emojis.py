@@ -4,7 +4,7 @@ from typing import Any
 
 import aiohttp
 
-from tests.integration.conftest import GuildEnv
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import animation, data_uri, decode_image
 
 GIF = animation("gif")

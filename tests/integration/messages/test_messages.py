@@ -6,8 +6,8 @@ import pytest
 
 from hearth.core.events.base import Intent
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ALL_INTENTS, ApiResponse
+from tests.support.integration.guilds import GuildEnv
 
 
 async def send(guild_env: GuildEnv, **body: Any) -> ApiResponse:

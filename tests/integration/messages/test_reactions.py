@@ -10,8 +10,8 @@ import pytest
 
 from hearth.core.events.base import Intent
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ApiResponse, Client, Server
+from tests.support.integration.guilds import GuildEnv
 
 UP, HEART, FAMILY = "👍", "❤️", "👩‍👩‍👧‍👦"
 GUILD = Intent.GUILDS | Intent.GUILD_MESSAGES | Intent.GUILD_MESSAGE_REACTIONS

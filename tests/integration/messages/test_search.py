@@ -9,9 +9,9 @@ from urllib.parse import urlencode
 import aiohttp
 import pytest
 
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.harness import POLL_INTERVAL_S, Client, Server, poll_until
+from tests.support.integration.guilds import GuildEnv
 
 
 @pytest.fixture

@@ -12,9 +12,9 @@ from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
 from hearth.core.serialization import timestamp
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.gateway import ANN, BOB, CAT, GatewayEnv
 from tests.support.harness import Client, Gateway
+from tests.support.integration.gateway import ANN, BOB, CAT, GatewayEnv
+from tests.support.integration.guilds import GuildEnv
 
 GUILD, TEXT, ROLE, CATEGORY, NESTED = 5000, 5001, 5002, 5003, 5004
 HOUR_MS = 3_600_000

@@ -7,10 +7,10 @@ from typing import Any
 import aiohttp
 import pytest
 
-from tests.integration.storage.test_transfer import run_move, shown, sides
 from tests.support.cli import hearth
 from tests.support.cluster.outages import three_nodes
 from tests.support.harness import Client, Server, poll_until
+from tests.support.integration.transfer import run_move, shown, sides
 from tests.support.services.s3 import S3Server
 
 __all__ = ["sides"]

@@ -13,9 +13,9 @@ from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
 from hearth.store.messages.log import LmdbLog
-from tests.integration.backups.test_backup import made
 from tests.support.cli import hearth
 from tests.support.harness import Server, wait_until
+from tests.support.integration.backups import made
 from tests.support.services import cassandra
 
 OLD_MESSAGES = 2000

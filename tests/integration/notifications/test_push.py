@@ -24,7 +24,7 @@ from hearth.net.outbound.push.client import (
 from hearth.net.outbound.push.fcm import FcmTransport, ServiceAccount
 from hearth.net.outbound.push.payload import TextPolicy
 from hearth.net.outbound.push.web_push import WebPushTransport
-from tests.actions.support.app import ANN, BOB, AppHarness
+from tests.support.actions.app import ANN, BOB, AppHarness
 from tests.support.cli import hearth
 from tests.support.fakes.push_service import FakeFcm, PushService, SubscriptionKeys, serve_app
 from tests.support.harness import POLL_INTERVAL_S, Server

@@ -13,8 +13,8 @@ from joserfc import jwt
 from joserfc.jwk import KeySet
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, Client, Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 pytestmark = pytest.mark.usefixtures("clean_log")
 

@@ -5,35 +5,18 @@ import json
 import re
 import zipfile
 from pathlib import Path
-from typing import Any
 
 import aiohttp
 import pytest
 
-from tests.actions.operator.test_guild_exports import GOLDEN
-from tests.integration.imports.test_imports import start_import, wait_for_import
+from tests.support.actions.exports import GOLDEN
 from tests.support.cli import hearth
-from tests.support.harness import Client, Server, poll_until
+from tests.support.harness import Server
+from tests.support.integration.imports import exported, start_import, wait_for_import
 from tests.support.samples.dce_export import write_export
 from tests.support.services import cassandra, postgres
 
 PASSWORD = "correct horse"
-
-
-async def exported(owner: Client, server: Server, guild: int) -> bytes:
-    """Wait for the export of a guild, and download it without a token."""
-    shown: Any = None
-
-    async def is_written() -> bool:
-        nonlocal shown
-        shown = (await owner.get(f"/guilds/{guild}/export")).body
-        return shown["status"] != "running"
-
-    await poll_until(is_written)
-    async with aiohttp.ClientSession() as http, http.get(server.url + shown["download_url"]) as got:
-        named = r'attachment; filename="\w+_[\d-]{10}.zip"; filename\*=UTF-8\'\'\w+%20[\d-]{10}.zip'
-        assert re.fullmatch(named, got.headers["Content-Disposition"])
-        return await got.read()
 
 
 @pytest.mark.slow

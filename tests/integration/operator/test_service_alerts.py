@@ -10,8 +10,8 @@ from hearth.commands.doctor.postgres import check_database
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.url import parse_cassandra_url
-from tests.integration.storage.test_cassandra import refusal
 from tests.support.harness import Server, reserve_port, wait_until
+from tests.support.integration.transfer import refusal
 from tests.support.services import cassandra, postgres
 from tests.support.services.oidc import provider
 from tests.support.services.valkey import Valkey, address

@@ -17,8 +17,8 @@ from typing import Any
 import aiohttp
 import pytest
 
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, ApiResponse, Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 SNOWFLAKE = re.compile(r"[1-9][0-9]{16,19}")
 TOKEN = re.compile(r"[\w-]{18,}\.[\w-]{6,}\.[\w-]{27,}")

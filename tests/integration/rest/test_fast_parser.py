@@ -16,8 +16,8 @@ from hearth.net.rest.fast_connection import KEEPALIVE_TIMEOUT_S
 from hearth.net.rest.fast_parser import parse_fast_request
 from hearth.net.rest.http_server import FAST_PATH_STREAK, ConnectionLimiter, HttpServer
 from hearth.net.rest.responses import ApiResponse
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import wait_until
+from tests.support.integration.guilds import GuildEnv
 from tests.support.sizes import size
 
 Streams = tuple[asyncio.StreamReader, asyncio.StreamWriter]

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, Server
+from tests.support.integration.guilds import GuildEnv
 
 pytestmark = pytest.mark.usefixtures("clean_log")
 

@@ -17,8 +17,8 @@ import pytest
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS, UNSUPPORTED, Operation
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import Client, Server, poll_until, wait_until
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import data_uri, still
 
 assert MODULES

@@ -15,8 +15,8 @@ from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.net.rest.router import Router, parse_path_params
 from hearth.runtime.scopes import BotScope, GuildScope, PublicScope
 from tests.conformance.facts import FACTS, response_errors
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ApiResponse, Client, Server
+from tests.support.integration.guilds import GuildEnv
 
 assert MODULES
 

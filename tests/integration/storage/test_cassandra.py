@@ -22,6 +22,7 @@ from hearth.store.cassandra.url import parse_cassandra_url
 from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cli import hearth
 from tests.support.harness import Client, Server, poll_until, wait_until
+from tests.support.integration.transfer import refusal
 from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
 from tests.support.sizes import size
@@ -212,16 +213,6 @@ def on_cassandra(*words: str | Path, url: str = "") -> str:
     done = hearth(*words, **({"HEARTH_STORAGE_MESSAGES": url} if url else {}))
     assert done.returncode == 0, done
     return done.stdout
-
-
-def refusal(data: Path, url: str | None) -> str:
-    """Return why a server does not start."""
-    env = {} if url is None else {"HEARTH_STORAGE_MESSAGES": url}
-    done = hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **env)
-    assert (done.returncode, done.stdout) == (1, ""), done
-    assert "secret" not in done.stderr
-    assert "Traceback" not in done.stderr
-    return done.stderr
 
 
 async def test_messages_move_there_and_back(tmp_path: Path) -> None:

@@ -10,11 +10,11 @@ from msgspec.structs import replace
 
 from hearth.commands.config import load_config
 from hearth.server.storage import compaction
-from tests.contract.storage.test_compaction import files_with
-from tests.integration.conftest import GuildEnv
 from tests.support import crash_injection
 from tests.support.cli import hearth
+from tests.support.contract.leftovers import files_with
 from tests.support.harness import Server, wait_until
+from tests.support.integration.guilds import GuildEnv
 
 
 async def regret(guild_env: GuildEnv) -> None:

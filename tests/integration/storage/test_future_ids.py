@@ -21,8 +21,8 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.server.bootstrap import open_runtime
 from hearth.server.cluster.partition_host import takeover_id
-from tests.actions.support.app import ANN, TEXT, AppHarness
-from tests.contract.messages.test_cassandra_log import entry, grants, put_all, resolve
+from tests.support.actions.app import ANN, TEXT, AppHarness
+from tests.support.contract.cassandra_log import entry, grants, put_all, resolve
 from tests.support.services import cassandra, postgres
 
 YEAR_S = 365 * 86_400.0

@@ -1,14 +1,12 @@
 """A server with its files in S3: normal use, failures, backups and transfers."""
 
 import asyncio
-import io
 import json
 import os
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
-from typing import Any
 
 import aiohttp
 import pytest
@@ -16,10 +14,11 @@ from msgspec.structs import astuple
 
 from hearth.core.operator.exports import FAILED
 from hearth.store.files.bucket_location import BucketLocation
-from tests.integration.operator.test_guild_exports import exported
-from tests.integration.support.personal_data import download_export, wait_for_export
 from tests.support.cli import hearth
-from tests.support.harness import PASSWORD, ApiResponse, Client, Server, poll_until, wait_until
+from tests.support.harness import PASSWORD, Client, Server, poll_until, wait_until
+from tests.support.integration.imports import exported
+from tests.support.integration.personal_data import download_export, wait_for_export
+from tests.support.integration.s3 import fetched, send, sent
 from tests.support.samples.images import data_uri, decode_image, photograph, still
 from tests.support.services.s3 import S3Server, settings
 
@@ -50,26 +49,8 @@ async def http() -> AsyncIterator[aiohttp.ClientSession]:
         yield created
 
 
-async def send(ann: Client, channel: int, data: bytes, name: str = "f.bin") -> ApiResponse:
-    form = aiohttp.FormData(default_to_multipart=True)
-    form.add_field("files[0]", io.BytesIO(data), filename=name)
-    return await ann.call("POST", f"/channels/{channel}/messages", data=form)
-
-
-async def sent(ann: Client, channel: int, data: bytes, name: str = "f.bin") -> dict[str, Any]:
-    response = await send(ann, channel, data, name)
-    assert response.status == 200, response.body
-    return response.body["attachments"][0]
-
-
 def files_in(s3: S3Server, place: BucketLocation) -> int:
     return sum(len(file.name) == 64 for file in s3.path(place).rglob("*") if file.is_file())
-
-
-async def fetched(http: aiohttp.ClientSession, url: str, **headers: str) -> bytes:
-    async with http.get(url, headers=headers) as got:
-        assert got.status in (200, 206), await got.text()
-        return await got.read()
 
 
 async def test_files_and_images_live_in_the_bucket(

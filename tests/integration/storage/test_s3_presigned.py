@@ -23,14 +23,13 @@ from hearth.store.files.bucket_location import BucketLocation
 from hearth.store.files.presigned_urls import COPY_SOURCE_HEADER
 from hearth.store.transfer.file_state import is_transferring
 from hearth.util.clock import SystemClock
-from tests.integration.storage.test_s3 import fetched, sent
 from tests.support.cli import hearth
 from tests.support.harness import ApiResponse, Client, Server, reserve_port, wait_until
+from tests.support.integration.s3 import DIRECT, fetched, sent
 from tests.support.samples.images import SECRET, photograph
 from tests.support.services.s3 import S3Server, settings
 from tests.support.services.seaweedfs import SeaweedServer
 
-DIRECT = {"HEARTH_STORAGE_DIRECT_DOWNLOADS": "true", "HEARTH_STORAGE_DIRECT_UPLOADS": "true"}
 LIMITS = {
     "HEARTH_MEDIA_USER_BYTES": "6000000",
     "HEARTH_MEDIA_USER_BYTES_PER_HOUR": "20000",  # The scale of tests makes this 20 MB.

@@ -14,10 +14,10 @@ import pytest
 
 from hearth.store.backups import age
 from hearth.store.transfer.file_state import is_backend_in_use, is_transferring, lock_backend
-from tests.integration.storage.test_s3 import fetched, send, sent
 from tests.support import fork_server
 from tests.support.cli import hearth
 from tests.support.harness import Server, wait_until
+from tests.support.integration.s3 import fetched, send, sent
 from tests.support.services.s3 import S3Server, settings
 from tests.support.sizes import size
 

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_NAME
-from tests.integration.conftest import GuildEnv
-from tests.integration.storage.test_s3 import send
-from tests.integration.workers.test_workers import connections
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, leader_of, wait_balanced
 from tests.support.cluster.outages import kill
 from tests.support.harness import Client, Gateway, Server, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.s3 import send
+from tests.support.integration.workers import connections
 from tests.support.services.s3 import S3Server
 from tests.support.services.valkey import Valkey, address
 

@@ -18,8 +18,7 @@ from hearth.core.threads import events
 from hearth.core.threads.models import Thread
 from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
-from tests.integration.gateway.test_leaks import BOTS, GUILDS, RandomActions, game, guilds_shown
-from tests.integration.support.event_oracle import (
+from tests.support.integration.event_oracle import (
     EventOracle,
     ExpectedEvents,
     as_json,
@@ -27,6 +26,7 @@ from tests.integration.support.event_oracle import (
     may_see,
     sees_thread,
 )
+from tests.support.integration.random_actions import BOTS, GUILDS, RandomActions, game, guilds_shown
 from tests.support.sizes import size
 
 assert guilds_shown

@@ -2,7 +2,7 @@
 
 import aiohttp
 
-from tests.integration.conftest import GuildEnv
+from tests.support.integration.guilds import GuildEnv
 
 
 async def test_ready_has_joined_threads_and_opcode_14_brings_the_others(

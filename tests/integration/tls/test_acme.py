@@ -7,24 +7,22 @@ import ssl
 import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from pathlib import Path
 
 import aiohttp
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives import hashes
 
 from hearth.net.rest.trust_page import CA_FILE
 from hearth.net.tls import x509_util
 from hearth.net.tls.challenges import ALPN_PROTOCOL, TLS_ALPN_01, AcmeChallenge, ChallengeResponder
 from hearth.net.tls.renewal import read_failure
-from tests.integration.support.maintenance import change_settings, run_task, setting_errors
 from tests.support.harness import WAIT_TIMEOUT_S, Server, reserve_port, wait_until
+from tests.support.integration.maintenance import change_settings, run_task, setting_errors
+from tests.support.integration.tls import NAME, careless, ending_in, store
 from tests.support.services import pebble as pebbles
 from tests.support.services.pebble import Pebble
-
-NAME = "chat.example.org"
 
 
 @pytest.fixture(scope="module")
@@ -52,32 +50,6 @@ def shown(server: Server, trust: ssl.SSLContext | None, name: str = NAME) -> x50
         (trust or careless()).wrap_socket(plain, server_hostname=name) as sock,
     ):
         return x509.load_der_x509_certificate(sock.getpeercert(binary_form=True) or b"")
-
-
-def careless() -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    return context
-
-
-def ending_in(days: float, issuer: str = "") -> bytes:
-    """Return the file of a 90-day certificate, as the server would have stored it long ago."""
-    key, end = x509_util.generate_key(), datetime.now(UTC) + timedelta(days=days)
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, NAME)])
-    created = x509.CertificateBuilder(name, name, key.public_key(), 7, end - timedelta(90), end)
-    signed = created.add_extension(x509_util.alternative_names([NAME]), False).sign(
-        key, hashes.SHA256()
-    )
-    return (
-        f"Issued by {issuer}\n".encode()
-        + x509_util.certificate_pem(signed)
-        + x509_util.key_pem(key)
-    )
-
-
-def store(data: Path, content: bytes) -> None:
-    (data / "tls").mkdir(parents=True, exist_ok=True)
-    (data / "tls" / "server.pem").write_bytes(content)
 
 
 def alerts(server: Server) -> list[str]:

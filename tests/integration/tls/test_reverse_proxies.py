@@ -6,13 +6,13 @@ import shutil
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import aiohttp
 import pytest
 
 from hearth.net.rest.static import DIST
-from tests.support.harness import PASSWORD, Client, Gateway, Server, reserve_port
+from tests.support.harness import PASSWORD, Client, Server, reserve_port
+from tests.support.integration.tls import connect
 from tests.support.services.proxies import Proxy, ProxyCommand, caddy, haproxy, nginx, program
 
 pytestmark = [
@@ -45,14 +45,6 @@ async def http(proxy: Proxy) -> AsyncIterator[aiohttp.ClientSession]:
     async with proxy.http() as session:
         yield session
     await proxy.hang_up()
-
-
-async def connect(proxy: Proxy, op: int, wish: dict[str, Any], url: str) -> Gateway:
-    """Open a gateway connection, and send one payload."""
-    http = proxy.http()
-    gateway = Gateway(http, await http.ws_connect(f"{url}?v=10&encoding=json", max_msg_size=0))
-    await gateway.send(op, wish)
-    return gateway
 
 
 async def test_messages_and_resuming_work_through_a_proxy(

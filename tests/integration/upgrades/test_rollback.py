@@ -30,16 +30,22 @@ from hearth.store.sql.migrate import load_migrations, migrate
 from hearth.store.sql.postgres_connection import connect, parse_postgres_url
 from hearth.store.sql.postgres_copy import copy_from_sqlite
 from hearth.store.upgrades.snapshot import SCRATCH_DIR, read_last_upgrade
-from tests.support import crash_injection, earlier_versions, fork_server
+from tests.support import earlier_versions, fork_server
 from tests.support.cli import hearth
 from tests.support.earlier_versions import FILES, SCHEMAS, TEXTS, blob_path, content_hashes, history
 from tests.support.harness import Gateway, Server, wait_until
+from tests.support.integration.rollback import (
+    expect_error,
+    good,
+    kept_in,
+    kill_at,
+    rollback,
+    upgrade,
+)
 from tests.support.services import postgres as databases
 from tests.support.services.s3 import S3Server
 from tests.support.services.s3 import settings as bucket_settings
 from tests.support.sizes import size
-
-Done = subprocess.CompletedProcess[str]
 
 
 @pytest.fixture
@@ -55,31 +61,6 @@ def server(data: Path) -> Iterator[Server]:
     yield created
     if created.process is not None:
         created.kill()
-
-
-def good(done: Done) -> str:
-    assert done.returncode == 0, done.stderr
-    return done.stdout
-
-
-def expect_error(done: Done) -> str:
-    assert done.returncode == 1, done.stdout
-    assert "Traceback" not in done.stderr
-    return done.stderr
-
-
-def upgrade(data: Path, **env: str) -> Done:
-    """Run a command that opens the data, and writes nothing."""
-    return hearth("admin", "--data", data, "guild", "list", **env)
-
-
-def rollback(data: Path, **env: str) -> Done:
-    return hearth("rollback", "--data", data, **env)
-
-
-def kept_in(data: Path) -> Path:
-    (kept,) = (data / "upgrades").glob("rolled-back-*")
-    return kept
 
 
 def names(data: Path) -> set[str]:
@@ -269,10 +250,6 @@ async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: 
 
 
 # Kills
-
-
-def kill_at(step: int, data: Path) -> dict[str, str]:
-    return {crash_injection.STEP_VARIABLE: str(step), crash_injection.DIRECTORY_VARIABLE: str(data)}
 
 
 class UpgradeRoundTrip:

@@ -17,15 +17,6 @@ import pytest
 
 from hearth.store.cassandra.bulk.log_file import LogFile
 from hearth.store.messages.backend import read_keyspace_id
-from tests.integration.upgrades.test_rollback import (
-    Done,
-    expect_error,
-    good,
-    kept_in,
-    kill_at,
-    rollback,
-    upgrade,
-)
 from tests.support import crash_injection, earlier_versions, fork_server
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import (
@@ -39,6 +30,15 @@ from tests.support.cluster.nodes import (
 from tests.support.cluster.outages import kill
 from tests.support.earlier_versions import FILES, TEXTS, history
 from tests.support.harness import Server, poll_until, wait_until
+from tests.support.integration.rollback import (
+    Done,
+    expect_error,
+    good,
+    kept_in,
+    kill_at,
+    rollback,
+    upgrade,
+)
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
 from tests.support.sizes import size

@@ -9,9 +9,9 @@ from typing import Any
 
 import aiohttp
 
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.harness import Client, Server, wait_until
+from tests.support.integration.guilds import GuildEnv
 
 
 async def finished(client: Client) -> Any:

@@ -3,7 +3,7 @@
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
+from tests.support.integration.guilds import GuildEnv
 
 
 async def test_users_read_their_own_account(guild_env: GuildEnv) -> None:

@@ -6,9 +6,9 @@ from collections.abc import AsyncIterator, Iterator
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.workers.test_workers import connections
 from tests.support.harness import Client, Server
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.workers import connections
 from tests.support.voice_bot import VoiceBot
 
 ADMINISTRATOR = 1 << 3

@@ -1,6 +1,5 @@
 """Tests of the voice connection: for guests in the browser, and with `hearth doctor voice`."""
 
-import json
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +12,7 @@ from hearth.core.voice.ports import MediaRoute
 from hearth.sfu.transport.probe import probe_route
 from tests.support.cli import hearth
 from tests.support.harness import Client, Server
+from tests.support.integration.voice import examine
 
 
 @pytest.fixture
@@ -22,19 +22,6 @@ def server(tmp_path: Path) -> Iterator[Server]:
     yield running
     if running.process is not None:
         assert running.stop() == 0
-
-
-def examine(server: Server, **env: str) -> tuple[int, dict[str, Any], dict[str, list[str]]]:
-    """Run the doctor. Return its exit code, its output, and the states of each subject."""
-    done = hearth("doctor", "voice", "--data", server.data, "--json", **env)
-    value = json.loads(done.stdout)
-    states: dict[str, list[str]] = {}
-    for finding in value["findings"]:
-        states.setdefault(finding["subject"], []).append(finding["state"])
-        assert finding["text"]
-        assert bool(finding["todo"]) == (finding["state"] != "ok")
-    assert value["ok"] == (done.returncode == 0)
-    return done.returncode, value, states
 
 
 async def _check(server: Server, token: str = "", **more: Any) -> tuple[int, Any]:

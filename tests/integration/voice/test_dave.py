@@ -9,31 +9,18 @@ import pytest
 
 from hearth.net.voice.protocol import RATE_LIMIT
 from hearth.net.workers.voice_relay import VOICE_SOCKET
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import VoiceGuild, open_voice_guild
-from tests.support.dave.caller import DaveCaller, until, wait_for_group
+from tests.support.dave.caller import until, wait_for_group
 from tests.support.dave.library_bots import opus_tone
 from tests.support.harness import Server
+from tests.support.integration.dave import join
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import VoiceGuild, open_voice_guild
 
 
 @pytest.fixture
 async def talk(guild_env: GuildEnv) -> AsyncIterator[VoiceGuild]:
     async with open_voice_guild(guild_env) as created:
         yield created
-
-
-async def join(
-    talk: VoiceGuild, *, bot: bool = False, version: int = 1, dave_json: bool = False
-) -> DaveCaller:
-    """Connect a bot or a web client. With version 0, either is too old for DAVE."""
-    env = talk.guild_env
-    client = env.bot() if bot else env.member("caller")
-    await client.connect()
-    dave_json |= bool(version) and not bot
-    caller = DaveCaller(client, env.guild, dave_json=dave_json, version=version)
-    talk.bots.append(caller)
-    await caller.join(talk.channel)
-    return await caller.connect()
 
 
 async def set_mode(talk: VoiceGuild, mode: str | None) -> Any:

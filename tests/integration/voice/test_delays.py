@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import VoiceGuild, open_voice_guild
-from tests.sfu.support.peer import TestPeer
 from tests.support.harness import Server
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import VoiceGuild, open_voice_guild
+from tests.support.sfu.peer import TestPeer
 from tests.support.voice_bot import GCM, PacketCipher, VoiceBot
 
 SELECT = {"protocol": "udp", "data": {"mode": GCM}}

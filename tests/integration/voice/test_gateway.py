@@ -1,71 +1,19 @@
 """Voice on a real server: bots and browsers hear each other while they may."""
 
-import asyncio
 import contextlib
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 
 from hearth.core.permissions import P
-from tests.integration.conftest import GuildEnv
-from tests.sfu.support.peer import TestPeer
-from tests.sfu.test_video import Camera
-from tests.support.harness import Client
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import VoiceGuild, connect_peer, open_voice_guild
+from tests.support.sfu.camera import Camera
 from tests.support.voice_bot import GCM, XCHACHA, XSALSA, VoiceBot
 
 FAR = "127.0.0.7"
 """Local address from which some clients send media, and nothing else."""
-
-
-class VoiceGuild:
-    """A guild with a voice channel, and bots that disconnect after the test."""
-
-    def __init__(self, guild_env: GuildEnv) -> None:
-        self.guild_env = guild_env
-        self.bots: list[VoiceBot] = []
-        self.browsers: list[TestPeer] = []
-        self.channel = 0
-
-    async def make(self, **more: Any) -> int:
-        """Create a voice channel."""
-        body = {"name": "talk", "type": 2, **more}
-        response = await self.guild_env.ann.post(f"/guilds/{self.guild_env.guild}/channels", body)
-        assert response.status == 201
-        return int(response.body["id"])
-
-    async def bot(self, who: Client | None = None) -> VoiceBot:
-        """Create a bot or user with a gateway session."""
-        client = who or self.guild_env.bot()
-        await client.connect()
-        created = VoiceBot(client, self.guild_env.guild)
-        self.bots.append(created)
-        return created
-
-    async def inside(self, mode: str = GCM, who: Client | None = None) -> VoiceBot:
-        """Create a client that is connected to the channel."""
-        created = await self.bot(who)
-        await created.join(self.channel)
-        return await created.connect(mode)
-
-    async def member(self, bot: VoiceBot, **body: Any) -> None:
-        """Change a member as ann."""
-        path = f"/guilds/{self.guild_env.guild}/members/{bot.client.id}"
-        assert (await self.guild_env.ann.patch(path, body)).status == 200
-
-
-@contextlib.asynccontextmanager
-async def open_voice_guild(guild_env: GuildEnv) -> AsyncGenerator[VoiceGuild]:
-    """Create a guild with a voice channel, and close everything at the end."""
-    created = VoiceGuild(guild_env)
-    created.channel = await created.make()
-    try:
-        yield created
-    finally:
-        for browser in created.browsers:
-            browser.close()
-        for bot in created.bots:
-            await bot.close()
 
 
 @pytest.fixture
@@ -368,35 +316,6 @@ async def test_users_can_call_each_other(talk: VoiceGuild) -> None:
     assert ann.client.gateway is not None
     await ann.client.gateway.send(4, {"guild_id": None, "channel_id": None})
     assert await ann.closed() == 4022
-
-
-async def connect_peer(
-    talk: VoiceGuild,
-    *,
-    again: VoiceBot | None = None,
-    reach: Callable[[TestPeer], Awaitable[None]] | None = None,
-    **words: Any,
-) -> tuple[VoiceBot, TestPeer]:
-    """Connect a browser without codecs through the voice gateway. `again` is a client that has its
-    token already. `reach` connects the browser by TCP.
-    """
-    created = again or await talk.bot()
-    if again is None:
-        await created.join(talk.channel)
-    await created.dial()
-    await created.say(0, {**created.identity(), "video": True, "streams": []})
-    created.ready = await created.next(2)
-    browser = TestPeer(**words)
-    talk.browsers.append(browser)
-    offer = {"protocol": "webrtc", "type": "offer", "rev": 1, "data": browser.offer()}
-    await created.say(1, {**offer, "rtc_connection_id": "x"})
-    answer = await created.next(4, 40)  # The first call loads the media libraries.
-    assert (answer["type"], answer["rev"], answer["dave_protocol_version"]) == ("answer", 1, 0)
-    if reach is not None:
-        await reach(browser)
-    browser.answered(answer["sdp"])
-    await asyncio.wait_for(browser.connected.wait(), 30)
-    return created, browser
 
 
 async def test_a_browser_and_a_bot_hear_each_other(talk: VoiceGuild) -> None:

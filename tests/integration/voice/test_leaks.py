@@ -13,7 +13,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.roles import Role
 from hearth.core.permissions import DEFAULT_PERMISSIONS, P, resolve_permissions
-from tests.integration.support.gateway import GatewayEnv, MemoryClient
+from tests.support.integration.gateway import GatewayEnv, MemoryClient
 from tests.support.sizes import size
 
 ROUNDS = size(16, 400)

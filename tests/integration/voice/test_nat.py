@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import open_voice_guild
 from tests.support.harness import Server
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import open_voice_guild
 
 
 @pytest.fixture(scope="module")

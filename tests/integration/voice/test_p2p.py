@@ -23,8 +23,8 @@ from hearth.net.voice.protocol import VoiceIdentify, VoiceResume
 from hearth.net.voice.turn import stun_urls
 from hearth.sfu.media import open_media
 from hearth.sfu.transport.udp import bind_udp
-from tests.integration.support.gateway import ANN, BOB, CAT, GUILD_ID, GatewayEnv, MemoryClient
-from tests.integration.voice.test_connections import FakeSocket
+from tests.support.integration.gateway import ANN, BOB, CAT, GUILD_ID, GatewayEnv, MemoryClient
+from tests.support.integration.voice_connections import FakeSocket
 
 STUN = ("stun:stun.example.org:3478",)
 

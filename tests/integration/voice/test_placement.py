@@ -11,9 +11,9 @@ from hearth.net.voice.dispatch import call_as_system
 from hearth.net.voice.heartbeat import LEADER_TIMEOUT_S, VoiceNodeHeartbeat
 from hearth.net.voice.placement import RoomPlacer
 from hearth.sfu.room import Peer
-from tests.integration.support.gateway import ANN, BOB, GUILD_ID
-from tests.integration.voice.test_connections import TALK, VoiceEnv
-from tests.integration.voice.test_connections import voice_env as voice_env
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID
+from tests.support.integration.voice_connections import TALK, VoiceEnv
+from tests.support.integration.voice_connections import voice_env as voice_env
 
 HERE = VoiceNode(id="here", name="here", address=("127.0.0.1", 1), region="west")
 

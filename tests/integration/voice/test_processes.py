@@ -12,9 +12,14 @@ import pytest
 from hearth.core.voice.media_messages import MAX_FRAME_BYTES, VIDEO, MediaMessage
 from hearth.net.voice.protocol import DISCONNECTED
 from hearth.sfu.processes import WATCHDOG_INTERVAL_S
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import VoiceGuild, connect_peer, open_voice_guild
 from tests.support.harness import Server, is_running, poll_until, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import (
+    VoiceGuild,
+    browser_hears,
+    connect_peer,
+    open_voice_guild,
+)
 from tests.support.websocket_caller import websocket_caller
 
 
@@ -108,16 +113,6 @@ async def test_calls_reconnect_after_a_crash_of_the_voice_process(
         text = await response.text()
     for line in ('hearth_voice_peers{process="0"} 3', 'hearth_voice_restarts_total{process="0"} 1'):
         assert line in text.splitlines()
-
-
-async def browser_hears(bot: Any, browser: Any, what: bytes) -> None:
-    """Send audio from a bot until a browser receives it."""
-
-    async def heard() -> bool:
-        bot.send(what)
-        return any(what in item.payloads for item in browser.received.values())
-
-    await poll_until(heard)
 
 
 async def test_a_crash_during_the_first_offer_gives_a_new_token(

@@ -17,8 +17,8 @@ from hearth.config import Config, VoiceConfig
 from hearth.core.voice.ports import MediaRoute
 from hearth.net.voice.turn import CREDENTIAL_TTL_S, PROBE_TTL_S, TurnCredentials
 from hearth.sfu.transport.turn_probe import probe_turn
-from tests.integration.voice.test_connectivity_check import examine
 from tests.support.harness import Server
+from tests.support.integration.voice import examine
 from tests.support.services.coturn import COTURN, SECRET, coturn, free_port
 
 pytestmark = [

@@ -9,7 +9,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.operations import OPERATOR
 from hearth.core.permissions import P
 from hearth.net.gateway.saved_sessions import path, paths, restore, save
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
     BOB,

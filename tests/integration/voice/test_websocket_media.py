@@ -7,9 +7,9 @@ from contextlib import suppress
 import pytest
 
 from hearth.core.voice.media_messages import ACK, MAX_FRAME_BYTES, VIDEO, MediaMessage
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import VoiceGuild, connect_peer, open_voice_guild
 from tests.support.harness import Server, poll_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import VoiceGuild, connect_peer, open_voice_guild
 from tests.support.websocket_caller import WebSocketCaller, websocket_caller
 
 pytestmark = pytest.mark.usefixtures("clean_log")

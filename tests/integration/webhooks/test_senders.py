@@ -12,9 +12,9 @@ import pytest
 
 from hearth.net.rest.app import _redact_path
 from tests.conformance.facts import schema_errors
-from tests.integration.conftest import GuildEnv
-from tests.integration.support.personal_data import download_export, wait_for_export
 from tests.support.harness import Server
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.personal_data import download_export, wait_for_export
 from tests.support.samples.github import SUPPORTED_EVENTS
 from tests.support.samples.images import data_uri, still
 

@@ -10,9 +10,9 @@ from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.net.workers import backlog
 from hearth.runtime.dispatch import dispatch
-from tests.integration.support.followers import Follower, InProcessMachine, in_process_machine
-from tests.integration.support.gateway import ANN, GUILD_ID, GatewayEnv
 from tests.support.harness import wait_until
+from tests.support.integration.followers import Follower, InProcessMachine, in_process_machine
+from tests.support.integration.gateway import ANN, GUILD_ID, GatewayEnv
 
 CALLS, AT_ONCE = 10, 2
 

@@ -12,9 +12,9 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.workers.test_workers import PROCESSES, WORKERS, leader_pid, workers
 from tests.support.harness import Client, Gateway, Server, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.workers import PROCESSES, WORKERS, leader_pid, workers
 
 CLIENTS = 8
 LIVED_S = 5.5

@@ -13,14 +13,15 @@ from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.workers import follower, session_transfer, stale_state
 from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.runtime.runtime import IDLE_TTL_S
-from tests.integration.support.followers import (
+from tests.support.harness import wait_until
+from tests.support.integration.followers import (
     Follower,
     InProcessMachine,
     id_of,
     in_process_machine,
     next_event,
 )
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,
@@ -29,8 +30,7 @@ from tests.integration.support.gateway import (
     MemoryClient,
     received_statuses,
 )
-from tests.integration.workers.test_replica_reads import read
-from tests.support.harness import wait_until
+from tests.support.integration.replica_reads import read
 
 INVALID_SESSION = 9
 

@@ -8,14 +8,15 @@ import pytest
 from hearth.core.errors import ApiError
 from hearth.core.operations import Principal
 from hearth.net.workers import leader, stale_state
-from tests.integration.support.followers import (
+from tests.support.harness import wait_until
+from tests.support.integration.followers import (
     Follower,
     InProcessMachine,
     in_process_machine,
     messages,
     next_event,
 )
-from tests.integration.support.gateway import (
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,
@@ -26,7 +27,6 @@ from tests.integration.support.gateway import (
     received_statuses,
     token_of,
 )
-from tests.support.harness import wait_until
 
 
 @pytest.fixture

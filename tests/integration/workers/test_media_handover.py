@@ -4,12 +4,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
-from tests.integration.voice.test_gateway import connect_peer, open_voice_guild
-from tests.integration.voice.test_processes import browser_hears
-from tests.integration.workers.test_workers import WORKERS, connections, leader_pid
-from tests.sfu.support.peer import TestPeer
 from tests.support.harness import Server, wait_until
+from tests.support.integration.guilds import GuildEnv
+from tests.support.integration.voice import browser_hears, connect_peer, open_voice_guild
+from tests.support.integration.workers import WORKERS, connections, leader_pid
+from tests.support.sfu.peer import TestPeer
 
 
 @pytest.fixture(scope="module")

@@ -23,14 +23,14 @@ from hearth.net.workers.leader import Leader, LeaderBus
 from hearth.net.workers.resync import ReplicaSync
 from hearth.runtime.bus import MemoryBus
 from hearth.util.tasks import BackgroundTasks
-from tests.integration.support.followers import (
+from tests.support.harness import wait_until
+from tests.support.integration.followers import (
     INVALID_SESSION,
     InProcessMachine,
     messages,
     next_event,
 )
-from tests.integration.support.gateway import ANN, BOB, TEXT, GatewayEnv, MemoryClient
-from tests.support.harness import wait_until
+from tests.support.integration.gateway import ANN, BOB, TEXT, GatewayEnv, MemoryClient
 from tests.support.memory_log import LogData, PartitionedMemoryLog
 
 

@@ -4,9 +4,7 @@ import asyncio
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
-from typing import Any
 
-import msgspec
 import pytest
 
 from hearth.core.errors import MISSING_ACCESS, ApiError
@@ -14,23 +12,22 @@ from hearth.core.fingerprints import STORED_TABLES
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
-from hearth.core.operations import OPERATIONS, OperationResult, Principal
-from hearth.core.serialization import decode_query
+from hearth.core.operations import OPERATIONS
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime import replica_demand
-from hearth.runtime.dispatch import RequestContent, dispatch
-from hearth.runtime.runtime import IDLE_TTL_S, Runtime
+from hearth.runtime.runtime import IDLE_TTL_S
 from hearth.store.messages.log import LmdbLog
 from hearth.store.messages.reader import ReadOnlyLog
 from hearth.store.messages.tables import message_key
-from tests.integration.support.followers import (
+from tests.support.harness import wait_until
+from tests.support.integration.followers import (
     Follower,
     InProcessMachine,
     in_process_machine,
     next_event,
 )
-from tests.integration.support.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv
-from tests.support.harness import wait_until
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv
+from tests.support.integration.replica_reads import data, ran_in_owner, read
 from tests.support.services import postgres
 
 
@@ -45,30 +42,6 @@ async def worker(group: InProcessMachine) -> Follower:
     created = await group.follower()
     await created.runtime.load_aggregate(GUILD_ID)
     return created
-
-
-async def read(
-    runtime: Runtime, name: str = "list_messages", who: int = BOB, **params: Any
-) -> OperationResult:
-    """Run a read. Without parameters, it is for the text channel."""
-    operation = OPERATIONS[name]
-    query = operation.query and decode_query(operation.query, params.pop("query", {}))
-    caller = Principal(kind="user", user_id=who)
-    content = RequestContent(query=query)
-    params = params or {"channel_id": TEXT}
-    return await dispatch(
-        runtime, operation, caller, params, read=lambda _: asyncio.sleep(0, content)
-    )
-
-
-def ran_in_owner(reply: OperationResult) -> bool:
-    """Return whether a worker got the reply as the leader's JSON."""
-    return isinstance(reply.value, msgspec.Raw)
-
-
-def data(reply: OperationResult) -> Any:
-    """Return a reply as a client sees it."""
-    return msgspec.json.decode(msgspec.json.encode(reply.value))
 
 
 def test_only_reads_run_anywhere() -> None:

@@ -15,7 +15,7 @@ from hearth.net.workers.follower import LeaderClient
 from hearth.net.workers.leader import LeaderInfo
 from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
 from hearth.runtime.bus import MemoryBus
-from tests.integration.support.gateway import GatewayEnv
+from tests.support.integration.gateway import GatewayEnv
 
 Heard = Callable[[RpcConnection, FrameKind, int], None]
 """Gets each question of the worker, with its number."""

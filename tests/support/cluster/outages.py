@@ -12,7 +12,6 @@ from typing import Any, Literal
 
 import pytest
 
-from tests.integration.conftest import GuildEnv
 from tests.support.cluster.nodes import (
     Node,
     cluster,
@@ -24,6 +23,7 @@ from tests.support.cluster.nodes import (
 from tests.support.cluster.text_traffic import Traffic
 from tests.support.cluster.voice_traffic import Caller, ReconnectingCaller, run_call, wait_for_audio
 from tests.support.harness import Client, Server, wait_until
+from tests.support.integration.guilds import GuildEnv
 from tests.support.services.s3 import S3Server
 
 Outage = Literal["kill", "freeze", "cut", "stop"]

@@ -5,10 +5,10 @@ from collections.abc import AsyncGenerator, Sequence
 from contextlib import asynccontextmanager
 from itertools import cycle
 
-from tests.integration.conftest import GuildEnv
 from tests.support.cluster.nodes import Node, guild_led_by
 from tests.support.cluster.outages import Outage, take_down
 from tests.support.harness import Client, Gateway, wait_until
+from tests.support.integration.guilds import GuildEnv
 
 SESSIONS_PER_USER = 4
 

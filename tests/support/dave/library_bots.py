@@ -13,7 +13,7 @@ from typing import Any, Literal, NamedTuple, cast
 
 import av
 
-from tests.conformance.discord_js.conftest import JS, node_binary
+from tests.support.conformance.discord_js import JS, node_binary
 from tests.support.harness import Client
 
 Library = Literal["discord.js", "disnake", "discord"]

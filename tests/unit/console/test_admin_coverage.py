@@ -7,7 +7,7 @@ import click
 
 from hearth.actions.console.allowlist import ALLOWED_OPERATIONS
 from hearth.cli import main
-from tests.unit.docs.test_cli import commands
+from tests.support.cli import commands
 
 INSTEAD = {
     "add_member": ("guild join",),

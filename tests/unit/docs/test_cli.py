@@ -1,23 +1,15 @@
 """docs/reference/cli.md describes every command, argument and option of `hearth`."""
 
 import re
-from collections.abc import Iterator
 
 import click
 import pytest
 
 from hearth.cli import main
+from tests.support.cli import commands
 from tests.support.paths import ROOT
 
 TEXT = (ROOT / "docs/reference/cli.md").read_text()
-
-
-def commands(command: click.Command, path: tuple[str, ...]) -> Iterator[tuple[str, click.Command]]:
-    """Return every command and group below `command`, by its full name."""
-    yield " ".join(path), command
-    if isinstance(command, click.Group):
-        for name, item in command.commands.items():
-            yield from commands(item, (*path, name))
 
 
 COMMANDS = dict(commands(main, ("hearth",)))

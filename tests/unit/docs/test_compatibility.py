@@ -16,10 +16,10 @@ from hearth.core.errors import FEATURE_DISABLED
 from hearth.core.operations import OPERATIONS, UNSUPPORTED
 from hearth.core.unsupported_params import UNSUPPORTED_PARAMS
 from tests.conformance.facts import FACTS
-from tests.integration.rest.test_operations import REST
+from tests.support.integration.role_matrix import REST
 from tests.support.paths import ROOT
 from tests.support.setting_effects import inert_section
-from tests.unit.rest.test_spec import BEYOND
+from tests.support.unit.spec import BEYOND
 
 assert MODULES
 

@@ -15,7 +15,7 @@ from hearth.net.rest.openapi import build_document
 from hearth.net.rest.reference import render_page
 from hearth.net.rest.router import Router
 from hearth.runtime.scopes import GuildScope
-from tests.unit.docs import test_api
+from tests.support.unit.api_page import page
 
 
 class WeatherQuery(Struct, kw_only=True):
@@ -66,10 +66,10 @@ def test_a_declared_function_has_a_route_validation_and_docs() -> None:
     assert 'id="get_weather"' in render_page(shown)
 
     row = "| `GET /guilds/{guild_id}/weather` | `get_weather` | members of the guild |"
-    assert f"{row} `MANAGE_GUILD` | 3 per 60 s | Return the weather forecast. |" in test_api.page()
+    assert f"{row} `MANAGE_GUILD` | 3 per 60 s | Return the weather forecast. |" in page()
 
 
 def test_the_example_is_not_part_of_the_api() -> None:
     with pytest.raises(ApiError):
         Router(OPERATIONS.values()).find("GET", "/guilds/9/weather")
-    assert "get_weather" not in test_api.page()
+    assert "get_weather" not in page()

@@ -6,50 +6,13 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from hearth.core.guilds.channels import Channel, ChannelType, Overwrite
-from hearth.core.guilds.members import Member
-from hearth.core.guilds.models import Guild, Snapshot
-from hearth.core.guilds.roles import Role
+from hearth.core.guilds.channels import Channel, Overwrite
+from hearth.core.guilds.models import Snapshot
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.visibility import build_visibility
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.session import Session
-
-GUILD = 100
-MODS, BOTS = 101, 102
-OPEN, SECRET = 201, 202
-ANN, BOB, CAT, DAN = 1, 2, 3, 4
-
-
-def guild() -> Snapshot:
-    """Return a guild: ann owns it, cat is a moderator, and bob and dan are members. Only ann and
-    cat see the secret channel.
-    """
-    view = int(P.VIEW_CHANNEL)
-    hidden = (Overwrite(GUILD, 0, 0, view), Overwrite(MODS, 0, view, 0))
-    roles = [
-        Role(id=GUILD, guild_id=GUILD, name="@everyone", permissions=view),
-        Role(id=MODS, guild_id=GUILD, name="mods", permissions=0),
-        Role(id=BOTS, guild_id=GUILD, name="bots", permissions=0),
-    ]
-    channels = [
-        Channel(id=OPEN, guild_id=GUILD, type=ChannelType.GUILD_TEXT, name="open"),
-        Channel(id=SECRET, guild_id=GUILD, type=0, name="secret", overwrites=hidden),
-    ]
-    members = [
-        Member(guild_id=GUILD, user_id=ANN, joined_at_ms=1),
-        Member(guild_id=GUILD, user_id=BOB, joined_at_ms=1),
-        Member(guild_id=GUILD, user_id=CAT, joined_at_ms=1, roles=(MODS,)),
-        Member(guild_id=GUILD, user_id=DAN, joined_at_ms=1),
-    ]
-    return Snapshot(
-        guild=Guild(id=GUILD, name="Den", owner_id=ANN),
-        channels={channel.id: channel for channel in channels},
-        roles={role.id: role for role in roles},
-        members={member.user_id: member for member in members},
-        users={},
-        presences={},
-    )
+from tests.support.unit.gateway import ANN, BOB, BOTS, CAT, DAN, GUILD, MODS, OPEN, SECRET, guild
 
 
 def room(snapshot: Snapshot) -> GuildSessions:

@@ -38,6 +38,7 @@ from hearth.net.gateway.member_lists.tracker import (
     SubscriptionState,
 )
 from tests.support.sizes import size
+from tests.support.unit.gateway import ClientList
 
 GUILD, OWNER = 100, 1
 USERS = range(1, 17)
@@ -148,60 +149,6 @@ def channel(channel_id: int, *overwrites: Overwrite) -> Channel:
         name="c",
         overwrites=overwrites,
     )
-
-
-HOLE = ("hole",)
-
-
-class ClientList:
-    """One list as a client stores it: an array that each operation changes."""
-
-    def __init__(self) -> None:
-        self.rows: list[Any] = []
-        self.groups: list[Any] = []
-        self.counts = 0, 0
-
-    def take(self, d: dict[str, Any]) -> None:
-        """Apply an event."""
-        for op in d["ops"]:
-            match op["op"]:
-                case "SYNC":
-                    start, end = op["range"]
-                    assert len(op["items"]) <= end - start + 1
-                    for at, item in enumerate(op["items"], start):
-                        while len(self.rows) <= at:
-                            self.rows.append(HOLE)
-                        self.rows[at] = row(item)
-                case "INVALIDATE":
-                    start, end = op["range"]
-                    for at in range(start, min(end + 1, len(self.rows))):
-                        self.rows[at] = HOLE
-                case "INSERT":
-                    self.rows.insert(op["index"], row(op["item"]))
-                case "DELETE":
-                    del self.rows[op["index"]]
-                case "UPDATE":
-                    assert self.rows[op["index"]] != HOLE
-                    self.rows[op["index"]] = row(op["item"])
-                case _:
-                    raise AssertionError(op)
-        self.groups = d["groups"]
-        self.counts = d["online_count"], d["member_count"]
-
-    def window(self, start: int, end: int) -> list[Any]:
-        """Return the visible rows of a range, up to the end of the list according to its groups."""
-        length = sum(group["count"] + 1 for group in self.groups)
-        return self.rows[start : min(end + 1, length)]
-
-
-def row(item: dict[str, Any]) -> Any:
-    """Return an item in the form of `MemoryGuild.expected`."""
-    if "group" in item:
-        return item["group"]["id"]
-    member = item["member"]
-    user, presence = member["user"], member["presence"]
-    assert presence["user"] == {"id": user["id"]}
-    return user["id"], user["global_name"], member["nick"], member["roles"], presence["status"]
 
 
 class Client:

@@ -9,7 +9,7 @@ from hearth.net.gateway.pump import SESSIONS_PER_STEP, WritePump
 from hearth.net.gateway.session import Cohort, Session
 from hearth.net.gateway.websocket.codec import PLAIN, ZLIB_STREAM, Payload, encode_frames
 from tests.support.harness import wait_until
-from tests.unit.gateway.test_cohorts import GUILD, guild
+from tests.support.unit.gateway import GUILD, guild
 
 
 async def test_later_events_are_sent_together_with_waiting_ones() -> None:

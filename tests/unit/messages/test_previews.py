@@ -12,7 +12,7 @@ from hearth.core.messages.previews.embeds import (
     with_previews,
 )
 from hearth.core.serialization import encode
-from tests.unit.messages.test_record import FILES, PREVIEWED
+from tests.support.unit.records import FILES, PREVIEWED
 
 LINK = "https://a.example/"
 

@@ -2,15 +2,12 @@
 
 # ruff: noqa: RUF001 - look-alike letters are the subject
 
-from typing import Any
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from hearth.core.ids import first_id
-from hearth.core.moderation.automod.keywords import AutomodMatch, KeywordMatcher
-from hearth.core.moderation.automod.models import AutomodRule
+from hearth.core.moderation.automod.keywords import AutomodMatch
 from hearth.core.moderation.automod.patterns import PatternError, compile_pattern
 from hearth.core.moderation.automod.spam import (
     MAX_TRACKED_MESSAGES,
@@ -18,16 +15,7 @@ from hearth.core.moderation.automod.spam import (
     AutomodPost,
     SpamDetector,
 )
-from hearth.core.moderation.automod.submission import Submission
-
-NOW_MS = 1_800_000_000_000
-
-
-def find(text: str, **settings: Any) -> AutomodMatch | None:
-    rule = AutomodRule(
-        id=1, guild_id=2, creator_id=3, editor_id=3, name="r", trigger_type=1, **settings
-    )
-    return KeywordMatcher(rule).find(Submission.from_texts(text))
+from tests.support.unit.automod import NOW_MS, find, post
 
 
 @pytest.mark.parametrize(
@@ -138,19 +126,6 @@ def test_any_pattern_is_rejected_or_runs(pattern: str) -> None:
         place = 1
         find("ab ä 1", patterns=(pattern,), allow_list=("ab",))
     assert 1 <= place <= len(pattern)
-
-
-def post(
-    text: str, *, author: int = 1, channel: int = 1, at_ms: int = 0, **more: Any
-) -> AutomodPost:
-    more = {"joined_at_ms": 0, **more}
-    return AutomodPost(
-        submission=Submission.from_texts(text),
-        author_id=author,
-        channel_id=channel,
-        wall_ms=NOW_MS + at_ms,
-        **more,
-    )
 
 
 def signs(recent: SpamDetector, one: AutomodPost) -> tuple[str, ...]:

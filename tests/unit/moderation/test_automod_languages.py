@@ -7,7 +7,7 @@ import pytest
 from hearth.core.moderation.automod.spam import SpamDetector
 from hearth.core.moderation.automod.word_boundaries import is_word_boundary, is_word_character
 from tests.support.javascript import map_in_node
-from tests.unit.moderation.test_automod import find, post
+from tests.support.unit.automod import SENTENCES, find, post
 
 ID = "900000004200000000"
 
@@ -119,14 +119,6 @@ def test_spam_is_judged_as_it_is_displayed() -> None:
     assert [recent.check_spam(post(text)) for text in texts][-1] == ("repeated",)
     assert not any(recent.check_spam(post(f"Welcome <@{number}>")) for number in range(6))
     assert not recent.check_mentions(post("```<@1> <@2> <@3>```"), 2, raids=False)
-
-
-SENTENCES = [
-    "don't pay 1,420.50 for the well-known café", "col·legi i façana", "sık sık gelirim",
-    "м'ясо, кто-то ещё", "καλημέρα κόσμε", "कमाल है, हिन्दी में लिखिए।", "আমি বাংলায় গান গাই",
-    "தமிழ் மொழி இனிது", "తెలుగు భాష", "മലയാളം നല്ലത്", "සිංහල භාෂාව", "ਪੰਜਾਬੀ ਬੋਲੀ", "مَرْحَبًا بِالعَالَم، ١٢٣",
-    'שָׁלוֹם תנ"ך', "ދިވެހި ބަސް", "ሰላም፡ዓለም", "ქართული ენა", "tiếng việt", "ọkọ̀ àti ilé", "བོད་སྐད",
-]  # fmt: skip
 
 
 def test_words_end_where_icu_ends_them() -> None:

@@ -18,8 +18,8 @@ from hearth.core.voice.ports import MediaRoute
 from hearth.server.network import monitor
 from hearth.server.network.bot_address import select_bot_address
 from hearth.util.network_status import NETWORK_STATUS_FILE, NetworkStatus, read_network_status
-from tests.sfu.support.stun_server import FakeStunServer
 from tests.support.harness import wait_until
+from tests.support.sfu.stun_server import FakeStunServer
 
 OURS, OTHER, SHARED, LAN = "11.0.0.2", "11.0.0.3", "100.64.0.9", "192.168.1.5"
 AT_HOME = NetworkFacts(local_address=LAN, host="chat.example.org", resolved=(OURS,))

@@ -15,7 +15,7 @@ from hearth.core.text.words import VARIANTS, fold
 from hearth.core.users import usernames
 from tests.support.javascript import map_in_node
 from tests.support.paths import ROOT
-from tests.unit.moderation.test_automod_languages import SENTENCES
+from tests.support.unit.automod import SENTENCES
 
 WORDS = ["می\u200cروم", "ශ්\u200dරී", "தமிழ்", "বাংলা", "မြန်မာ", "ខ្មែរ", "ދިވެހި", "ọkọ̀", "회의"]
 

@@ -15,25 +15,9 @@ from hearth.core.errors import (
 from hearth.core.messages.expressions.emojis import MAX_GUILD_EMOJIS, Emoji, EmojiImage
 from hearth.core.permissions import P
 from hearth.core.wire_names import get_wire_name
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
-from tests.support.samples.images import animation, data_uri, still
-
-PNG = still("png")
-IMAGE, MOVING = data_uri(PNG), data_uri(animation("gif"))
-
-
-async def make(app: AppHarness, who: int = ANN, **more: Any) -> Any:
-    body = {"name": "wave", "image": IMAGE, **more}
-    return await app.call("create_guild_emoji", who, body, guild_id=GUILD)
-
-
-async def read_image(app: AppHarness, emoji_id: Any) -> tuple[str, bytes] | None:
-    """Return the type and the bytes of an emoji's image."""
-    runtime = app.leader
-    asset = await runtime.metadata.asset(f"emojis/{emoji_id}")
-    if asset is None:
-        return None
-    return asset.type, b"".join([piece async for piece in runtime.blobs.read(asset.blob)])
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from tests.support.actions.emojis import IMAGE, MOVING, PNG, make, read_image
+from tests.support.samples.images import data_uri
 
 
 async def grant(app: AppHarness, permissions: int) -> None:

@@ -17,22 +17,10 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.messages.expressions.stickers import MAX_STICKER_BYTES
-from hearth.core.messages.files.attachments import Upload
 from hearth.core.messages.search.index import build_document
 from hearth.core.permissions import P
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
-
-
-async def a_file(app: AppHarness, part: str = "file", **more: Any) -> Upload:
-    values = {"filename": "a.png", "content_type": "image/png", "width": 320, "height": 320}
-    return await uploaded_file(app, part, **{**values, **more})
-
-
-async def make(app: AppHarness, who: int = ANN, **more: Any) -> Any:
-    upload = more.pop("upload", None) or await a_file(app)
-    body = {"name": "wave", "tags": "👋", **more}
-    return await app.call("create_guild_sticker", who, body, uploads=[upload], guild_id=GUILD)
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
+from tests.support.actions.stickers import a_file, make
 
 
 async def grant(app: AppHarness, permissions: int, role: int = MODS) -> None:

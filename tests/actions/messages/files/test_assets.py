@@ -6,7 +6,7 @@ import pytest
 
 from hearth.core.errors import INVALID_FORM, MISSING_PERMISSIONS
 from hearth.core.permissions import P
-from tests.actions.support.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
 from tests.support.samples.images import (
     SECRET,
     animation,

@@ -1,15 +1,11 @@
 """Files in messages: uploads, limits, edits, deletion and renewed URLs."""
 
 import asyncio
-from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
-from hearth.actions.messages.consumers import attachments
-from hearth.actions.messages.files.assets import store_blob
-from hearth.actions.messages.files.attachments import upload_reader
 from hearth.actions.messages.files.garbage_collection import (
     BLOB_GRACE_S,
     UPLOAD_TTL_S,
@@ -30,45 +26,27 @@ from hearth.core.errors import (
 from hearth.core.guilds.channels import ChannelPatch
 from hearth.core.messages.files.attachments import MediaLimits, Upload
 from hearth.core.messages.models import MessageCreateForm
-from hearth.core.operations import ANONYMOUS, OPERATIONS, Principal
+from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
-from hearth.runtime.runtime import Runtime
-from tests.actions.support.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
-from tests.actions.support.undo import expire
-from tests.contract.files.test_blobs import pieces
+from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.attachments import (
+    announce_upload,
+    follow,
+    post,
+    put_upload,
+    uploaded_file,
+)
+from tests.support.actions.undo import expire
+from tests.support.contract.blobs import pieces
 from tests.support.samples.audio_video import box, mp4
 from tests.support.samples.images import SECRET, photograph
-
-
-async def uploaded_file(
-    app: AppHarness, part: str = "files[0]", data: bytes = b"hello", **more: Any
-) -> Upload:
-    """Return a file as the HTTP API passes it to an operation."""
-    blob = await store_blob(app.leader, data)
-    values = {"filename": "a.txt", "content_type": "text/plain", **more}
-    return Upload(part=part, blob=blob.hash, size=blob.size, **values)
-
-
-async def post(app: AppHarness, *uploads: Upload, who: int = BOB, **body: Any) -> Any:
-    return await app.call("create_message", who, body, uploads=uploads, channel_id=TEXT)
-
-
-async def put_upload(runtime: Runtime, name: str, chunks: AsyncIterator[bytes]) -> None:
-    """Upload an announced file as the HTTP API does."""
-    params, read = {"upload_filename": name}, upload_reader(runtime, name, chunks)
-    await dispatch(runtime, OPERATIONS["put_upload"], ANONYMOUS, params, read=read)
 
 
 async def stored(app: AppHarness, shown: Any) -> list[Any]:
     return [
         await app.leader.metadata.file(int(attachment["id"])) for attachment in shown["attachments"]
     ]
-
-
-async def follow(app: AppHarness) -> None:
-    while await app.run_job(attachments.step):
-        pass
 
 
 async def test_a_message_can_consist_of_a_file_only(app: AppHarness) -> None:
@@ -229,17 +207,6 @@ async def test_a_file_without_a_message_is_deleted_after_a_day(app: AppHarness) 
     assert await collect_files(runtime) == 1
     assert await runtime.metadata.file(orphan.id) is None
     assert await stored(app, result) != [None]
-
-
-async def announce_upload(
-    app: AppHarness, who: int = BOB, size: int = 5, name: str = "a.txt"
-) -> str:
-    wish = {"files": [{"id": "7", "filename": name, "file_size": size}]}
-    created = await app.call("create_attachments", who, wish, channel_id=TEXT)
-    (place,) = created["attachments"]
-    assert place["id"] == "7"
-    assert place["upload_url"] == f"http://localhost/upload/{place['upload_filename']}"
-    return place["upload_filename"]
 
 
 async def test_a_file_sent_before_its_message(app: AppHarness) -> None:

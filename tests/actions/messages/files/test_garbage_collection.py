@@ -7,8 +7,8 @@ from hearth.actions.messages.files.garbage_collection import (
     collect_blobs,
 )
 from hearth.runtime.maintenance import check_stores
-from tests.actions.messages.expressions.test_emojis import make, read_image
-from tests.actions.support.app import ANN, GUILD, AppHarness
+from tests.support.actions.app import ANN, GUILD, AppHarness
+from tests.support.actions.emojis import make, read_image
 from tests.support.samples.images import still
 
 

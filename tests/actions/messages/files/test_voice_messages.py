@@ -13,17 +13,8 @@ from hearth.core.errors import (
     ErrorSpec,
 )
 from hearth.core.permissions import P
-from tests.actions.messages.files.test_attachments import uploaded_file
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
-
-FLAG = 1 << 13
-SAID = {"id": 0, "duration_secs": 1.25, "waveform": "AAH/"}
-
-
-async def sound(app: AppHarness, part: str = "files[0]", **more: Any) -> Any:
-    """Return an audio file as the HTTP API passes it to an operation."""
-    values = {"filename": "voice.ogg", "content_type": "audio/ogg", **more}
-    return await uploaded_file(app, part, **values)
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.voice_messages import FLAG, SAID, sound
 
 
 async def speak(app: AppHarness, *uploads: Any, **more: Any) -> Any:

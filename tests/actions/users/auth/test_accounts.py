@@ -29,7 +29,7 @@ from hearth.core.users.auth.models import DELETED, SUSPENDED, Account
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.core.users.models import Application, Credential, Token, User
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     call_with_token,
     create_link_code,
@@ -40,7 +40,7 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 
 # Passwords in different Unicode forms
 

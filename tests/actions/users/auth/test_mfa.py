@@ -19,7 +19,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.serialization import decode
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     BASE32,
     PASSWORD,
     SECRET,
@@ -30,7 +30,7 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import CAT, AppHarness
+from tests.support.actions.app import CAT, AppHarness
 
 
 async def test_login_asks_for_the_second_factor(app: AppHarness) -> None:

@@ -23,7 +23,7 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.serialization import decode
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.runtime.dispatch import dispatch
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     BASE32,
     PASSWORD,
     add_passkey,
@@ -37,7 +37,7 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import AppHarness
+from tests.support.actions.app import AppHarness
 from tests.support.passkey_authenticator import PRESENT, Authenticator
 
 LOGIN = "login_with_passkey"

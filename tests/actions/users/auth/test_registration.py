@@ -12,7 +12,7 @@ from hearth.core.errors import (
     UNKNOWN_INVITE,
     ApiError,
 )
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     call_with_token,
     create_link_code,
@@ -21,7 +21,7 @@ from tests.actions.support.accounts import (
     operate,
     register,
 )
-from tests.actions.support.app import ANN, TEXT, AppHarness
+from tests.support.actions.app import ANN, TEXT, AppHarness
 
 
 async def test_anyone_can_register_on_an_open_server(app: AppHarness) -> None:

@@ -23,7 +23,7 @@ from hearth.core.errors import (
 from hearth.core.users.auth.totp import PERIOD_S
 from hearth.server.sso import create_sso_providers
 from hearth.util.clock import SystemClock
-from tests.actions.support.accounts import (
+from tests.support.actions.accounts import (
     PASSWORD,
     add_passkey,
     call_with_token,
@@ -35,8 +35,8 @@ from tests.actions.support.accounts import (
     register,
     totp_code,
 )
-from tests.actions.support.app import ANN, GUILD, TEXT, AppHarness
-from tests.actions.support.console import ConsoleClient, run_admin
+from tests.support.actions.app import ANN, GUILD, TEXT, AppHarness
+from tests.support.actions.console import ConsoleClient, run_admin
 from tests.support.harness import reserve_port
 from tests.support.services.oidc import OidcProvider, provider
 

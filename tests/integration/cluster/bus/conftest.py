@@ -9,10 +9,12 @@ from hearth.net.cluster import link, router
 from hearth.net.cluster.bus import failover, publisher, subscriber
 from hearth.net.workers import missed_joins
 from hearth.store.broker.memory import MemoryBroker
-from tests.integration.support.bus import ClusterWorker, InProcessCluster, in_process_cluster
-from tests.integration.support.gateway import BOB, GatewayEnv, MemoryClient
-
-with_and_without_valkey = pytest.mark.parametrize("cluster", ["shared", "hosted"], indirect=True)
+from tests.support.integration.bus import (
+    ClusterWorker,
+    InProcessCluster,
+    in_process_cluster,
+)
+from tests.support.integration.gateway import BOB, GatewayEnv, MemoryClient
 
 
 @pytest.fixture(autouse=True)

@@ -15,10 +15,10 @@ from hearth.net.cluster.bus.records import (
 )
 from hearth.runtime.caches import read_states
 from hearth.runtime.runtime import IDLE_TTL_S
-from tests.integration.cluster.bus.conftest import with_and_without_valkey
-from tests.integration.support.bus import ClusterWorker, InProcessCluster
-from tests.integration.support.followers import INVALID_SESSION, id_of, messages, next_event
-from tests.integration.support.gateway import (
+from tests.support.harness import wait_until
+from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
+from tests.support.integration.followers import INVALID_SESSION, id_of, messages, next_event
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,
@@ -27,7 +27,6 @@ from tests.integration.support.gateway import (
     CallBarrier,
     MemoryClient,
 )
-from tests.support.harness import wait_until
 
 
 async def test_an_uninvolved_worker_receives_nothing(

@@ -24,15 +24,16 @@ from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
-from tests.integration.cluster.bus.conftest import with_and_without_valkey
-from tests.integration.support.bus import (
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.integration.bus import (
     ClusterLeader,
     ClusterWorker,
     InProcessCluster,
     in_process_cluster,
+    with_and_without_valkey,
 )
-from tests.integration.support.followers import INVALID_SESSION, id_of, messages, next_event
-from tests.integration.support.gateway import (
+from tests.support.integration.followers import INVALID_SESSION, id_of, messages, next_event
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     CAT,
@@ -43,7 +44,6 @@ from tests.integration.support.gateway import (
     MemoryClient,
     token_of,
 )
-from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.services import cassandra
 from tests.support.services.valkey import Valkey, address, three_shards
 from tests.support.sizes import size

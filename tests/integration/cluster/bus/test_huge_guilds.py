@@ -5,10 +5,9 @@ import pytest
 from hearth.core.guilds import partial
 from hearth.net.cluster.huge_guilds import list_client
 from hearth.net.gateway.member_lists import subscriptions
-from tests.integration.cluster.bus.conftest import with_and_without_valkey
-from tests.integration.support.bus import ClusterWorker, InProcessCluster
-from tests.integration.support.followers import INVALID_SESSION, next_event
-from tests.integration.support.gateway import ANN, GUILD_ID, TEXT, MemoryClient
+from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
+from tests.support.integration.followers import INVALID_SESSION, next_event
+from tests.support.integration.gateway import ANN, GUILD_ID, TEXT, MemoryClient
 
 
 @pytest.fixture(autouse=True)

@@ -10,8 +10,8 @@ from hearth.core.operations import Principal
 from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.rate_limits import GlobalRateLimiter
 from hearth.runtime.shared_counters import AtomicCounters, PartitionCounters, RequestTotals
-from tests.integration.support.bus import ClusterWorker, InProcessCluster, UnreliableBroker
-from tests.integration.support.gateway import ANN, BOB, TEXT
+from tests.support.integration.bus import ClusterWorker, InProcessCluster, UnreliableBroker
+from tests.support.integration.gateway import ANN, BOB, TEXT
 
 KEY = "name", "ann", None
 

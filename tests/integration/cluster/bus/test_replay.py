@@ -12,11 +12,11 @@ from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import OUTLINE_TTL_S
 from hearth.core.messages.record import encode_record
 from hearth.store.broker.memory import MemoryBroker
-from tests.integration.support import bus
-from tests.integration.support.bus import InProcessCluster, in_process_cluster
-from tests.integration.support.followers import INVALID_SESSION, id_of, next_event
-from tests.integration.support.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv, MemoryClient
 from tests.support.harness import wait_until
+from tests.support.integration import bus
+from tests.support.integration.bus import InProcessCluster, in_process_cluster
+from tests.support.integration.followers import INVALID_SESSION, id_of, next_event
+from tests.support.integration.gateway import ANN, BOB, GUILD_ID, TEXT, GatewayEnv, MemoryClient
 from tests.support.services import cassandra
 
 PARTITION = partition_of(GUILD_ID)

@@ -12,10 +12,10 @@ from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.sessions import journal, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway import ready
-from tests.integration.cluster.bus.conftest import with_and_without_valkey
-from tests.integration.support.bus import ClusterWorker, InProcessCluster
-from tests.integration.support.followers import id_of, next_event
-from tests.integration.support.gateway import (
+from tests.support.harness import wait_until
+from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
+from tests.support.integration.followers import id_of, next_event
+from tests.support.integration.gateway import (
     ALL_INTENTS,
     ANN,
     BOB,
@@ -26,7 +26,6 @@ from tests.integration.support.gateway import (
     TEXT,
     MemoryClient,
 )
-from tests.support.harness import wait_until
 
 OPERATOR = Principal(kind="operator")
 

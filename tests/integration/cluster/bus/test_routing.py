@@ -18,9 +18,10 @@ from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.gateway.protocol import RECONNECT
 from hearth.net.workers import backlog
 from hearth.runtime.handover import release_partitions
-from tests.integration.support.bus import ClusterWorker, InProcessCluster
-from tests.integration.support.followers import id_of, messages, next_event
-from tests.integration.support.gateway import (
+from tests.support.harness import wait_until
+from tests.support.integration.bus import ClusterWorker, InProcessCluster
+from tests.support.integration.followers import id_of, messages, next_event
+from tests.support.integration.gateway import (
     ANN,
     BOB,
     GUILD_ID,
@@ -29,8 +30,7 @@ from tests.integration.support.gateway import (
     MemoryClient,
     token_of,
 )
-from tests.integration.workers.test_replica_reads import data, ran_in_owner, read
-from tests.support.harness import wait_until
+from tests.support.integration.replica_reads import data, ran_in_owner, read
 
 
 async def status_of(call: Awaitable[object]) -> int:

@@ -11,7 +11,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 
-from tests.integration.conftest import GuildEnv
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples import audio_video
 from tests.support.samples.images import SECRET, animation, photograph, still
 

@@ -8,8 +8,8 @@ from collections.abc import AsyncIterator
 import aiohttp
 import pytest
 
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import ApiResponse, Client
+from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import animation, data_uri, decode_image, still
 
 LARGE = still("png", 300, 200)

@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from hearth.core.users.auth.totp import PERIOD_S, code_at
-from tests.integration.conftest import GuildEnv
 from tests.support.cli import hearth
 from tests.support.harness import PASSWORD, Client, Gateway, Server
+from tests.support.integration.guilds import GuildEnv
 
 SECRET = b"12345678901234567890"
 BASE32 = base64.b32encode(SECRET).decode()

@@ -8,8 +8,8 @@ from argon2 import PasswordHasher
 from argon2.exceptions import VerifyMismatchError
 
 from hearth.actions.users.auth import passwords
-from tests.integration.conftest import GuildEnv
 from tests.support.harness import PASSWORD, AdminError, ApiResponse, Gateway
+from tests.support.integration.guilds import GuildEnv
 
 
 @pytest.fixture

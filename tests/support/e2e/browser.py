@@ -1,0 +1,209 @@
+"""Users of the web client, each in a separate browser context."""
+
+import asyncio
+import json
+import os
+import re
+from pathlib import Path
+from typing import Any
+
+from playwright.async_api import Browser, ConsoleMessage, Page, expect
+
+from tests.support.harness import PASSWORD, POLL_INTERVAL_S, Client, Server, poll_until
+
+CHROMIUM = Path(os.environ.get("HEARTH_TEST_CHROMIUM") or "/usr/bin/chromium")
+HEADLESS_SHELL = CHROMIUM.with_name("chromium-headless-shell")
+"""Chromium without its own interface. It needs a third less CPU time, and has no notifications."""
+DISABLED_FEATURES = (
+    # Parts of the browser's own interface, which headless windows start as well.
+    "WebUIOmniboxPopup",
+    "WebUIOmniboxAimPopup",
+    "WebUIOmniboxFullPopup",
+    "PreloadTopChromeWebUI",
+    "SpareRendererForSitePerProcess",
+    # Features that Playwright turns off. A second switch would replace its list.
+    "AimEnabled",
+    "AvoidCorsURLLoaderRestartOnRedirect",
+    "AvoidUnnecessaryBeforeUnloadCheckSync",
+    "DestroyProfileOnBrowserClose",
+    "HttpsFirstBalancedModeAutoEnable",
+    "HttpsUpgrades",
+    "LensOverlay",
+    "MediaRouter",
+    "NetworkTimeServiceQuerying",
+    "OptimizationHints",
+    "PaintHolding",
+    "PreconnectToSearch",
+    "ThirdPartyStoragePartitioning",
+)
+CHROMIUM_ARGS = [
+    f"--disable-features={','.join(DISABLED_FEATURES)}",
+    "--headless=new",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    # A fake camera, microphone and screen.
+    "--use-fake-device-for-media-stream",
+    "--use-fake-ui-for-media-stream",
+    "--auto-select-desktop-capture-source=Entire screen",
+    "--autoplay-policy=no-user-gesture-required",
+    # A name of this machine whose pages are not secure, as without https elsewhere.
+    "--host-resolver-rules=MAP hearth.test 127.0.0.1",
+    # Lets two browsers connect on a machine without a network address.
+    "--allow-loopback-in-peer-connection",
+]
+TIMEOUT_MS = 30_000
+
+expect.set_options(timeout=TIMEOUT_MS)
+
+
+class WebUser:
+    """A user who uses the client."""
+
+    def __init__(self, page: Page) -> None:
+        self.page = page
+        self.faults: list[str] = []
+        page.set_default_timeout(TIMEOUT_MS)
+        page.on("pageerror", lambda error: self.faults.append(str(error)))
+        page.on("console", self._console)
+
+    def _console(self, message: ConsoleMessage) -> None:
+        # A stopped server is not an error of the page, nor is a worker that the test does without.
+        # Neither is a notice that arrives after the user has lost its channel.
+        known = (
+            "net::ERR_",
+            "WebSocket is closed before the connection is established",
+            "Service Worker registration blocked",
+            "An unknown error occurred when fetching the script.",  # The service worker's.
+        )
+        late = message.location["url"].endswith(("/typing", "/ack", "/retention"))
+        late = late or "/application-command-index" in message.location["url"]
+        # The page requests messages before it knows whether their channel is there.
+        # It also asks whether an unknown channel is a thread.
+        requested = re.search(r"(/messages\?limit=50|/v10/channels/\d+)$", message.location["url"])
+        early = requested is not None and "status of 40" in message.text
+        harmless = late or early or any(item in message.text for item in known)
+        if message.type in ("error", "warning") and not harmless:
+            self.faults.append(message.text)
+
+    @classmethod
+    async def open(
+        cls,
+        browser: Browser,
+        server: Server,
+        name: str,
+        script: str = "",
+        host: str = "",
+        url: str = "",
+        **context: Any,
+    ) -> "WebUser":
+        """Someone who has logged in here before; `script` runs before the page's own.
+
+        `host` is another name for the server's, and `url` the address of a proxy.
+        `service_workers="allow"` starts the service worker, which loads all files of the client.
+        """
+        context.setdefault("service_workers", "block")
+        url = url or (f"http://{host}:{server.port}" if host else server.url)
+        token = server.admin_call("create_token", {"user": name})["token"]
+        instance = cls(await (await browser.new_context(**context)).new_page())
+        # Playwright's `storage_state` would start a second renderer just to store the token.
+        # The script runs for the first load only, so that logging out lasts.
+        store_token = f"localStorage.setItem('hearth.token', JSON.stringify({json.dumps(token)}))"
+        async with await instance.page.add_init_script(f"if (window === top) {store_token}"):
+            if script:
+                await instance.page.add_init_script(script)
+            await instance.page.goto(url)
+        await instance.connected()
+        return instance
+
+    async def log_in(self, name: str, password: str = PASSWORD) -> None:
+        """Fill in the login form by keyboard. The first field has the focus."""
+        await expect(self.page.get_by_label("Username", exact=True)).to_be_focused()
+        await self.page.keyboard.type(name)
+        await self.page.keyboard.press("Tab")
+        await self.page.keyboard.type(password)
+        await self.page.keyboard.press("Enter")
+
+    async def connected(self) -> None:
+        """Wait until the page says that it is connected.
+
+        After a long outage, the page pauses for up to 15 seconds between two attempts.
+        """
+        line = self.page.locator("[data-connection]")
+        await expect(line).to_have_attribute("data-connection", "ready", timeout=2 * TIMEOUT_MS)
+
+    async def go(self, guild: str) -> None:
+        """Open a guild from the sidebar."""
+        rail = self.page.get_by_role("navigation", name="Communities")
+        await rail.get_by_role("link", name=guild).click()
+        await expect(self.page.locator("[data-composer]")).to_be_visible()
+
+    async def say(self, text: str) -> None:
+        """Write a message and send it."""
+        await self.page.locator("[data-composer]").fill(text)
+        await self.page.locator("[data-composer]").press("Enter")
+
+    async def expect_messages(self, texts: list[str]) -> None:
+        """Wait until the page shows exactly these sent messages, in this order."""
+        try:
+            await expect(self.page.locator("[data-pending]")).to_have_count(0, timeout=TIMEOUT_MS)
+            await expect(self.page.locator(SENT_MESSAGES)).to_have_text(texts, timeout=TIMEOUT_MS)
+        except AssertionError:
+            shown = await self.page.locator(SENT_MESSAGES).all_text_contents()
+            raise AssertionError(f"shown {shown}, faults {self.faults}") from None
+
+    async def shown(self) -> list[str]:
+        """Return the texts of all sent messages on the page."""
+        return await self.page.locator(SENT_MESSAGES).all_text_contents()
+
+
+async def wait_for_history(page: Page) -> None:
+    """Wait until the browser has gone back after a dialog or pane closed, as it does on phones.
+
+    Going back would replace an address that is opened at the same time.
+    """
+    # The page's policy forbids the repeated evaluation of `wait_for_function`.
+    still = "!document.documentElement.hasAttribute('data-leaving')"
+    await poll_until(lambda: page.evaluate(still))
+
+
+async def wait_for_paint(page: Page) -> None:
+    """Wait for the next paint, after which the layout is final."""
+    frame = "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))"
+    await page.evaluate(frame)
+
+
+async def wait_indexed(client: Client, path: str, count: int, **query: str) -> None:
+    """Wait until the search index has this number of messages. System messages do not count."""
+    found: Any = None
+    async with asyncio.timeout(TIMEOUT_MS / 1000):
+        while found != count:
+            response = await client.get(f"{path}/messages/search", params=query)
+            found = response.body.get("total_results")
+            await asyncio.sleep(POLL_INTERVAL_S)
+
+
+SENT_MESSAGES = "[data-timeline] article:not([data-pending]) [data-text]"
+"""Selects the texts of messages that the server has confirmed."""
+
+
+WITHOUT_PUSH = """
+  // Chromium would ask a push service on the internet.
+  delete ServiceWorkerRegistration.prototype.pushManager;
+  const send = ServiceWorker.prototype.postMessage;
+  ServiceWorker.prototype.postMessage = function (...words) {
+    window.asked?.();
+    send.apply(this, words);
+  };
+"""
+
+
+async def befriend(one: Client, other: Client) -> None:
+    """Make two users friends."""
+    ids = [(await item.get("/users/@me")).body["id"] for item in (one, other)]
+    await one.put(f"/users/@me/relationships/{ids[1]}", json={})
+    await other.put(f"/users/@me/relationships/{ids[0]}", json={})

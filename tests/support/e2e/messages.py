@@ -1,0 +1,25 @@
+"""Helpers that post files and find the controls of messages."""
+
+from typing import Any
+
+import aiohttp
+from playwright.async_api import Locator, Page
+
+from tests.support.harness import Client
+
+
+async def _place(client: Client) -> tuple[str, str]:
+    """Return the IDs of the guild and of its first channel."""
+    guild = (await client.get("/users/@me/guilds")).body[0]["id"]
+    return guild, (await client.get(f"/guilds/{guild}")).body["system_channel_id"]
+
+
+async def _post_files(client: Client, channel: str, files: dict[str, tuple[bytes, str]]) -> Any:
+    form = aiohttp.FormData(quote_fields=False)
+    for number, (name, (content, kind)) in enumerate(files.items()):
+        form.add_field(f"files[{number}]", content, filename=name, content_type=kind)
+    return (await client.call("POST", f"/channels/{channel}/messages", data=form)).body
+
+
+def button(place: Page | Locator, name: str) -> Locator:
+    return place.get_by_role("button", name=name, exact=True)

@@ -1,0 +1,81 @@
+"""Phone screens and touch input."""
+
+import asyncio
+import time
+from typing import Any
+
+from playwright.async_api import Locator
+
+PHONE: dict[str, Any] = {
+    "viewport": {"width": 390, "height": 844},
+    "has_touch": True,
+    "is_mobile": True,
+    "reduced_motion": "reduce",
+}
+IPHONE = "Mozilla/5.0 (iPhone; CPU iPhone OS 18_5 like Mac OS X) AppleWebKit/605.1.15 Safari/604.1"
+
+KEYBOARD = """(height) => {
+  Object.defineProperty(visualViewport, "height", { value: height, configurable: true });
+  visualViewport.dispatchEvent(new Event("resize"));
+}"""
+"""Opens a keyboard that covers the page below a height, as on iPhones."""
+
+SMALL = """() => [...document.querySelectorAll("button, input, textarea, nav a")]
+  .filter((one) => one.checkVisibility() && one.tabIndex >= 0 && !one.closest("article, .unseen"))
+  .filter((one) => !document.querySelector("dialog[open]") || one.closest("dialog[open]"))
+  .map((one) => [one, (one.closest("label") ?? one).getBoundingClientRect()])
+  .filter(([, box]) => box.width && (box.width < 44 || box.height < 44))
+  .map(([one, box]) => `${one.ariaLabel ?? one.textContent}: ${box.width} x ${box.height}`)"""
+"""Returns the controls that are too small for a finger."""
+
+
+class Finger:
+    """One finger on the screen."""
+
+    def __init__(self, devtools: Any) -> None:
+        self._devtools = devtools
+
+    async def _tell(self, kind: str, *at: float, time_s: float | None = None) -> None:
+        points = [{"x": at[0], "y": at[1]}] if at else []
+        event = {"type": kind, "touchPoints": points, "timestamp": time_s or time.time()}
+        await self._devtools.send("Input.dispatchTouchEvent", event)
+
+    async def down(self, on: Locator) -> None:
+        """Touch the middle of an element."""
+        await self._tell("touchStart", *await _middle(on))
+
+    async def up(self) -> None:
+        """Lift the finger."""
+        await self._tell("touchEnd")
+
+    async def swipe(self, on: Locator) -> None:
+        """Swipe down without a pause at the start."""
+        x, y = await _middle(on)
+        moves = [self._tell("touchMove", x, y + 12 * step) for step in range(1, 9)]
+        await asyncio.gather(self._tell("touchStart", x, y), *moves)
+
+    async def sideways(self, x: int, y: int, by: int) -> None:
+        """Swipe from a point to the right, or to the left if `by` is negative.
+
+        The swipe takes 60 ms for the page, also on a slow machine.
+        """
+        now = time.time()
+        await asyncio.gather(
+            self._tell("touchStart", x, y, time_s=now),
+            *(
+                self._tell("touchMove", x + by * step / 5, y, time_s=now + step / 100)
+                for step in range(1, 6)
+            ),
+            self._tell("touchEnd", time_s=now + 0.06),
+        )
+
+    async def tap(self, on: Locator) -> None:
+        """Tap an element."""
+        at = await _middle(on)
+        await asyncio.gather(self._tell("touchStart", *at), self.up())
+
+
+async def _middle(of: Locator) -> tuple[float, float]:
+    box = await of.bounding_box()
+    assert box is not None
+    return box["x"] + min(box["width"] / 2, 40), box["y"] + box["height"] / 2

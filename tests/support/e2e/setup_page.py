@@ -1,0 +1,100 @@
+"""Walks through a new server's setup in a browser, as the operator and a first guest."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from playwright.async_api import Browser, expect
+
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.crop_dialog import apply_crop
+
+DOMAIN = "hearth.test"
+"""A name that leads to 127.0.0.1 for the browsers of tests, and for Pebble."""
+
+
+@contextlib.asynccontextmanager
+async def browser_with_ca(browser: Browser, root: Path, home: Path) -> AsyncIterator[Browser]:
+    """Start another browser that trusts a CA, with `home` as its home directory."""
+    if shutil.which("certutil") is None:
+        pytest.skip("certutil is missing")
+    _install(root, home / ".pki" / "nssdb")
+    created = await browser.browser_type.launch(
+        executable_path=CHROMIUM, args=CHROMIUM_ARGS, env={**os.environ, "HOME": str(home)}
+    )
+    try:
+        yield created
+    finally:
+        await created.close()
+
+
+def _install(root: Path, store: Path) -> None:
+    store.mkdir(parents=True)
+    for args in (["-N", "--empty-password"], ["-A", "-t", "C,,", "-n", "test", "-i", str(root)]):
+        subprocess.run(["certutil", "-d", f"sql:{store}", *args], check=True)
+
+
+async def visit(browser: Browser, link: str, **context: Any) -> WebUser:
+    """Open a link on a device that has never seen this server."""
+    reader = WebUser(
+        await (await browser.new_context(service_workers="block", **context)).new_page()
+    )
+    await reader.page.goto(link)
+    return reader
+
+
+async def choose_domain(owner: WebUser) -> None:
+    """Get a certificate on the setup page, and continue at the new address."""
+    page = owner.page
+    await page.get_by_role("radio", name="A domain Recommended").check()
+    await page.get_by_role("textbox", name="Domain").fill(DOMAIN)
+    await page.get_by_role("button", name="Get certificate").click()
+    await page.get_by_role("button", name=f"Continue at {DOMAIN}").click()
+
+
+async def create_community(
+    owner: WebUser, name: str, icon: Path | None = None, udp: int = 0
+) -> str:
+    """Create a community after the first account, and open it. Return the link of its invite.
+
+    `udp` is the port for calls that the last page must name.
+    """
+    page = owner.page
+    await expect(page.get_by_role("heading", name="Create your community")).to_be_visible()
+    await expect(page.get_by_role("region", name="Preview")).to_contain_text("Living room")
+    await page.get_by_role("textbox", name="Name", exact=True).fill(name)
+    if icon is not None:
+        await page.locator("input[type=file]").set_input_files(icon)
+        await apply_crop(page)
+        await expect(page.get_by_role("button", name="Remove")).to_be_visible()
+    await page.get_by_role("button", name="Create community").click()
+    invite = await page.get_by_label("Invite link").input_value()
+    await expect(page.get_by_alt_text("QR code")).not_to_have_js_property("naturalWidth", 0)
+    if udp:
+        await expect(page.get_by_text(f"For the best calls, open UDP port {udp}")).to_be_visible()
+    await page.get_by_role("button", name=f"Open {name}").click()
+    await owner.connected()
+    return invite
+
+
+async def set_up_and_chat(browser: Browser, link: str) -> tuple[WebUser, WebUser]:
+    """Set a server up by its link, invite a guest, and exchange messages. Return both users.
+
+    The server needs the settings of `setup_env(pebble)`, and `browser` must trust `pebble.root`.
+    """
+    owner = await visit(browser, link)
+    await choose_domain(owner)
+    await owner.log_in("olga")
+    guest = await visit(browser, await create_community(owner, "Clay and Fire"))
+    await guest.log_in("gus")
+    await guest.connected()
+    for speaker, listener, text in ((owner, guest, "Welcome!"), (guest, owner, "Glad to be here")):
+        await speaker.say(text)
+        await expect(listener.page.get_by_text(text, exact=True)).to_be_visible()
+    assert guest.page.url.startswith(f"https://{DOMAIN}")
+    return owner, guest
