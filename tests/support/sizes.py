@@ -4,8 +4,18 @@
 """
 
 import os
+import random
+import subprocess
+from collections.abc import Iterable
+from functools import cache
+from typing import TypeVar
+
+from tests.support.paths import ROOT
+
+T = TypeVar("T")
 
 SOAK = os.environ.get("HEARTH_SOAK") == "1"
+FULL_MATRIX = SOAK or os.environ.get("HEARTH_FULL_MATRIX") == "1"
 
 
 def size(short: int, full: int) -> int:
@@ -16,3 +26,28 @@ def size(short: int, full: int) -> int:
 def seeds(few: int, many: int) -> range:
     """Return the seeds of a test: a few for each run, and many for `make soak`."""
     return range(size(few, many))
+
+
+def sample(values: Iterable[T], extra: int = 1) -> list[T]:
+    """Return both ends of a large matrix, and `extra` other values that the commit selects."""
+    matrix = list(values)
+    if FULL_MATRIX or len(matrix) <= 2 + extra:
+        return matrix
+    inner = random.Random(_commit()).sample(range(1, len(matrix) - 1), extra)
+    return [matrix[index] for index in (0, *sorted(inner), -1)]
+
+
+def pick(values: Iterable[T], key: str) -> list[T]:
+    """Return the one value of an unordered matrix that the commit and `key` select."""
+    matrix = list(values)
+    return matrix if FULL_MATRIX else [random.Random(f"{_commit()} {key}").choice(matrix)]
+
+
+@cache
+def _commit() -> str:
+    """Return the checked-out commit, or an empty string in a source archive."""
+    try:
+        done = subprocess.run(["git", "-C", ROOT, "rev-parse", "HEAD"], capture_output=True)
+    except FileNotFoundError:
+        return ""
+    return done.stdout.decode()
