@@ -313,12 +313,15 @@ def _candidate_lines(candidates: Sequence[IceCandidate]) -> list[str]:
 def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -> list[str]:
     sends = section.sends and section.usable
     receives = section.receives and section.usable and own is not None
+    # A browser never gets back the layers and extensions that one answer omits, so an inactive
+    # section keeps everything that it needs to send again.
+    may_send = section.usable and (section.sends or not section.receives)
     lines: list[str] = []
     wanted = [MID]
     if section.kind == "audio":
         wanted.append(AUDIO_LEVEL)
     else:
-        wanted += [RID, REPAIRED_RID, TRANSPORT_CC] if sends else []
+        wanted += [RID, REPAIRED_RID, TRANSPORT_CC] if may_send else []
         wanted += [ABS_SEND_TIME] if receives else []
     lines += [
         f"a=extmap:{section.extensions[uri]} {uri}" for uri in wanted if uri in section.extensions
@@ -340,13 +343,13 @@ def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -
                 "profile-level-id=42e01f"
             )
         lines += [f"a=rtcp-fb:{number} {what}" for what in ("nack", "nack pli", "ccm fir")]
-        if sends and TRANSPORT_CC in section.extensions:
+        if may_send and TRANSPORT_CC in section.extensions:
             lines.append(f"a=rtcp-fb:{number} transport-cc")
         if receives:
             lines.append(f"a=rtcp-fb:{number} goog-remb")
         if codec.rtx is not None:
             lines += [f"a=rtpmap:{codec.rtx} rtx/90000", f"a=fmtp:{codec.rtx} apt={number}"]
-    if sends and section.rids:
+    if may_send and section.rids:
         lines += [f"a=rid:{rid} recv" for rid in section.rids]
         lines.append(f"a=simulcast:recv {';'.join(section.rids)}")
     if receives and own is not None:

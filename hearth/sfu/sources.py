@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import NamedTuple
 
 from hearth.sfu import rtp, sdp
 from hearth.sfu.audio import OPUS_HZ, VIDEO_HZ, AudioTrack
@@ -40,6 +41,13 @@ class TokenBucket:
         return True
 
 
+class SourceLabel(NamedTuple):
+    """The section and simulcast layer of an SSRC."""
+
+    mid: str | None = None
+    rid: str | None = None
+
+
 class RtpSource:
     """One SSRC of a track, and for video of one of its layers."""
 
@@ -66,13 +74,14 @@ def bind_source(
     extension_ids: Mapping[str, int],
     data: memoryview,
     packet: rtp.RtpPacket,
+    previous: SourceLabel,
 ) -> RtpSource | None:
     """Resolve a new SSRC to a source from its first packet.
 
-    Uses the packet's MID and RID, falling back to the SSRCs in the offer. Returns None if no
-    section matches. Sections and tracks are keyed by MID, extension IDs by URI.
+    Uses the packet's MID and RID, then the SSRC's previous ones, then the SSRCs in the offer.
+    Returns None if no section matches. Sections and tracks are keyed by MID, extension IDs by URI.
     """
-    mid = _text(rtp.read_extension(data, packet, extension_ids.get(rtp.MID)))
+    mid = _text(rtp.read_extension(data, packet, extension_ids.get(rtp.MID))) or previous.mid
     section = sections.get(mid) if mid is not None else None
     if section is None:
         for candidate in sections.values():
@@ -96,7 +105,7 @@ def bind_source(
     is_rtx = packet.payload_type == codec.rtx
     if section.rids:
         uri = rtp.REPAIRED_RID if is_rtx else rtp.RID
-        rid = _text(rtp.read_extension(data, packet, extension_ids.get(uri)))
+        rid = _text(rtp.read_extension(data, packet, extension_ids.get(uri))) or previous.rid
         layer = next((layer for layer in track.layers if layer.rid == rid), None)
     else:
         layer = track.layers[0]

@@ -45,6 +45,11 @@ def test_the_answer_matches_the_offer():
     assert "a=inactive" in data
 
 
+def test_an_inactive_section_keeps_its_layers_extensions_and_feedback():
+    expected = [[line.replace("recvonly", "inactive") for line in part] for part in answered()]
+    assert answered(OFFER.replace("a=sendonly", "a=inactive")) == expected
+
+
 @pytest.mark.parametrize("stereo", [(), ("0",), ("2",)])
 def test_stereo_is_requested_only_for_chosen_sections(stereo: tuple[str, ...]):
     audio = answered(OFFER, *stereo)[1]

@@ -11,7 +11,7 @@ from hearth.sfu.fanout import HAS_SENDMMSG, FanoutTarget, SockaddrBuffer, protec
 from hearth.sfu.room import Peer
 from hearth.sfu.routing import routing_input
 from hearth.sfu.slot import ReceiveSlot
-from hearth.sfu.sources import CONNECTION_RATE, RtpSource, TokenBucket, bind_source
+from hearth.sfu.sources import CONNECTION_RATE, RtpSource, SourceLabel, TokenBucket, bind_source
 from hearth.sfu.transport.aiortc_internals import (
     SrtpSession,
     srtp_protect_rtcp,
@@ -83,6 +83,8 @@ class WebRtcTransport:
         self.slots: dict[str, ReceiveSlot] = {}
         self.tracks: dict[str, AudioTrack | VideoTrack] = {}
         self.sources: dict[int, RtpSource] = {}
+        self.ended: dict[int, SourceLabel] = {}
+        """SSRCs that have stopped and may resume, oldest first."""
         self.unbound: dict[int, float] = {}
         """SSRC that belongs to no section → when its packet arrived."""
         self.reporters: dict[int, None] = {}
@@ -316,7 +318,8 @@ class WebRtcTransport:
         if source is None:
             source = self._bind(data, packet)
             if source is None:
-                self.unbound[ssrc] = now
+                if ssrc not in self.ended:
+                    self.unbound[ssrc] = now
                 return
         if source.limit.allows(packet.end - packet.start, now):
             self._forward(source, data, packet, now)
@@ -355,7 +358,7 @@ class WebRtcTransport:
 
     def _admits_reporter(self, ssrc: int) -> bool:
         """Return whether reports of this SSRC are decrypted: libsrtp allocates memory for each."""
-        if ssrc in self.sources or ssrc in self.reporters:
+        if ssrc in self.sources or ssrc in self.ended or ssrc in self.reporters:
             return True
         if len(self.reporters) >= MAX_REPORTERS:
             return False
@@ -375,9 +378,11 @@ class WebRtcTransport:
 
     def _bind(self, data: memoryview, packet: rtp.RtpPacket) -> RtpSource | None:
         """Return the source for a new SSRC, or None if it belongs to no section."""
-        source = bind_source(self.sections, self.tracks, self.extension_ids, data, packet)
+        previous = self.ended.get(packet.ssrc, SourceLabel())
+        source = bind_source(self.sections, self.tracks, self.extension_ids, data, packet, previous)
         if source is None:
             return None
+        self.ended.pop(packet.ssrc, None)
         self.sources[packet.ssrc] = source
         if not source.track.active and not source.is_rtx:
             source.track.active = True
@@ -387,11 +392,20 @@ class WebRtcTransport:
         return source
 
     def _remove_source(self, ssrc: int) -> None:
+        """End a source, but keep its label and SRTP state.
+
+        A browser resumes with the same SSRC and rollover counter, and Chromium doesn't repeat the
+        MID and RID of an SSRC that has been acknowledged.
+        """
         source = self.sources.pop(ssrc)
         if source.layer is not None and source.layer.reception is source.reception:
             source.layer.reception = None
-        if self.rx is not None:
-            self.rx.remove_stream(ssrc)
+        self.ended[ssrc] = SourceLabel(source.track.mid, source.layer.rid if source.layer else None)
+        if len(self.ended) > MAX_SOURCES:
+            oldest = next(iter(self.ended))
+            del self.ended[oldest]
+            if self.rx is not None:
+                self.rx.remove_stream(oldest)
 
     def _receive_rtcp(self, data: bytes, now: float) -> None:
         slots = {slot.ssrc: slot for slot in self.slots.values()}

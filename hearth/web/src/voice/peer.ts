@@ -9,6 +9,8 @@ export interface PeerListener {
   /** Send this offer. The answer goes to `answer`. */
   offer(sdp: string): void;
   state(state: RTCPeerConnectionState): void;
+  /** The browser couldn't create or apply an offer. */
+  failed(): void;
   /** A section that carries somebody's sound exists. */
   heard(mid: string, track: MediaStreamTrack): void;
 }
@@ -40,6 +42,8 @@ export class Peer {
   private screenSound: RTCRtpTransceiver | null = null;
   private pending: string | null = null;
   private dirty = false;
+  private needsRestart = false;
+  private switching: Promise<void> = Promise.resolve();
   private readonly counting = new Counting();
   /** Section → the wanted quality of its video in percent. Others are sent completely. */
   private readonly wanted = new Map<string, number>();
@@ -63,21 +67,30 @@ export class Peer {
 
   /** Make the first offer, for everything that is sent and received. */
   async start(microphone: MediaStreamTrack | null, camera: MediaStream | null, screen: MediaStream | null): Promise<void> {
-    await this.speakWith(microphone);
-    if (camera) await this.sendCamera(camera);
-    if (screen) await this.sendScreen(screen);
-    await this.negotiate();
+    await this.switchMedia(async () => {
+      await this.speakWith(microphone);
+      if (camera) await this.sendCamera(camera);
+      if (screen) await this.sendScreen(screen);
+    });
   }
 
   /** Make an offer of the current state, after the previous one was answered. */
   async negotiate(restart = false): Promise<void> {
+    this.needsRestart ||= restart;
     if (this.pending !== null || this.pc.signalingState === "closed") {
       this.dirty = true;
       return;
     }
     this.pending = "";
-    const { sdp = "" } = await this.pc.createOffer({ iceRestart: restart });
-    await this.pc.setLocalDescription({ type: "offer", sdp: askForStereo(sdp, receivesOnly) });
+    const iceRestart = this.needsRestart;
+    this.dirty = this.needsRestart = false;
+    try {
+      const { sdp = "" } = await this.pc.createOffer({ iceRestart });
+      await this.pc.setLocalDescription({ type: "offer", sdp: askForStereo(sdp, receivesOnly) });
+    } catch {
+      this.pending = null;
+      return this.listener.failed();
+    }
     this.pending = this.pc.localDescription?.sdp ?? "";
     this.listener.offer(this.pending);
   }
@@ -88,18 +101,19 @@ export class Peer {
   }
 
   async answer(sdp: string): Promise<void> {
-    if (this.pending === null || this.pc.signalingState !== "have-local-offer") return;
-    await this.pc.setRemoteDescription({ type: "answer", sdp });
-    this.pending = null;
+    if (!this.pending || this.pc.signalingState !== "have-local-offer") return;
+    this.pending = "";
+    try {
+      await this.pc.setRemoteDescription({ type: "answer", sdp });
+    } finally {
+      this.pending = null;
+    }
     for (const slot of this.slots.audio) {
       if (!slot.mid || this.told.has(slot.mid)) continue;
       this.told.add(slot.mid);
       this.listener.heard(slot.mid, slot.receiver.track);
     }
-    if (this.dirty) {
-      this.dirty = false;
-      await this.negotiate();
-    }
+    if (this.dirty) await this.negotiate();
   }
 
   speakWith(track: MediaStreamTrack | null): Promise<void> {
@@ -109,14 +123,18 @@ export class Peer {
 
   /** Send a camera, or nothing. */
   async showCamera(media: MediaStream | null): Promise<void> {
-    await this.sendCamera(media);
-    await this.negotiate();
+    await this.switchMedia(() => this.sendCamera(media));
   }
 
   /** Send a screen with its sound, or nothing. */
   async showScreen(media: MediaStream | null): Promise<void> {
-    await this.sendScreen(media);
-    await this.negotiate();
+    await this.switchMedia(() => this.sendScreen(media));
+  }
+
+  /** Change what is sent, and offer it. Changes queue up, because turning off would overtake turning on. */
+  private switchMedia(apply: () => Promise<void>): Promise<void> {
+    this.switching = this.switching.then(apply).then(() => this.negotiate()).catch(() => this.listener.failed());
+    return this.switching;
   }
 
   private async sendCamera(media: MediaStream | null): Promise<void> {

@@ -89,6 +89,9 @@ const LOWER_MS = 1_000;
 const MOST_RESTARTS = 3;
 /** The fallback starts loading if WebRTC takes longer than this. */
 const PRELOAD_MS = 300;
+/** A negotiation that fails again within this time would fail on every new connection. */
+const MIN_REBUILD_INTERVAL_MS = 30_000;
+let rebuiltAt = -Infinity;
 
 const loadSocketTransport = () => import("./websocket/transport.ts");
 
@@ -299,6 +302,7 @@ export class Talk {
         if (peer === this.peer && this.machine.state === "ready") this.driver.run(this.machine.offer(sdp, peer.id, performance.now()));
       },
       state: (state) => peer === this.peer && this.media(state),
+      failed: () => this.negotiationFailed(peer),
       heard: (mid, track) => peer === this.peer && this.hearing.add(mid, track),
     });
     this.peer = peer;
@@ -359,8 +363,17 @@ export class Talk {
         if (!this.flows) this.awaitRoute();
         this.negotiated();
       },
-      () => this.peer && this.fallBackOrFail({ ...text.failure.answer, again: true }),
+      () => this.negotiationFailed(peer),
     );
+  }
+
+  /** Replace a connection that has worked. After a failed negotiation, its two ends disagree on what it carries. */
+  private negotiationFailed(peer: Peer): void {
+    if (this.over || peer !== this.peer) return;
+    if (this.routed && performance.now() - rebuiltAt > MIN_REBUILD_INTERVAL_MS) {
+      rebuiltAt = performance.now();
+      this.driver.run(this.machine.abandon());
+    } else void this.fallBackOrFail({ ...text.failure.answer, again: true });
   }
 
   /** Handle the server's answer, on either transport. */
