@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -36,6 +36,7 @@ help:
 	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory, and write perf/RESULTS.md"
 	@echo "make soak    run the hour-long tests and fuzzing"
+	@echo "make mutate  check that the tests catch weakened guards; options: ARGS='--seed 1'"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
 
@@ -100,6 +101,9 @@ check: $(DEV) $(WEB)
 		$(BIN)/python packaging/build_web.py check && \
 		$(BIN)/python packaging/build_web.py lint; \
 		others=$$?; wait $$types && exit $$others
+
+mutate: $(DEV) $(WEB)
+	@$(BIN)/python -m tests.mutation $(ARGS)
 
 bench: $(DEV)
 	@$(BIN)/python perf/run.py $(ARGS)
