@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
-from shutil import copytree
+from shutil import copytree, which
 
 import pytest
 import pytest_asyncio
@@ -59,14 +59,14 @@ async def clients(server: Server) -> AsyncIterator[Callable[[str], Client]]:
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def launch() -> AsyncIterator[Launch]:
     """Return a function that starts a browser once. All tests share it, because that is slow."""
-    if not CHROMIUM.exists():
-        missing("Chromium")
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     running: dict[Path, Browser] = {}
     async with async_playwright() as playwright:
 
         async def launched(program: Path) -> Browser:
+            if not which(program):
+                missing("Chromium")
             if program not in running:
                 running[program] = await playwright.chromium.launch(
                     executable_path=program, args=CHROMIUM_ARGS

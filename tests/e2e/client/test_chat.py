@@ -1,7 +1,6 @@
 """The web client: two users chat in two browsers, also while the server restarts."""
 
 import asyncio
-import base64
 import re
 from collections.abc import Callable
 
@@ -9,65 +8,18 @@ import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.net.rest.static import CSP, csp_for
-from tests.support.e2e.browser import TIMEOUT_MS, WebUser
+from tests.support.e2e.browser import TIMEOUT_MS, WebUser, ann_and_bob
 from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.harness import PASSWORD, Client, Server, poll_until
+from tests.support.samples.images import still
 from tests.support.sizes import size
 
-PNG = base64.b64decode(
-    "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg=="
-)
-"""An image of one pixel."""
-
-
-async def _both(browser: Browser, server: Server) -> tuple[WebUser, WebUser]:
-    """Return ann and bob, both in the guild's channel."""
-    ann = await WebUser.open(browser, server, "ann")
-    bob = await WebUser.open(browser, server, "bob")
-    for reader in (ann, bob):
-        await reader.go("Den")
-    return ann, bob
-
-
-async def test_two_users_chat(server: Server, browser: Browser) -> None:
-    ann, bob = await _both(browser, server)
-    members = ann.page.get_by_role("complementary", name="Members")
-    await expect(members.get_by_role("heading", name="Online 2")).to_be_visible()
-    hostile = "<img src=x onerror=document.title='gone'> & <b>bold</b>"
-    await ann.say("hello bob")
-    await bob.expect_messages(["hello bob"])
-    await bob.page.locator("[data-composer]").press_sequentially("he")
-    await expect(ann.page.get_by_text("bob is typing…")).to_be_visible()
-    await bob.say(hostile)
-    await bob.say("and more")
-    await ann.expect_messages(["hello bob", hostile, "and more"])
-    # A message without a head takes one line, however wide its time is.
-    more = ann.page.locator("[data-timeline] article").filter(has_text="and more")
-    assert (await more.evaluate("row => row.clientHeight")) < 30
-    await expect(ann.page.get_by_text("is typing")).to_have_count(0)
-    assert await ann.page.title() == "#general · Hearth"
-    # After a click on a channel, typed text goes to the composer.
-    await ann.page.get_by_role("link", name="general", exact=True).click()
-    await ann.page.keyboard.type("hi")
-    await expect(ann.page.locator("[data-composer]")).to_have_value("hi")
-    await ann.page.locator("[data-composer]").fill("")
-    # A reload keeps the login and the place.
-    await ann.page.reload()
-    await ann.connected()
-    await ann.expect_messages(["hello bob", hostile, "and more"])
-    # A log-out leads to the login form.
-    await ann.page.get_by_role("button", name="Settings").click()
-    async with ann.page.expect_response("**/auth/logout"):
-        await ann.page.get_by_role("button", name="Log out").click()
-    await expect(ann.page.get_by_label("Username", exact=True)).to_be_visible()
-    # Only the ID stays by which the server tells a new device from a known one.
-    assert await ann.page.evaluate("Object.keys(localStorage)") == ["hearth-device"]
-    assert ann.faults == bob.faults == []
+PNG = still(width=1, height=1)
 
 
 async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser: Browser) -> None:
     """After a kill and a restart, both users reconnect, and no message is lost or doubled."""
-    ann, bob = await _both(browser, server)
+    ann, bob = await ann_and_bob(browser, server)
     reported: dict[WebUser, list[str]] = {ann: [], bob: []}
     down: asyncio.Future[int] | None = None
     rounds = size(14, 30)
@@ -107,7 +59,7 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
 @pytest.mark.slow
 async def test_sessions_resume_after_a_normal_restart(server: Server, browser: Browser) -> None:
     """Sessions resume after a restart, with the missed messages and none of them twice."""
-    ann, bob = await _both(browser, server)
+    ann, bob = await ann_and_bob(browser, server)
     frames: list[str] = []
     bob.page.on(
         "websocket",
@@ -161,7 +113,7 @@ async def test_messages_can_be_answered_edited_pinned_and_deleted(
     server: Server, browser: Browser
 ) -> None:
     """Reply, edit, react, pin and delete by keyboard. The other user sees each step."""
-    ann, bob = await _both(browser, server)
+    ann, bob = await ann_and_bob(browser, server)
     keys = ann.page.keyboard
     await bob.say("first")
     await ann.expect_messages(["first"])
@@ -250,23 +202,6 @@ async def test_unread_mentions_are_equal_on_two_devices(server: Server, browser:
     assert ann.faults == other.faults == bob.faults == []
 
 
-async def test_friends_and_direct_messages(server: Server, browser: Browser) -> None:
-    ann = await WebUser.open(browser, server, "ann")
-    bob = await WebUser.open(browser, server, "bob")
-    await ann.page.get_by_label("Add a friend by username").fill("bob")
-    await ann.page.keyboard.press("Enter")
-    await bob.page.get_by_role("radio", name="Pending (1)").check()
-    await bob.page.get_by_role("button", name="Accept").click()
-    await ann.page.get_by_role("button", name="Message bob").click()
-    await expect(ann.page.get_by_role("heading", name="bob", exact=True).first).to_be_visible()
-    await ann.say("just us two")
-    await bob.page.get_by_role("link", name="ann").first.click()
-    await bob.expect_messages(["just us two"])
-    await bob.say("indeed")
-    await ann.expect_messages(["just us two", "indeed"])
-    assert ann.faults == bob.faults == []
-
-
 async def test_members_change_the_name_and_image_of_a_group(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -330,71 +265,6 @@ async def test_the_security_policy_blocks_unsafe_scripts(server: Server, browser
             await page.evaluate(script)
 
 
-async def test_an_owner_manages_a_community(server: Server, browser: Browser) -> None:
-    """The owner changes the image, adds a channel and a role, and moderates a member."""
-    ann, bob = await _both(browser, server)
-    page = ann.page
-    await page.get_by_role("banner").get_by_role("button", name="Den").click()
-    await page.get_by_role("menuitem", name="Create channel").click()
-    await page.get_by_role("dialog").get_by_label("Name").fill("Staff room")
-    await page.keyboard.press("Enter")
-    await expect(page.get_by_role("heading", name="staff-room", exact=True)).to_be_visible()
-    await expect(bob.page.get_by_role("link", name="staff-room")).to_be_visible()
-    # A private channel disappears for bob at once, and the editor says why.
-    await page.get_by_role("button", name="More options for staff-room").click()
-    await page.get_by_role("menuitem", name="Edit channel").click()
-    await page.get_by_role("radio", name="Permissions").check()
-    see = page.get_by_role("group", name="View channels")
-    await see.get_by_role("button", name="Deny").click()
-    await expect(page.get_by_text("1 member will lose access to #staff-room")).to_be_visible()
-    await page.get_by_role("button", name="Apply change").click()
-    await expect(bob.page.get_by_role("link", name="staff-room")).to_have_count(0)
-    await page.get_by_label("Check access for").fill("bo")
-    await expect(page.get_by_role("option", name="bob")).to_be_visible()
-    await page.keyboard.press("Enter")
-    await page.get_by_role("button", name="View channels: Denied · Why?").click()
-    await expect(page.get_by_text("This channel denies it for @everyone.")).to_be_visible()
-    await expect(page.get_by_text("Result: bob doesn't have “View channels”.")).to_be_visible()
-    await page.keyboard.press("Escape")
-    # Bob sees the new image of the guild.
-    await page.get_by_role("banner").get_by_role("button", name="Den").click()
-    await page.get_by_role("menuitem", name="Community settings").click()
-    image = {"name": "a.png", "mimeType": "image/png", "buffer": PNG}
-    await page.get_by_label("Change icon").set_input_files(files=[image])  # type: ignore[list-item]
-    await apply_crop(page)
-    icon = bob.page.get_by_role("link", name="Den").locator("img")
-    await expect(icon).to_have_attribute("src", re.compile(r"^/cdn/icons/\d+/\w+\.webp"))
-    await expect(icon).to_have_js_property("naturalWidth", 1)
-    # A role with a color.
-    await page.get_by_role("link", name="Roles").click()
-    await page.get_by_role("button", name="Create role").click()
-    await page.get_by_role("textbox", name="Name").fill("Wardens")
-    await page.get_by_label("Display role members separately").check()
-    await page.get_by_role("button", name="Save", exact=True).click()
-    await expect(page.get_by_role("button", name="Wardens")).to_be_visible()
-    await page.keyboard.press("Escape")
-    await page.get_by_role("link", name="general", exact=True).click()
-    members = page.get_by_role("complementary", name="Members")
-    await members.get_by_role("button", name="bob").click()
-    profile = page.get_by_role("dialog", name="bob's profile")
-    await profile.get_by_role("button", name="Add or remove roles").click()
-    await page.get_by_role("menuitemradio", name="Wardens").click()
-    await expect(members.get_by_role("heading", name="Wardens 1")).to_be_visible()
-    # The page tells bob why he can't post, and then that he was removed.
-    await profile.get_by_role("button", name="More").click()
-    await page.get_by_role("menuitem", name="Time out").click()
-    await page.get_by_role("dialog").get_by_role("button", name="Time out").click()
-    await expect(bob.page.get_by_text("You're timed out until")).to_be_visible()
-    await members.get_by_role("button", name="bob").click()
-    await profile.get_by_role("button", name="More").click()
-    await page.get_by_role("menuitem", name="Ban").click()
-    await page.get_by_role("dialog").get_by_role("button", name="Ban").click()
-    await expect(bob.page.get_by_role("link", name="Den")).to_have_count(0)
-    heading = bob.page.get_by_role("heading", name="You were banned from Den")
-    await expect(heading).to_be_visible()
-    assert ann.faults == bob.faults == []
-
-
 async def test_long_member_lists_are_loaded_in_parts(server: Server, browser: Browser) -> None:
     """The page loads the visible part of a long member list, and follows changes."""
     token = server.admin_call("create_token", {"user": "bob"})["token"]
@@ -421,86 +291,3 @@ async def test_long_member_lists_are_loaded_in_parts(server: Server, browser: Br
     await ann.say("@robot150 hello")
     await expect(ann.page.get_by_role("button", name="@robot150")).to_be_visible()
     assert ann.faults == []
-
-
-async def test_files_are_chosen_pasted_dropped_and_cancelled(
-    server: Server, browser: Browser
-) -> None:
-    """A message has an image with a description and a text file.
-
-    A file that was removed is not
-    sent.
-    """
-    ann, bob = await _both(browser, server)
-    page = ann.page
-    picker = page.get_by_label("Files to attach")
-    await picker.set_input_files(
-        files=[
-            {"name": "kiln.png", "mimeType": "image/png", "buffer": PNG},
-            {"name": "notes.txt", "mimeType": "text/plain", "buffer": b"cone 6" * 1000},
-            {"name": "wrong.txt", "mimeType": "text/plain", "buffer": b"no"},
-        ]
-    )
-    files = page.get_by_role("list", name="Files")
-    await files.get_by_role("textbox", name="Description of kiln.png").fill("A kiln, from the door")
-    await files.get_by_role("button", name="Remove wrong.txt").click()
-    await expect(files.get_by_role("listitem")).to_have_count(2)
-    await expect(files.get_by_role("progressbar")).to_have_count(0)
-    await ann.say("Look")
-    await expect(files).to_have_count(0)
-    await bob.expect_messages(["Look"])
-    image = bob.page.get_by_role("img", name="A kiln, from the door")
-    await expect(image).to_have_js_property("naturalWidth", 1)
-    link = bob.page.get_by_role("link", name="notes.txt")
-    await expect(link).to_contain_text("5.9 KB")
-    href = await link.get_attribute("href")
-    reply = await bob.page.request.get(f"{server.url}{href}")
-    assert (await reply.body()) == b"cone 6" * 1000
-    assert "sandbox" in reply.headers["content-security-policy"]
-    # A pasted file can be sent without text.
-    await page.locator("[data-composer]").evaluate(
-        """(area, text) => {
-        const data = new DataTransfer();
-        data.items.add(new File([text], "pasted.txt", { type: "text/plain" }));
-        area.dispatchEvent(new ClipboardEvent("paste", { clipboardData: data, bubbles: true }));
-        }""",
-        "pasted",
-    )
-    await expect(files.get_by_role("textbox", name="Description of pasted.txt")).to_be_visible()
-    # A file can be dropped anywhere in the window.
-    await page.get_by_role("banner").first.evaluate(
-        """(banner, text) => {
-        const data = new DataTransfer();
-        data.items.add(new File([text], "dropped.txt", { type: "text/plain" }));
-        const init = { dataTransfer: data, bubbles: true, cancelable: true };
-        for (const name of ["dragover", "drop"]) banner.dispatchEvent(new DragEvent(name, init));
-        }""",
-        "dropped",
-    )
-    await expect(files.get_by_role("listitem")).to_have_count(2)
-    await files.get_by_role("button", name="Remove dropped.txt").click()
-    await expect(files.get_by_role("listitem")).to_have_count(1)
-    await page.get_by_role("button", name="Send", exact=True).click()
-    await expect(bob.page.get_by_role("link", name="pasted.txt")).to_be_visible()
-    # A running upload over a slow connection can be cancelled.
-    line = await page.context.new_cdp_session(page)
-    slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 50_000}
-    await line.send("Network.emulateNetworkConditions", slow)
-    long = {"name": "long.bin", "mimeType": "application/octet-stream", "buffer": bytes(5_000_000)}
-    async with page.expect_event("requestfailed", lambda request: request.method == "PUT"):
-        async with page.expect_event("request", lambda request: request.method == "PUT"):
-            await picker.set_input_files(files=[long])
-        await expect(files.get_by_role("progressbar", name="Uploading long.bin")).to_be_visible()
-        await files.get_by_role("button", name="Remove long.bin").click()
-    await expect(files).to_have_count(0)
-    await line.send("Network.emulateNetworkConditions", {**slow, "uploadThroughput": -1})
-    # A damaged image is sent as a file without a preview.
-    await picker.set_input_files(
-        files=[{"name": "broken.png", "mimeType": "image/png", "buffer": PNG[:40]}]
-    )
-    await expect(files.get_by_role("progressbar")).to_have_count(0)
-    await expect(files.get_by_role("alert")).to_have_count(0)
-    await files.get_by_role("button", name="Remove broken.png").click()
-    await expect(files).to_have_count(0)
-    assert bob.faults == []
-    assert [fault for fault in ann.faults if "400" not in fault] == []

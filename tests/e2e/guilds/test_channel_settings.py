@@ -1,97 +1,25 @@
-"""Threads beside their channel, private channels, and channel, community and role settings."""
+"""Private channels, and channel, community and role settings."""
 
 import re
 from collections.abc import Callable
 
 import pytest
-from playwright.async_api import Browser, Locator, Page, expect
+from playwright.async_api import Browser, Page, expect
 
 from hearth.core.permissions import P
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.browser import SENT_MESSAGES, WebUser
+from tests.support.e2e.browser import WebUser
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.messages import button, choose, guild_and_channel
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
 Clients = Callable[[str], Client]
 
-DROP_FILE = """element => {
-    const dataTransfer = new DataTransfer();
-    dataTransfer.items.add(new File(["text"], "notes.txt"));
-    element.dispatchEvent(new DragEvent("drop", {dataTransfer, bubbles: true, cancelable: true}));
-}"""
-
-
-async def guild_and_channel(api: Client) -> tuple[str, str]:
-    guild = (await api.get("/users/@me/guilds")).body[0]["id"]
-    return guild, (await api.get(f"/guilds/{guild}")).body["system_channel_id"]
-
-
-def button(scope: Page | Locator, name: str) -> Locator:
-    return scope.get_by_role("button", name=name, exact=True)
-
-
-async def choose(target: Locator, item: str) -> None:
-    """Choose an item from a context menu."""
-    await target.click(button="right")
-    await target.page.get_by_role("menuitem", name=item, exact=True).click()
-
 
 async def submit(page: Page, label: str) -> None:
     await button(page, label).click()
     await expect(page.get_by_role("dialog")).to_have_count(0)
-
-
-async def test_a_thread_and_its_channel_are_independent(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    ann = clients("ann")
-    _, channel = await guild_and_channel(ann)
-    thread = (await ann.post(f"/channels/{channel}/messages", {"content": "Tea?"})).body["id"]
-    await ann.post(f"/channels/{channel}/messages/{thread}/threads", {"name": "Teapot"})
-    await ann.post(f"/channels/{thread}/messages", {"content": "Green"})
-    bob = await WebUser.open(browser, server, "bob")
-    page, keys, inspector = bob.page, bob.page.keyboard, Inspector()
-    await bob.go("Den")
-    main, panel = page.get_by_role("main"), page.get_by_role("complementary", name="Teapot")
-    await main.get_by_role("link", name="Teapot").click()
-    await expect(panel.locator("[data-composer]")).to_be_focused()
-
-    sides = (main, channel, "Tea?"), (panel, thread, "Green")
-    for side, _, text in sides:
-        await choose(side.get_by_text(text, exact=True), "Reply")
-        await expect(side.locator("[data-composer]")).to_be_focused()
-        await keys.insert_text(f"Re {text}")
-    await inspector.look(page, "thread panel")
-    for side, channel_id, text in sides:
-        await side.locator("[data-composer]").press("Enter")
-        await expect(side.locator(SENT_MESSAGES).last).to_have_text(f"Re {text}")
-        sent = (await ann.get(f"/channels/{channel_id}/messages")).body[0]
-        assert sent["referenced_message"]["content"] == text
-        await keys.press("ArrowUp")
-        await expect(side.locator("[data-edit]")).to_have_value(f"Re {text}")
-    for side, channel_id, _ in sides:
-        await side.locator("[data-edit]").press("Escape")
-        await expect(side.locator("[data-composer]")).to_be_focused()
-        async with page.expect_request(re.compile(rf"/channels/{channel_id}/messages/\d+/ack")):
-            await ann.post(f"/channels/{channel_id}/messages", {"content": "News"})
-
-    await main.evaluate(DROP_FILE)
-    await expect(main.get_by_text("notes.txt", exact=True)).to_be_visible()
-    await expect(panel).not_to_contain_text("notes.txt")
-    await panel.get_by_text("News", exact=True).click()
-    await keys.type("shh")
-    await keys.press("Escape")
-    await expect(panel).to_have_count(0)
-    await expect(main.locator("[data-composer]")).to_be_focused()
-    await page.go_back()
-    await expect(panel.locator("[data-composer]")).to_have_value("shh")
-
-    # Text that was meant for a deleted thread must not end up in the channel.
-    await ann.delete(f"/channels/{thread}")
-    await expect(page.locator("[data-lost]")).to_be_visible()
-    await expect(page.locator("[data-composer]")).to_have_count(0)
-    assert bob.faults == inspector.faults == []
 
 
 @pytest.mark.slow

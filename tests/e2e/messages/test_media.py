@@ -13,7 +13,7 @@ from tests.demo.media import video
 from tests.support.e2e.accessibility import AXE, violations
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.crop_dialog import apply_crop
-from tests.support.e2e.messages import _place, _post_files
+from tests.support.e2e.messages import guild_and_channel, post_files
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, decode_image, still
 from tests.support.samples.photos import (
@@ -51,9 +51,9 @@ def hevc_with_sound() -> bytes:
 
 
 async def post(client: Client, files: dict[str, bytes]) -> None:
-    _, channel = await _place(client)
+    _, channel = await guild_and_channel(client)
     parts: Any = {name: (BytesIO(data), "application/octet-stream") for name, data in files.items()}
-    assert "id" in await _post_files(client, channel, parts)
+    assert "id" in await post_files(client, channel, parts)
 
 
 async def choose(page: Page, name: str, data: bytes) -> None:
@@ -122,7 +122,7 @@ async def test_twenty_photos_load_under_five_megabytes(
     for number in range(20):
         await post(bob, {f"photo-{number}.jpg": photo})
     page = (await WebUser.open(browser, server, "ann", **PHONE)).page
-    await page.goto("/".join((server.url, "channels", *await _place(bob))))
+    await page.goto("/".join((server.url, "channels", *await guild_and_channel(bob))))
     for number in reversed(range(20)):
         image = page.get_by_alt_text(f"photo-{number}.jpg")
         await image.evaluate("image => { image.scrollIntoView(); return image.decode(); }")
@@ -141,7 +141,7 @@ async def test_cropping_by_keyboard_mouse_and_touch(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
     ann = clients("ann")
-    guild, _ = await _place(ann)
+    guild, _ = await guild_and_channel(ann)
     reader = await WebUser.open(browser, server, "ann", has_touch=True)
     page = reader.page
     await reader.go("Den")

@@ -8,7 +8,7 @@ import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_for_history
-from tests.support.e2e.messages import _place, _post_files
+from tests.support.e2e.messages import guild_and_channel, post_files
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
@@ -32,7 +32,7 @@ async def test_letters_after_a_click_are_typed_as_text(
 ) -> None:
     """A moderator clicks a message and types. Letters are commands only after the arrow keys."""
     ann = clients("ann")
-    guild, channel = await _place(ann)
+    guild, channel = await guild_and_channel(ann)
     for text in ("first", "second"):
         await ann.post(f"/channels/{channel}/messages", {"content": text})
     reader = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
@@ -78,7 +78,7 @@ async def test_texts_in_every_direction_are_readable(
 ) -> None:
     """Directions, names in previews and announcements, links to Discord, and code that wraps."""
     ann, bob = clients("ann"), clients("bob")
-    guild, channel = await _place(ann)
+    guild, channel = await guild_and_channel(ann)
     me = (await ann.get("/users/@me")).body["id"]
     reader = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
     page = reader.page
@@ -120,18 +120,18 @@ async def test_texts_in_every_direction_are_readable(
 async def test_files_and_images(server: Server, browser: Browser, clients: Clients) -> None:
     """Each file has a name and a download; images form a grid and open above the conversation."""
     bob = clients("bob")
-    guild, channel = await _place(bob)
+    guild, channel = await guild_and_channel(bob)
     images = {
         f"kiln{number}.png": (still(width=300 + 200 * number, height=300), "image/png")
         for number in range(3)
     }
-    await _post_files(bob, channel, images)
+    await post_files(bob, channel, images)
     others = {
         "holiday.avi": (b"RIFF\x10\0\0\0AVI LIST" + bytes(500), "video/x-msvideo"),
         "memo.amr": (b"#!AMR\n" + bytes(500), "audio/amr"),
         "Отчёт за май.pdf": (b"%PDF-1.4 " + bytes(500), "application/pdf"),
     }
-    await _post_files(bob, channel, others)
+    await post_files(bob, channel, others)
     ann = await WebUser.open(browser, server, "ann", viewport={"width": 1200, "height": 800})
     page, keys = ann.page, ann.page.keyboard
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
@@ -180,7 +180,7 @@ async def test_copying_without_the_clipboard_api(
 ) -> None:
     """Pages on http:// have no navigator.clipboard. The menu copies all the same."""
     bob = clients("bob")
-    guild, channel = await _place(bob)
+    guild, channel = await guild_and_channel(bob)
     path = f"/channels/{channel}/messages"
     reported = (await bob.post(path, {"content": "copy me"})).body["id"]
     gone = "Object.defineProperty(navigator, 'clipboard', { value: undefined })"
@@ -206,7 +206,7 @@ async def test_saving_an_edit_does_not_move_the_focus(
 ) -> None:
     """A user goes on while the server saves, and keeps the focus when it answers."""
     client = clients("ann")
-    guild, channel = await _place(client)
+    guild, channel = await guild_and_channel(client)
     for text in ("first", "secnod"):
         await client.post(f"/channels/{channel}/messages", {"content": text})
     ann = await WebUser.open(browser, server, "ann")
@@ -242,7 +242,7 @@ async def test_pickers_open_beside_their_button(
 ) -> None:
     """The emoji picker opens beside its button: in toolbars, below messages, in the composer."""
     bob = clients("bob")
-    guild, channel = await _place(bob)
+    guild, channel = await guild_and_channel(bob)
     for number in range(12):
         await bob.post(f"/channels/{channel}/messages", {"content": f"line {number}"})
     await bob.put(f"/channels/{channel}/messages/{await _last(bob, channel)}/reactions/🔥/@me")

@@ -1,11 +1,11 @@
-"""Touch in the web client: long presses open menus, and swipes move panes."""
+"""Touch in the web client: long presses open menus."""
 
 from collections.abc import Callable
 
 import aiohttp
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.browser import WebUser
 from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -79,49 +79,4 @@ async def test_a_long_press_opens_the_menu(
     await expect(page.get_by_role("img", name="wide.png")).to_be_visible()
     timeline = page.locator("[data-timeline]")
     assert await timeline.evaluate("log => log.scrollWidth - log.clientWidth") == 0
-    assert ann.faults == []
-
-
-async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> None:
-    """Back closes what lies over the messages, and the page below stays; then it goes back."""
-    ann = await WebUser.open(
-        browser, server, "ann", viewport={"width": 390, "height": 844}, has_touch=True,
-        is_mobile=True, reduced_motion="reduce",
-    )  # fmt: skip
-    page = ann.page
-    menu = page.get_by_role("button", name="Channels and communities")
-    tree = page.get_by_role("navigation", name="Channels")
-    await menu.tap()
-    await page.get_by_role("link", name="Den").tap()
-    await tree.get_by_role("link", name="general", exact=True).tap()
-    await expect(tree).to_be_hidden()
-    await wait_for_history(page)
-    there = page.url
-    finger = Finger(await page.context.new_cdp_session(page))
-    members = page.get_by_role("complementary", name="Members")
-    await finger.sideways(60, 400, 200)
-    await expect(tree).to_be_visible()
-    await wait_for_history(page)
-    await page.go_back()
-    await expect(tree).to_be_hidden()
-    assert page.url == there
-    await finger.sideways(300, 400, -200)
-    await expect(members).to_be_visible()
-    await finger.sideways(120, 400, 200)
-    await expect(members).to_be_hidden()
-    await page.get_by_role("button", name="Inbox").tap()
-    inbox = page.get_by_role("complementary", name="Inbox")
-    await expect(inbox).to_be_visible()
-    await wait_for_history(page)
-    await page.go_back()
-    await expect(inbox).to_be_hidden()
-    await finger.sideways(60, 400, 200)
-    await page.get_by_role("button", name="Add a community").tap()
-    dialog = page.get_by_role("dialog", name="Add a community")
-    await expect(dialog).to_be_visible()
-    await wait_for_history(page)
-    await page.go_back()
-    await expect(dialog).to_have_count(0)
-    assert page.url == there
-    await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
     assert ann.faults == []

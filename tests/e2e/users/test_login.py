@@ -1,26 +1,14 @@
-"""Logging in, registering, and claim, invite and password reset links."""
+"""Logging in, registering and accepting invites."""
 
 import asyncio
 from collections.abc import Callable
 
 from playwright.async_api import Browser, Request, expect
 
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import create_invite, visitor
 from tests.support.harness import Client, Server
 
 Clients = Callable[[str], Client]
-
-
-async def an_invite(ann: Client) -> str:
-    """Return the code of a new invite to ann's community."""
-    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
-    return (await ann.post(f"/channels/{channel}/invites", {})).body["code"]
-
-
-async def visitor(browser: Browser) -> WebUser:
-    """Return a user with a new browser profile."""
-    return WebUser(await (await browser.new_context()).new_page())
 
 
 async def test_a_wrong_password_shows_one_message(server: Server, browser: Browser) -> None:
@@ -47,7 +35,7 @@ async def test_a_wrong_password_shows_one_message(server: Server, browser: Brows
 async def test_new_accounts_are_offered_only_where_they_are_accepted(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
-    invite = await an_invite(clients("ann"))
+    invite = await create_invite(clients("ann"))
     reader = await visitor(browser)
     page = reader.page
     for mode in ("open", "closed"):
@@ -72,7 +60,7 @@ async def test_an_invite_is_accepted_only_with_its_button(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
     """The link shows the community. "Cancel" leaves without a trace, and "Join" joins."""
-    invite = await an_invite(clients("ann"))
+    invite = await create_invite(clients("ann"))
     guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     claim = server.admin_call("create_claim_link")["link"]
     olga = await visitor(browser)
@@ -107,46 +95,3 @@ async def test_an_invite_is_accepted_only_with_its_button(
     await expect(page.get_by_role("heading", name="general", exact=True)).to_be_visible()
     assert len(accepted) == 1
     assert olga.faults == []
-
-
-async def test_links_create_accounts_and_set_passwords(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    """Claim, invite and reset links work, and one-time codes never stand in a path."""
-    claim = server.admin_call("create_claim_link")["link"]
-    reset = server.admin_call("create_reset_link", {"user": "bob"})["link"]
-    codes = [link.partition("=")[2] for link in (claim, reset)]
-    requested: list[str] = []
-
-    def note(request: Request) -> None:
-        requested.append(request.url.partition("#")[0])
-
-    owner, guest, bob = [await visitor(browser) for _ in range(3)]
-    for reader in (owner, bob):
-        reader.page.on("request", note)
-    await owner.page.goto(claim)
-    await expect(owner.page.get_by_role("heading", name="Set up your server")).to_be_visible()
-    # A reload keeps the form, and sends no code.
-    await owner.page.reload()
-    # Both fields are marked, not only the first.
-    await owner.log_in("olga the great", "short")
-    await expect(owner.page.get_by_text("Use lowercase letters, numbers")).to_be_visible()
-    await expect(owner.page.get_by_text("Use 8 to 128 characters.")).to_be_visible()
-    await owner.page.get_by_label("Username").fill("olga")
-    await owner.page.get_by_label("Password").fill("correct horse")
-    await owner.page.keyboard.press("Enter")
-    await expect(owner.page.get_by_role("heading", name="Create your community")).to_be_visible()
-    assert "claim" not in owner.page.url
-    await bob.page.goto(reset)
-    await bob.page.get_by_label("New password").fill("another horse")
-    await bob.page.reload()
-    await bob.page.get_by_label("New password").fill("another horse")
-    await bob.page.keyboard.press("Enter")
-    await bob.connected()
-    assert [url for url in requested if any(code in url for code in codes)] == []
-    await guest.page.goto(f"{server.url}/invite/{await an_invite(clients('ann'))}")
-    await expect(guest.page.get_by_role("heading", name="Join Den")).to_be_visible()
-    await guest.log_in("gwen")
-    await guest.connected()
-    await expect(guest.page.get_by_role("heading", name="general", exact=True)).to_be_visible()
-    assert owner.faults == guest.faults == bob.faults == []

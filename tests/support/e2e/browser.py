@@ -10,9 +10,22 @@ from typing import Any
 from playwright.async_api import Browser, ConsoleMessage, Page, expect
 
 from tests.support.harness import PASSWORD, POLL_INTERVAL_S, Client, Server, poll_until
+from tests.support.requirements import CACHE
 
-CHROMIUM = Path(os.environ.get("HEARTH_TEST_CHROMIUM") or "/usr/bin/chromium")
-HEADLESS_SHELL = CHROMIUM.with_name("chromium-headless-shell")
+
+def _find_browser(system_name: str, download_glob: str) -> Path:
+    """Return the configured browser, the system's, or the latest that Playwright downloaded."""
+    if configured := os.environ.get("HEARTH_TEST_CHROMIUM"):
+        return Path(configured)
+    system = Path("/usr/bin", system_name)
+    if system.exists():
+        return system
+    downloads = Path(os.environ.get("PLAYWRIGHT_BROWSERS_PATH") or CACHE.with_name("ms-playwright"))
+    return max(downloads.glob(download_glob), default=system)
+
+
+CHROMIUM = _find_browser("chromium", "chromium-*/*/chrome")
+HEADLESS_SHELL = _find_browser("chromium-headless-shell", "chromium_*/*/chrome-headless-shell")
 """Chromium without its own interface. It needs a third less CPU time, and has no notifications."""
 DISABLED_FEATURES = (
     # Parts of the browser's own interface, which headless windows start as well.
@@ -207,3 +220,24 @@ async def befriend(one: Client, other: Client) -> None:
     ids = [(await item.get("/users/@me")).body["id"] for item in (one, other)]
     await one.put(f"/users/@me/relationships/{ids[1]}", json={})
     await other.put(f"/users/@me/relationships/{ids[0]}", json={})
+
+
+async def ann_and_bob(browser: Browser, server: Server) -> tuple[WebUser, WebUser]:
+    """Return ann and bob, both in the guild's channel."""
+    ann = await WebUser.open(browser, server, "ann")
+    bob = await WebUser.open(browser, server, "bob")
+    for reader in (ann, bob):
+        await reader.go("Den")
+    return ann, bob
+
+
+async def visitor(browser: Browser) -> WebUser:
+    """Return a user with a new browser profile."""
+    return WebUser(await (await browser.new_context(service_workers="block")).new_page())
+
+
+async def create_invite(ann: Client) -> str:
+    """Return the code of a new invite to ann's community."""
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    channel = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+    return (await ann.post(f"/channels/{channel}/invites", {})).body["code"]
