@@ -18,11 +18,11 @@ from tests.packages.chroot import (
     output,
     require_programs,
 )
-from tests.support.packages.formats import FORMS, LOAD_EVERYTHING, use
+from tests.support.packages.formats import FORMS, LOAD_EVERYTHING, deb, executable, image, use
 from tests.support.paths import ROOT
+from tests.support.sizes import pick
 
-pytestmark = pytest.mark.slow
-ARCHITECTURES = ("amd64", "arm64")
+EMULATED_FORMS = pick(FORMS, "emulator")
 
 
 def copy_sources(source: Path) -> None:
@@ -41,48 +41,59 @@ def copy_sources(source: Path) -> None:
 
 
 @pytest.fixture(scope="module")
-def whole(tmp_path_factory: pytest.TempPathFactory, keys: Path) -> Iterator[Release]:
-    """Build everything from a copy of the sources."""
+def cross_built(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
+    """Build the other architecture, without a key."""
     require_programs("aarch64-linux-gnu-gcc", "x86_64-linux-gnu-gcc")
-    folder = tmp_path_factory.mktemp("whole")
-    copy_sources(source := folder / "source")
-    yield Release.build(folder / "dist", *RELEASE_URL, "--key", keys / "secret", source=source)
+    folder = tmp_path_factory.mktemp("cross")
+    other = "arm64" if NATIVE == "amd64" else "amd64"
+    forms = [f"--form={form.__name__}" for form in {executable, *EMULATED_FORMS}]
+    yield replace(Release.build(folder, "--arch", other, *forms), architecture=other)
     shutil.rmtree(folder)
 
 
-@pytest.mark.parametrize("architecture", ARCHITECTURES)
-def test_the_executable_is_small_and_whole(whole: Release, place: Path, architecture: str) -> None:
-    file = replace(whole, architecture=architecture).file()
-    assert file.stat().st_size <= 60e6
-    root = Chroot(place / "root", architecture)
-    shutil.copy(file, root.folder / "hearth")
+def assert_small(release: Release, tree: Path) -> None:
+    assert release.file().stat().st_size <= 60e6
+    assert sum(path.stat().st_size for path in tree.rglob("*") if path.is_file()) <= 180e6
+
+
+def test_the_executable_is_small(release: Release, tree: Path) -> None:
+    assert_small(release, tree)
+
+
+def test_the_cross_built_executable_is_small_and_whole(cross_built: Release, place: Path) -> None:
+    root = Chroot(place / "root", cross_built.architecture)
+    shutil.copy(cross_built.file(), root.folder / "hearth")
     output(*root.command("/hearth", "--version"))
     (tree,) = root.folder.glob(".hearth-programs/*")
-    assert sum(path.stat().st_size for path in tree.rglob("*") if path.is_file()) <= 180e6
+    assert_small(cross_built, tree)
+    assert not (tree / PACKAGES / "hearth/release.pub").exists()
     output(*root.command(f"/.hearth-programs/{tree.name}/bin/python3", "-c", LOAD_EVERYTHING))
 
 
-@pytest.mark.parametrize("install", FORMS)
+@pytest.mark.parametrize("install", EMULATED_FORMS)
 async def test_the_other_architecture_works_in_an_emulator(
-    whole: Release, place: Path, install: Callable[[Release, Chroot], ChrootServer]
+    cross_built: Release, place: Path, install: Callable[[Release, Chroot], ChrootServer]
 ) -> None:
-    (other,) = set(ARCHITECTURES) - {NATIVE}
-    root = Chroot(place / "root", other)
+    root = Chroot(place / "root", cross_built.architecture)
     # qemu keeps a record for each mapped page, so it cannot map the usual terabyte.
     root.variables["HEARTH_STORAGE_MAP_SIZE_BYTES"] = str(2**30)
-    await use(install(replace(whole, architecture=other), root))
+    await use(install(cross_built, root))
 
 
-def test_another_folder_builds_the_same_bytes(whole: Release, release: Release) -> None:
+def test_a_build_without_a_key_says_so(cross_built: Release) -> None:
+    assert "NOT SIGNED" in cross_built.said
+    assert [*cross_built.folder.glob("*.minisig")] == []
+
+
+def test_a_build_has_only_the_requested_forms(cross_built: Release) -> None:
+    assert cross_built.file(".deb").exists() == (deb in EMULATED_FORMS)
+    assert cross_built.file(".oci.tar").exists() == (image in EMULATED_FORMS)
+
+
+def test_another_folder_builds_the_same_bytes(release: Release, keys: Path, place: Path) -> None:
+    copy_sources(source := place / "source")
+    options = *RELEASE_URL, "--arch", NATIVE, "--key", keys / "secret"
+    rebuilt = Release.build(place / "dist", *options, source=source)
     names = sorted(file.name for file in release.folder.glob("hearth*"))
     assert release.file().name in names
-    assert filecmp.cmpfiles(release.folder, whole.folder, names, shallow=False) == (names, [], [])
-
-
-def test_a_build_without_a_key_says_so(place: Path) -> None:
-    unsigned = Release.build(place / "dist", "--arch", NATIVE, "--form", "executable", "--fast")
-    assert "NOT SIGNED" in unsigned.said
-    assert [*unsigned.folder.glob("*.minisig"), *unsigned.folder.glob("*.deb")] == []
-    output(unsigned.file(), "--version", env={"HEARTH_UNPACKED": str(place / "programs")})
-    (package,) = place.glob(f"programs/*/{PACKAGES}/hearth")
-    assert not (package / "release.pub").exists()
+    assert filecmp.cmpfiles(release.folder, rebuilt.folder, names, shallow=False) == (names, [], [])

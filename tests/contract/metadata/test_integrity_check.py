@@ -66,14 +66,17 @@ SQLITE = pytest.mark.parametrize("place", ["memory", "file"], indirect=True)
 """PostgreSQL stores valid text only, and no row without its parent."""
 
 
-def texts() -> list[tuple[str, str]]:
-    return [(table.name, column) for table in TABLES for column in table.text_columns]
+TEXT_COLUMNS = [
+    *(("memory", table.name, column) for table in TABLES for column in table.text_columns),
+    *(
+        pytest.param("file", table.name, column, marks=pytest.mark.slow)
+        for table in TABLES
+        for column in [*table.text_columns][:1]
+    ),
+]
 
 
-@pytest.mark.parametrize(
-    "place", ["memory", pytest.param("file", marks=pytest.mark.slow)], indirect=True
-)
-@pytest.mark.parametrize(("table", "column"), texts())
+@pytest.mark.parametrize(("place", "table", "column"), TEXT_COLUMNS, indirect=["place"])
 async def test_check_reports_invalid_text(
     populated: SqlMetadataStore, table: str, column: str
 ) -> None:

@@ -369,8 +369,7 @@ apply_recovery(config)
 """
 
 
-@pytest.mark.parametrize("stride", [25, pytest.param(size(3, 1), marks=pytest.mark.slow)])
-def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: int) -> None:
+def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
     ready, data, kept = tmp_path / "ready", tmp_path / "data", "upgrades/replaced-then"
     lost = earlier_versions.from_dump(tmp_path / "lost", earlier_versions.SCHEMAS[-1])
     good(hearth("admin", "--data", lost, "user", "create", "restored", "--link"))
@@ -383,12 +382,12 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: in
     order = swap.RecoveryPlan(entry=entry, backup="2027-01-01.1", kept=kept)
     swap.save_plan(ready / swap.STAGING_DIR / "order.json", order)
     outcomes: list[bool] = []
-    for number in range(1, 200, stride):
+    for number in range(1, 200, size(3, 1)):
         shutil.rmtree(data, ignore_errors=True)
         shutil.copytree(ready, data)
         env = os.environ | kill_at(number, data)
         code = subprocess.run([sys.executable, "-c", _SWAP, data], env=env, cwd=ROOT)
-        if is_torn := (data / "restore.part").exists():
+        if (data / "restore.part").exists():
             assert "Start the server" in expect_error(
                 hearth("admin", "--data", data, "user", "list")
             )
@@ -399,7 +398,7 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path, stride: in
         assert "present" in (people(data / kept) if is_new else names)
         assert (data / "key").read_bytes() == ((lost if is_new else ready) / "key").read_bytes()
         assert earlier_versions.blob_path(data, FILES[0]).exists() == is_new
-        if code.returncode != -signal.SIGKILL or (is_torn and stride == 25):
+        if code.returncode != -signal.SIGKILL:
             break
     assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
 

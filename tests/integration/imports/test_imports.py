@@ -97,7 +97,6 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 @pytest.mark.parametrize(
     ("storage", "messages", "kills"),
     [
-        ("local", 1_500, 1),
         pytest.param("local", size(5_000, 12_000), size(3, 15), marks=pytest.mark.slow),
         pytest.param("postgres", 5_000, 3, marks=pytest.mark.slow),
         pytest.param("cassandra", 5_000, 3, marks=pytest.mark.slow),

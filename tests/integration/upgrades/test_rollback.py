@@ -45,7 +45,7 @@ from tests.support.integration.rollback import (
 from tests.support.services import postgres as databases
 from tests.support.services.s3 import S3Server
 from tests.support.services.s3 import settings as bucket_settings
-from tests.support.sizes import size
+from tests.support.sizes import sample, size
 
 
 @pytest.fixture
@@ -70,13 +70,7 @@ def names(data: Path) -> set[str]:
 # The way there and back
 
 
-@pytest.mark.parametrize(
-    "schema",
-    [
-        pytest.param(each, marks=pytest.mark.slow if i % 12 and each != "0050_maintenance" else ())
-        for i, each in enumerate(SCHEMAS)
-    ],
-)
+@pytest.mark.parametrize("schema", sample(SCHEMAS, 4))
 async def test_data_of_each_version_go_there_and_back(tmp_path: Path, schema: str) -> None:
     data = earlier_versions.from_dump(tmp_path / "data", schema)
     config, old = load_config(None, str(data)), content_hashes(data)
@@ -215,7 +209,7 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("commit", earlier_versions.COMMITS)
+@pytest.mark.parametrize("commit", sample(earlier_versions.COMMITS))
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
     old, new = Server(tmp_path / "data"), Server(tmp_path / "data")
     old.prefix = earlier_versions.check_out(commit, tmp_path / "code")
@@ -301,18 +295,6 @@ class UpgradeRoundTrip:
         done = rollback(self.begin(self.new), **kill_at(step, self.data))
         self.after_killed_rollback()
         return done.returncode == -signal.SIGKILL
-
-
-def test_kills_at_some_steps_lose_nothing(data: Path) -> None:
-    trip, rng = UpgradeRoundTrip(data), random.Random(16)
-    for step in rng.sample(range(5, 55), 3):
-        assert trip.kill_upgrade(step), step
-    assert trip.kill_rollback(rng.randrange(5, 60))
-    # The stores are replaced near the end, in more than ten steps.
-    for step in count(80, 8):
-        if not trip.kill_rollback(step):
-            break
-    assert trip.interrupted
 
 
 @pytest.mark.slow

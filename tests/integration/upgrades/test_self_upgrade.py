@@ -135,11 +135,10 @@ def test_a_program_that_somebody_has_exchanged_is_not_put_back(machine: Machine)
     assert "nothing to roll back" in expect_error(machine.run("rollback"))
 
 
-@pytest.mark.parametrize("stride", [5, pytest.param(1, marks=pytest.mark.slow)])
-def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine, stride: int) -> None:
+def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine) -> None:
     good(machine.run("admin", "user", "create", "ann", "--link"))
     file = machine.script(saying("9.0.0"))
-    for step in range(3, 100, stride):
+    for step in range(3, 100):
         done = machine.run("upgrade", file, **kill_at(step, machine.program.parent))
         assert machine.program.read_bytes() in (machine.first, file.read_bytes())
         good(machine.run("upgrade", file))

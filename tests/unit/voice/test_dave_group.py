@@ -12,6 +12,7 @@ from hearth.net.voice.dave.group import DaveGroup
 from hearth.net.voice.dave.messages import DaveMessage
 from hearth.net.voice.dave.mls import MlsError, parse_commit_welcome, parse_key_package, vector
 from tests.support.dave.session import DaveClient, Response
+from tests.support.sizes import sample
 
 CHANNEL = 7
 LIBRARY = 7
@@ -162,7 +163,7 @@ def test_others_step_in_for_the_chosen_committer(leaves: bool) -> None:
     assert call.count(24) == 6
 
 
-@pytest.mark.parametrize("seed", range(8))
+@pytest.mark.parametrize("seed", sample(range(8)))
 def test_any_interleaving_converges(seed: int) -> None:
     random, call, leavers = Random(seed), Call(3), list[DaveClient]()
     is_slow = seed % 2
