@@ -7,6 +7,7 @@ ARGS ?=
 # Some systems have these names in their environment. Only the command line sets them.
 ARCH :=
 FORM :=
+SHARD :=
 SUBJECT :=
 BIN := .venv/bin
 export PYRIGHT_PYTHON_IGNORE_WARNINGS := 1
@@ -26,7 +27,7 @@ help:
 	@echo ""
 	@echo "make demo-cluster  start the demo on three nodes, with PostgreSQL, Cassandra, Valkey and S3"
 	@echo "make test-slow  run the slow tests; a selection: SUBJECT='voice cluster'"
-	@echo "make quick   run tests that need Python only: ARGS='tests/unit/server/test_config.py'"
+	@echo "make quick   run tests of any tier, installing no programs: ARGS='tests/unit/server/test_config.py'"
 	@echo "make format  format the Python code"
 	@echo "make check   check format, lint, style and types"
 	@echo "make tables  write the generated pages of the documentation"
@@ -71,18 +72,19 @@ demo-cluster: $(DEV) $(WEB)
 	@packaging/test-deps.sh cluster
 	@exec $(BIN)/python -m tests.demo --cluster $(ARGS)
 
-# Three workers pay off for the whole run only: each of them takes four seconds to start.
+# Workers pay off for the whole run only: each of them takes seconds to start.
 test: $(DEV) $(WEB)
 	@packaging/test-deps.sh fast
-	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n 3)
+	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),-n auto)
 
 # Cluster tests mostly wait for timeouts, which leaves room for a fourth worker.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
-	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(or $(ARGS),-n 4)
+	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
+		$(or $(ARGS),-n 4)
 
 quick: $(DEV)
-	@$(BIN)/pytest -q --tier=fast $(or $(ARGS),tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
+	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
 
 format: $(DEV)
 	@$(BIN)/ruff format $(ARGS)

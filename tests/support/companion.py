@@ -11,12 +11,11 @@ from pathlib import Path
 from tests.packages.chroot import NATIVE, output
 from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.paths import ROOT
-from tests.support.requirements import require_program, slow_only
+from tests.support.requirements import require_program
 
 
 def build_companion(out: Path) -> Path:
     """Build the program for this machine as a release does, and return its path."""
-    slow_only("go")
     require_program("go")
     command = sys.executable, "-m", "release", "companion", "--platform", f"linux-{NATIVE}", out
     output(*command, env=os.environ | {"PYTHONPATH": str(ROOT / "packaging")})

@@ -27,11 +27,6 @@ def is_exclusive(nodeid: str) -> bool:
     return nodeid.partition("[")[0].rpartition("::")[2] in EXCLUSIVE_TESTS
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    items.sort(key=lambda item: is_exclusive(item.nodeid))
-
-
 def pytest_sessionstart(session: pytest.Session) -> None:
     config = session.config
     if hasattr(config, "workerinput"):

@@ -17,6 +17,9 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hear
 
 UNSUPPORTED = "not available here: "
 
+FAST_PROGRAMS = {"make", "openssl", "sh"}
+"""The programs that fast tests may use, besides Chromium."""
+
 running_tier: str | None = None
 """The value of `--tier`."""
 
@@ -39,6 +42,8 @@ def slow_only(program: str) -> None:
 
 def require_program(name: str, *folders: Path) -> str:
     """Return the path of a program, or skip the test."""
+    if name not in FAST_PROGRAMS:
+        slow_only(name)
     path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin", "/sbin", *map(str, folders)])
     return shutil.which(name, path=path) or missing(name)
 

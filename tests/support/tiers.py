@@ -34,8 +34,43 @@ SUBJECTS = {
 }
 """Patterns for test IDs. A test can have several subjects; one without any belongs to `other`."""
 
-SLOW_SERVERS = {"cassandra", "seaweedfs", "weed"}
-"""A parameter or fixture with one of these names makes a test slow."""
+FAST_PATHS = (
+    "tests/actions/",
+    "tests/compatibility/",
+    "tests/conformance/discord_py/test_readme.py",
+    "tests/conformance/hikari/",
+    "tests/conformance/test_bounds.py",
+    "tests/conformance/test_openapi.py",
+    "tests/conformance/test_random_permissions.py",
+    "tests/contract/",
+    "tests/e2e/smoke/",
+    "tests/integration/cli/test_lazy_imports.py",
+    "tests/integration/gateway/test_gateway.py",
+    "tests/integration/messages/test_messages.py",
+    "tests/integration/rest/test_operations.py",
+    "tests/integration/users/auth/test_login.py",
+    "tests/sfu/test_algorithms.py",
+    "tests/sfu/test_frame_policy.py",
+    "tests/sfu/test_room.py",
+    "tests/sfu/test_rtp.py",
+    "tests/sfu/test_sdp.py",
+    "tests/sim/",
+    "tests/unit/",
+)
+"""What `make test` collects. All other tests are slow, with or without a marker."""
+
+SLOW_VARIANTS = {
+    "cassandra",
+    "cluster",
+    "postgres",
+    "redis",
+    "s3",
+    "sftp",
+    "shards",
+    "valkey",
+    "weed",
+}
+"""Outside `tests/unit/`, a test is slow if its file name, parameter ID or fixtures include one."""
 
 SOAK_TESTS = {
     "test_a_killed_move_continues",
@@ -56,7 +91,16 @@ def tier(item: pytest.Item) -> str:
     """Return the tier of a test."""
     if item.nodeid.startswith("tests/lint/"):
         return "style"
-    return next((name for name in ("soak", "slow") if item.get_closest_marker(name)), "fast")
+    markers = {marker.name for marker in item.iter_markers()}
+    if "soak" in markers:
+        return "soak"
+    return "slow" if "slow" in markers and not _is_fast_only(item.nodeid, item.path) else "fast"
+
+
+def _is_fast_only(name: str, file: Path) -> bool:
+    """Return whether a file's text shows that it has no slow test."""
+    is_unit_test = name.startswith("tests/unit/") and file.match("test_*.py")
+    return is_unit_test and b"mark.slow" not in file.read_bytes()
 
 
 def subjects(nodeid: str) -> set[str]:
@@ -75,11 +119,25 @@ def pytest_configure(config: pytest.Config) -> None:
     requirements.running_tier = config.option.tier
 
 
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Skip importing the files that have no test of the chosen tier."""
+    if not collection_path.is_relative_to(config.rootpath):
+        return None
+    path = collection_path.relative_to(config.rootpath).as_posix()
+    if config.option.tier == "fast":
+        leads_to_fast = any(fast.startswith(f"{path}/") for fast in FAST_PATHS)
+        return None if leads_to_fast or path.startswith(FAST_PATHS) else True
+    if config.option.tier == "slow":
+        return path == "tests/lint" or _is_fast_only(path, collection_path) or None
+    return None
+
+
 def pytest_itemcollected(item: pytest.Function) -> None:
-    """Mark the tests that their folder or their storage server makes slow."""
-    values = item.callspec.params.values() if hasattr(item, "callspec") else ()
-    names = {*item.fixturenames, *(value for value in values if isinstance(value, str))}
-    if names & SLOW_SERVERS or item.nodeid.startswith("tests/packages/"):
+    """Mark the tests that their path or their variant makes slow."""
+    ids = item.callspec.id.split("-") if hasattr(item, "callspec") else ()
+    words = *item.path.stem.split("_"), *ids, *item.fixturenames
+    is_slow_variant = SLOW_VARIANTS & {*words} and not item.nodeid.startswith("tests/unit/")
+    if is_slow_variant or not item.nodeid.startswith(FAST_PATHS):
         item.add_marker(pytest.mark.slow)
 
 

@@ -275,6 +275,7 @@ asyncio.run(main())
 """
 
 
+@pytest.mark.slow
 def test_a_blob_is_flushed_before_it_gets_its_name(tmp_path: Path) -> None:
     strace = require_strace()
     command = [strace, "-f", "-y", "-e", "trace=fsync,rename,renameat2,write"]

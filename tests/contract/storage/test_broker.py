@@ -238,6 +238,7 @@ async def test_valkey_holds_nothing_readable_or_permanent(valkey: Valkey) -> Non
         assert valkey.ask("TTL", key) > 0
 
 
+@pytest.mark.slow
 async def test_a_lagging_replica_does_not_continue_a_stream(tmp_path: Path) -> None:
     with Valkey(tmp_path) as primary, primary.replica() as replica:
         async with aclosing(ValkeyUser(primary, replica)) as user:

@@ -160,6 +160,7 @@ async def test_a_replica_takes_over(
             assert len(replica.keys("counters")) == 2
 
 
+@pytest.mark.slow
 async def test_tls_needs_a_trusted_certificate_of_the_host(tmp_path: Path) -> None:
     ca, key, port = tmp_path / "ca.pem", tmp_path / "key.pem", reserve_port()
     words = (

@@ -288,7 +288,7 @@ of the API.
 
 @pytest.fixture(
     scope="module",
-    params=[pytest.param(1, marks=pytest.mark.slow), 2, pytest.param(0, marks=pytest.mark.slow)],
+    params=[1, pytest.param(2, marks=pytest.mark.slow), 0],
     ids=["one worker", "two workers", "cluster"],
 )
 def server(

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.sql.database import SqlConnection
-from tests.support.requirements import missing, probe, require_chown
+from tests.support.requirements import missing, probe, require_chown, slow_only
 from tests.support.services.coturn import free_port
 
 _numbers = itertools.count()
@@ -37,6 +37,7 @@ class PostgresServer:
 
     def __init__(self, follows: "PostgresServer | None" = None, connections: int = 60) -> None:
         """With `follows`, this is a standby of that server."""
+        slow_only("PostgreSQL")
         programs = _programs()
         if programs is None:
             missing("PostgreSQL")

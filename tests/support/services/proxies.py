@@ -16,7 +16,7 @@ import aiohttp
 from tests.support.cli import hearth
 from tests.support.harness import Server, reserve_port, wait_until
 from tests.support.paths import ROOT
-from tests.support.requirements import CACHE, require_program, slow_only
+from tests.support.requirements import CACHE, require_program
 
 ProxyCommand = Callable[[Path, Sequence[Server], int, str, str], list[str]]
 """Returns a command for a folder, the servers, the proxy's port, a certificate and its key."""
@@ -28,7 +28,6 @@ ROLES = "rest", "gateway"
 
 def program(recipe: ProxyCommand) -> str:
     """Return the program of a configuration, or skip the test."""
-    slow_only(recipe.__name__)
     return require_program(recipe.__name__, CACHE / "traefik-3.7.1/bin")
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.support.cluster.namespaces import NetworkNamespace, can_create_namespaces
 from tests.support.loopback import NAMESPACE_VARIABLE
-from tests.support.requirements import probe, require_program, slow_only, unsupported
+from tests.support.requirements import probe, require_program, unsupported
 
 HOME, GATEWAY = "192.168.77.2", "192.168.77.1"
 
@@ -39,7 +39,6 @@ class HomeNetwork:
     """Like many real routers, this one forbids ports below 1024 and lacks hairpin NAT."""
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
-        slow_only("miniupnpd")
         self._folder, self._program = folder, require_program("miniupnpd")
         self._nft, ip = require_program("nft"), require_program("ip")
         if not can_create_namespaces():

@@ -8,7 +8,7 @@ from typing import Any, Self
 
 import asyncssh
 
-from tests.support.requirements import missing
+from tests.support.requirements import missing, slow_only
 
 PROGRAM = "/usr/lib/openssh/sftp-server"
 USER = "backup"
@@ -18,6 +18,7 @@ class SftpServer:
     """The server, while it is entered. `home` is the home folder of its user."""
 
     def __init__(self, home: Path) -> None:
+        slow_only("openssh-sftp-server")
         if not Path(PROGRAM).exists():
             missing("openssh-sftp-server")
         self.home, self.key = home, home.with_name("sftp_key")

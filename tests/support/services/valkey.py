@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from tests.support.harness import POLL_INTERVAL_S, reserve_port
-from tests.support.requirements import missing
+from tests.support.requirements import missing, slow_only
 
 PASSWORD = "se/cr@t"
 
@@ -19,6 +19,7 @@ class Valkey:
     """A server with a password, which keeps nothing on disk. It runs during a `with` block."""
 
     def __init__(self, folder: Path, *options: str | int | Path) -> None:
+        slow_only("Valkey")
         usual = shutil.which("valkey-server") or "redis-server"
         program = shutil.which(os.environ.get("HEARTH_TEST_VALKEY", usual))
         self.port = reserve_port()

@@ -29,6 +29,7 @@ BY_NAME: dict[str, dict[str, Any]] = {
 }
 
 
+@pytest.mark.slow
 def test_the_document_is_valid_openapi() -> None:
     assert list(OpenAPIV31SpecValidator(DOCUMENT).iter_errors()) == []
 

@@ -122,10 +122,12 @@ def trace(strace: str, folder: Path, sync: str) -> str:
     return (folder / "trace").read_text()
 
 
+@pytest.mark.slow
 def test_messages_are_confirmed_after_the_flush(strace: str, tmp_path: Path):
     assert faults(trace(strace, tmp_path, "sync")) == []
 
 
+@pytest.mark.slow
 def test_the_check_notices_a_missing_flush(strace: str, tmp_path: Path):
     reported = faults(trace(strace, tmp_path, "nosync"))
     assert sum("not flushed" in one for one in reported) == COUNT

@@ -26,6 +26,7 @@ ip address add "$2/24" dev "$1" && exec "$3" -c "$4"
         ("eth0", "203.0.113.7", "127.0.0.1"),
     ],
 )
+@pytest.mark.slow
 def test_only_a_local_network_is_found(interface: str, address: str, found: str) -> None:
     folder = Path(require_program("ip")).parent
     path = f"PATH={os.environ['PATH']}:{folder}"

@@ -1,27 +1,29 @@
 """The plugins that decide which tests run, tried on a small project of their own."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from tests.support.costs import recorded_costs
 from tests.support.paths import ROOT
 
 SAMPLE = """
 from pathlib import Path
 import pytest
-from tests.support.requirements import probe, require_program, slow_only
+from tests.support.requirements import missing, probe, require_program
 
 @pytest.mark.parametrize("store", ["lmdb", "cassandra"])
 def test_store(store): pass
 
-def test_program(): require_program("no-such-program")
+def test_program(): missing("no-such-program")
 
 def test_capability(): probe("flying", "sh", "-c", "echo no wings >&2; false")
 
-def test_unmarked(): slow_only("Cassandra")
+def test_unmarked(): require_program("cat")
 
 @pytest.mark.slow
 def test_voice_fails_once():
@@ -37,12 +39,19 @@ def test_many_rounds(): assert False
 """
 
 
+FILE = "tests/contract/test_sample.py"
+PLUGINS = "tiers", "outcomes", "costs", "scheduling"
+
+
+def write(file: Path, source: str) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(source)
+
+
 def run(project: Path, *options: str, source: str = SAMPLE) -> tuple[int, str]:
-    (project / "test_sample.py").write_text(source)
-    (project / "pytest.ini").write_text(
-        "[pytest]\naddopts = -p tests.support.tiers -p tests.support.outcomes\nmarkers "
-        "=\n slow\n soak\n"
-    )
+    write(project / FILE, source)
+    plugins = " ".join(f"-p tests.support.{name}" for name in PLUGINS)
+    write(project / "pytest.ini", f"[pytest]\naddopts = {plugins}\nmarkers =\n slow\n soak\n")
     env = {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
     command = sys.executable, "-m", "pytest", "-q", "--color=no", *options
     done = subprocess.run(
@@ -53,16 +62,16 @@ def run(project: Path, *options: str, source: str = SAMPLE) -> tuple[int, str]:
 
 def test_the_fast_tier_names_its_skips_and_rejects_slow_programs(tmp_path: Path) -> None:
     _, output = run(tmp_path, "--tier=fast")
-    assert "1 skipped: no-such-program is not installed\n    test_sample.py (1)" in output
+    assert f"1 skipped: no-such-program is not installed\n    {FILE} (1)" in output
     assert "1 skipped: not available here: flying (no wings)" in output
-    assert "make test does not install Cassandra" in output
+    assert "make test does not install cat" in output
     assert "1 failed, 1 passed, 2 skipped, 4 deselected" in output
 
 
 def test_a_missing_program_fails_where_programs_are_required(tmp_path: Path) -> None:
     status, output = run(tmp_path, "--require-programs", "-k", "test_program or test_capability")
     assert status == 1
-    assert "FAILED test_sample.py::test_program" in output
+    assert f"FAILED {FILE}::test_program" in output
     assert "1 failed, 1 skipped" in output
 
 
@@ -70,7 +79,7 @@ def test_a_test_that_passes_alone_is_flaky(tmp_path: Path) -> None:
     options = "--tier=slow", "--subject=voice", "--retry-alone", "-p", "xdist.plugin", "-n1"
     status, output = run(tmp_path, *options)
     assert status == 0, output
-    assert "FLAKY test_sample.py::test_voice_fails_once" in output
+    assert f"FLAKY {FILE}::test_voice_fails_once" in output
 
 
 def test_a_test_that_fails_twice_fails_the_run(tmp_path: Path) -> None:
@@ -83,6 +92,53 @@ def test_an_unlisted_soak_test_is_rejected(tmp_path: Path) -> None:
     status, output = run(tmp_path, source=SAMPLE.replace("many_rounds", "hidden"))
     assert status == pytest.ExitCode.USAGE_ERROR
     assert "CI would never run test_hidden" in output
+
+
+def selected(project: Path, *options: str) -> list[str]:
+    status, output = run(project, "--collect-only", *options, source="")
+    assert status == 0, output
+    return re.findall(r"::test_(\S+)", output)
+
+
+def test_each_test_is_in_exactly_one_tier(tmp_path: Path) -> None:
+    variants = "import pytest\n@pytest.mark.parametrize('on', ['sqlite', 'postgres'])\n"
+    for folder in ("unit", "actions", "integration", "new"):
+        source = f"{variants}def test_{folder}(on): pass\nopen('imported-{folder}', 'w').close()"
+        write(tmp_path / f"tests/{folder}/test_{folder}.py", source)
+    marked = "import pytest\n@pytest.mark.slow\ndef test_marked(): pass"
+    write(tmp_path / "tests/unit/test_marked.py", marked)
+    fast = selected(tmp_path, "--tier=fast")
+    assert fast == ["actions[sqlite]", "unit[sqlite]", "unit[postgres]"]
+    assert not (tmp_path / "imported-integration").exists()
+    assert sorted(fast + selected(tmp_path, "--tier=slow")) == sorted(selected(tmp_path))
+
+
+def test_shards_split_the_files_by_their_recorded_time(tmp_path: Path) -> None:
+    rows = ["tier,file,cpu_s,elapsed_s"]
+    for name, elapsed_s in {"a": 10, "b": 50, "c": 30}.items():
+        write(tmp_path / f"tests/test_{name}.py", f"def test_{name}(): pass")
+        rows.append(f"slow,tests/test_{name}.py,1,{elapsed_s}")
+    write(tmp_path / "tests/test_new.py", "def test_new(): pass")
+    write(tmp_path / "tests/costs.csv", "\n".join(rows))
+    assert selected(tmp_path, "--shard=1/2") == ["b"]
+    assert selected(tmp_path, "--shard=2/2") == ["c", "a", "new"]
+    assert run(tmp_path, "--shard=3/2")[0] == pytest.ExitCode.USAGE_ERROR
+
+
+BUSY_SAMPLE = """
+import subprocess, sys
+
+def test_busy():
+    subprocess.run([sys.executable, "-c", "import time\\nwhile time.process_time() < 2.1: pass"])
+"""
+
+
+@pytest.mark.slow
+def test_a_files_cost_includes_its_child_processes(tmp_path: Path) -> None:
+    options = "--tier=fast", "--record-costs", "-p", "xdist.plugin", "-n1"
+    _, output = run(tmp_path, *options, source=BUSY_SAMPLE)
+    assert f"s elapsed  {FILE}" in output
+    assert recorded_costs(tmp_path)["fast", FILE].cpu_s >= 2
 
 
 EXCLUSIVE_SAMPLE = """
