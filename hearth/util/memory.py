@@ -3,6 +3,7 @@
 import ctypes
 import gc
 import os
+import sys
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from importlib import import_module
@@ -12,6 +13,9 @@ GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
 
 EARLY_FREEZE_PASSES = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
+
+_IS_INCREMENTAL = (3, 14) <= sys.version_info < (3, 14, 5)
+"""These versions skip most automatic passes and count none, so `freeze_if_growing` does them."""
 
 
 @contextmanager
@@ -47,7 +51,8 @@ def tune_gc() -> None:
 
     Python would start a full collection mid-burst, which took 80 ms with 3,000 sessions.
     """
-    gc.set_threshold(GEN0_THRESHOLD, DISABLED_THRESHOLD, DISABLED_THRESHOLD)
+    young = DISABLED_THRESHOLD if _IS_INCREMENTAL else GEN0_THRESHOLD
+    gc.set_threshold(young, DISABLED_THRESHOLD, DISABLED_THRESHOLD)
 
 
 def collect_and_freeze(*, full: bool = False) -> None:
@@ -67,7 +72,8 @@ def freeze_if_growing() -> None:
 
     The automatic passes have just inspected most of them, so only the rest is collected.
     """
-    if gc.get_count()[1] >= EARLY_FREEZE_PASSES:
+    new_objects, passes, _ = gc.get_count()
+    if passes + new_objects // GEN0_THRESHOLD >= EARLY_FREEZE_PASSES:
         gc.collect(0)
         gc.freeze()
 
