@@ -6,6 +6,7 @@ import os
 import sqlite3
 import urllib.request
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import click
@@ -172,7 +173,7 @@ def test_data_of_old_versions_gets_a_key(tmp_path: Path) -> None:
     data = tmp_path / "data"
     create(data)
     (data / "key").unlink()
-    with sqlite3.connect(data / "metadata.db") as connection:
+    with closing(sqlite3.connect(data / "metadata.db")) as connection:
         connection.execute("ALTER TABLE second_factors RENAME TO elsewhere")
     from hearth.store.secret_key import load_secret_key
 

@@ -342,7 +342,8 @@ def test_check_names_a_lost_record(stopped: tuple[Server, int, int]) -> None:
 
 def test_check_names_a_damaged_row(stopped: tuple[Server, int, int]) -> None:
     server, channel, _ = stopped
-    with sqlite3.connect(server.data / "metadata.db") as connection:
+    connection = sqlite3.connect(server.data / "metadata.db")
+    with connection:
         connection.execute("UPDATE channels SET overwrites = '[{' WHERE id = ?", (channel,))
     connection.close()
     done = command("admin", "--data", server.data, "check", "--json")
