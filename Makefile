@@ -9,13 +9,15 @@ ARCH :=
 FORM :=
 SHARD :=
 SUBJECT :=
-BIN := .venv/bin
+# EXTRA_VENV=NAME uses a second environment, .venv/NAME, to test with another PYTHON.
+VENV := .venv$(EXTRA_VENV:%=/%)
+BIN := $(VENV)/bin
 export PYRIGHT_PYTHON_IGNORE_WARNINGS := 1
 # Keep bytecode: without it, each start of Python compiles all modules again.
 unexport PYTHONDONTWRITEBYTECODE
-RUN := .venv/.stamp-run
-DEV := .venv/.stamp-dev
-DOCS := .venv/.stamp-docs
+RUN := $(VENV)/.stamp-run
+DEV := $(VENV)/.stamp-dev
+DOCS := $(VENV)/.stamp-docs
 WEB := hearth/web/dist/.stamp
 WEB_SOURCES := $(shell find hearth/web/src hearth/web/public -type f) \
 	$(wildcard hearth/web/*.json hearth/web/*.ts hearth/web/*.html)
@@ -44,6 +46,9 @@ help:
 setup: $(RUN) $(WEB)
 
 setup-dev: $(DEV) $(WEB)
+
+# Start over if the environment's Python is gone, or is not the one that PYTHON names.
+.PHONY: $(shell PYTHON='$(PYTHON)' packaging/venv.sh check $(VENV) 2>/dev/null || echo $(RUN))
 
 $(RUN): pyproject.toml packaging/setup.sh packaging/bootstrap.lock packaging/requirements.lock
 	@PYTHON='$(PYTHON)' packaging/setup.sh run

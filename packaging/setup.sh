@@ -5,66 +5,35 @@
 set -eu
 cd "$(dirname "$0")/.."
 
-# The system's Python comes first. Builds of pyenv and similar tools lack profile-guided
-# optimization, and run Hearth much slower. A virtual environment that exists keeps its Python.
-python=${PYTHON:-python3}
-usable='import ensurepip, sys; sys.exit(not (3, 11) <= sys.version_info < (3, 14))'
-if [ -z "${PYTHON:-}" ] && /usr/bin/python3 -c "$usable" >/dev/null 2>&1; then
-    python=/usr/bin/python3
-fi
+venv=.venv${EXTRA_VENV:+/$EXTRA_VENV}
+packaging/venv.sh create "$venv"
+python=$PWD/$venv/bin/python uv=$venv/bin/uv
 
-if ! command -v "$python" >/dev/null 2>&1; then
-    echo "setup: Hearth needs Python 3.11 or newer; on Debian or Ubuntu: apt-get install python3 python3-venv" >&2
-    exit 1
-fi
-if ! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))'; then
-    echo "setup: $("$python" -V) is too old; Hearth needs Python 3.11 or newer (set PYTHON=… to choose one)" >&2
-    exit 1
-fi
-
-if [ ! -x .venv/bin/uv ]; then
-    echo "setup: installing Hearth into .venv" >&2
-    if ! "$python" -c 'import ensurepip, venv' >/dev/null 2>&1; then
-        if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
-            echo "setup: installing python3-venv"
-            log=$(mktemp)
-            if ! { apt-get -q update && DEBIAN_FRONTEND=noninteractive \
-                apt-get -q install -y --no-install-recommends python3-venv ca-certificates; } \
-                >"$log" 2>&1 </dev/null; then
-                cat "$log" >&2
-                exit 1
-            fi
-            rm -f "$log"
-        else
-            echo "setup: python3 has no venv here; install it first, on Debian or Ubuntu: sudo apt-get install python3-venv" >&2
-            exit 1
-        fi
-    fi
-    "$python" -m venv .venv
-    .venv/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes \
-        -r packaging/bootstrap.lock
-fi
+[ -x "$uv" ] || "$python" -m pip install --quiet --disable-pip-version-check --require-hashes \
+    -r packaging/bootstrap.lock
 
 # uv does not read pip's configuration; pass on where this machine gets its packages from.
-pip_setting() { .venv/bin/python -m pip config get "global.$1" 2>/dev/null || true; }
+pip_setting() { "$python" -m pip config get "global.$1" 2>/dev/null || true; }
 index=${UV_DEFAULT_INDEX:-${PIP_INDEX_URL:-$(pip_setting index-url)}}
 [ -z "$index" ] || export UV_DEFAULT_INDEX="$index"
 cert=${SSL_CERT_FILE:-${PIP_CERT:-$(pip_setting cert)}}
 [ -z "$cert" ] || export SSL_CERT_FILE="$cert"
 
-install() { .venv/bin/uv pip install --quiet --python .venv/bin/python "$@"; }
+install() { "$uv" pip install --quiet --python "$python" "$@"; }
 case "${1:-run}" in
 run)
+    echo "setup: installing Hearth into $venv" >&2
     install --require-hashes -r packaging/requirements.lock
     install --no-deps --no-build-isolation --editable .
     ;;
 dev)
+    echo "setup: installing the development tools" >&2
     install --require-hashes -r packaging/requirements-dev.lock
     # Each test process loads these packages. Without bytecode, each would compile all of them.
-    (cd .venv/lib/python3*/site-packages && ../../../bin/python -m compileall -q -j 2 \
+    (cd "$venv"/lib/python3*/site-packages && "$python" -m compileall -q -j 2 \
         _pytest aiohttp anyio cryptography discord dns hikari hypothesis PIL playwright psycopg \
         pydantic pydantic_settings redis schemathesis urllib3 werkzeug) || true
-    .venv/bin/python -m compileall -q -j 2 hearth -x node_modules || true
+    "$python" -m compileall -q -j 2 hearth -x node_modules || true
     ;;
 web)
     echo "setup: building the web client" >&2
@@ -73,16 +42,16 @@ web)
         echo "setup: Node could not be installed, so there is no web client; the server runs without" >&2
         exit 0
     fi
-    .venv/bin/python packaging/build_web.py build
+    "$python" packaging/build_web.py build
     ;;
 docs) install --require-hashes -r packaging/requirements-docs.lock ;;
 release)
     shift
-    PYTHONPATH=packaging exec .venv/bin/python -m release "$@"
+    PYTHONPATH=packaging exec "$python" -m release "$@"
     ;;
 lock)
     lock() {
-        .venv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes \
+        "$uv" pip compile --quiet --universal --python-version 3.11 --generate-hashes \
             --no-header --no-annotate --no-emit-index-url --no-emit-find-links ${UPGRADE:+--upgrade} "$@"
     }
     lock packaging/bootstrap.in -o packaging/bootstrap.lock

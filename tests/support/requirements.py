@@ -48,6 +48,12 @@ def require_program(name: str, *folders: Path) -> str:
     return shutil.which(name, path=path) or missing(name)
 
 
+def require_java() -> str:
+    """Return the path of Java 17, or skip the test. Cassandra fails on later versions."""
+    found = [*CACHE.glob("openjdk-17/bin/javac"), *Path("/usr/lib/jvm").glob("*-17-*/bin/javac")]
+    return str(found[0].with_name("java")) if found else missing("Java 17")
+
+
 def probe(capability: str, *command: str | Path) -> None:
     """Skip the test unless a command succeeds. Pass the test's own wrapper, followed by `true`."""
     program = require_program(str(command[0]))

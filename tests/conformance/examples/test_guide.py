@@ -9,7 +9,7 @@ from tests.conformance.examples.members import TIMEOUT_S, is_ephemeral, text
 from tests.support.conformance.discord_js import INSTALLED, JS
 from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, require_installed
 from tests.support.harness import PASSWORD, poll_until
-from tests.support.requirements import require_program
+from tests.support.requirements import require_java
 
 BOTS = EXAMPLES / "bots"
 
@@ -75,7 +75,7 @@ async def test_pycord(stage: BotSandbox) -> None:
 async def test_jda(stage: BotSandbox) -> None:
     source = stage.fill(BOTS / "WithJda.java", {"// ADDRESSES": stage.addresses("JDA")})
     jars = require_installed("jda-6.4.2") / "*"
-    stage.start(require_program("java"), "-XX:TieredStopAtLevel=1", "-cp", jars, source)
+    stage.start(require_java(), "-XX:TieredStopAtLevel=1", "-cp", jars, source)
     await order(stage)
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from tests.support.paths import ROOT
-from tests.support.requirements import CACHE, missing, slow_only
+from tests.support.requirements import CACHE, missing, require_java, slow_only
 from tests.support.services.coturn import free_port
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ def _command(folder: Path) -> list[str]:
         "io.netty.tryReflectionSetAccessible": "true",
     }
     return [
-        "java", "-Xms384M", "-Xmx768M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+        require_java(), "-Xms384M", "-Xmx768M", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
         "-XX:MaxDirectMemorySize=128M", "-Xss512k", "-Xshare:auto", "-XX:-UsePerfData",
         "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
         "-XX:+UseTransparentHugePages",
@@ -136,7 +136,8 @@ def start_node(
 def require_programs() -> None:
     """Skip or fail the test if Cassandra is not installed."""
     slow_only("Cassandra")
-    if not PROGRAMS.is_dir() or shutil.which("java") is None:
+    require_java()
+    if not PROGRAMS.is_dir():
         missing("Cassandra")
 
 
