@@ -1,6 +1,6 @@
 # The environment for development and for the GitHub workflows. The context is the repository root.
 
-# The slow tests install some of their programs with Go and micromamba.
+# Go and micromamba install some programs of the slow tests, and the newest Python for CI.
 FROM docker.io/library/golang:1.26-bookworm AS go
 FROM docker.io/mambaorg/micromamba:2.3.2 AS micromamba
 

@@ -5,6 +5,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      full-matrix:
+        description: Run every case of the matrices that are otherwise sampled
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -16,7 +21,11 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        parts: [check fast, slow=1/3, slow=2/3, slow=3/3]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -25,11 +34,12 @@ jobs:
       - name: Build the development container
         run: docker build --file .devcontainer/Dockerfile --tag hearth-dev .
       # Without --privileged, tests that create mount or network namespaces are skipped.
-      - name: Run the checks and both test tiers
+      - name: Run ${{ matrix.parts }}
         run: |
           sudo chown --recursive root: .
           docker run --rm --init --privileged --user root --shm-size 2g --env CI \
-            --volume "$PWD:/src" --workdir /src hearth-dev .ci/run
+            ${{ inputs.full-matrix && '--env HEARTH_FULL_MATRIX=1' || '' }} \
+            --volume "$PWD:/src" --workdir /src hearth-dev .ci/run ${{ matrix.parts }}
       - name: Return the checkout to the runner
         if: always()
         run: sudo chown --recursive "$USER:" .

@@ -3,8 +3,12 @@
 import re
 from pathlib import Path
 
+import pytest
+import yaml
+
 from tests.support.exclusive import EXCLUSIVE_TESTS
 from tests.support.paths import ROOT
+from tests.support.scripts import Checkout
 from tests.support.tiers import SOAK_TESTS, TIERS
 
 
@@ -34,10 +38,52 @@ def test_ci_deselects_no_tests() -> None:
     assert not re.search(r"--deselect|--ignore| -k | @\S", (ROOT / ".ci/run").read_text())
 
 
-def test_ci_runs_every_tier_but_soak() -> None:
-    makefile, ci = (ROOT / "Makefile").read_text(), (ROOT / ".ci/run").read_text()
+@pytest.fixture
+def ci(tmp_path: Path) -> Checkout:
+    """A checkout in which `.ci/run` only records its commands."""
+    checkout = Checkout(tmp_path)
+    for program in ("bin/make", "packaging/test-deps.sh"):
+        checkout.fake(program)
+    return checkout
+
+
+def steps(ci: Checkout) -> list[list[str]]:
+    """Return the target and options of each call of make, apart from setup."""
+    return [call.split()[1:] for call in ci.calls("bin/make") if "setup-dev" not in call]
+
+
+@pytest.mark.parametrize("failing", ["nothing", "check", "test", "test-slow"])
+def test_ci_runs_every_tier_but_soak(ci: Checkout, failing: str) -> None:
+    ci.fake("bin/make", f'[ "$2" != {failing} ]')
+    assert ci.run(".ci/run").returncode == (failing != "nothing")
+    makefile = (ROOT / "Makefile").read_text()
     for tier, command in TIERS.items():
         target = command.removeprefix("make ")
         recipe = makefile.partition(f"\n{target}:")[2].partition("\n\n")[0]
         assert f"--tier={tier}" in recipe
-        assert tier == "soak" or re.search(rf"^step {target}$", ci, re.MULTILINE)
+        assert [step[0] for step in steps(ci)].count(target) == (tier != "soak")
+
+
+def test_ci_tests_the_oldest_and_newest_documented_python(ci: Checkout) -> None:
+    manual = (ROOT / "docs/install/index.md").read_text()
+    oldest, newest = re.findall(r"Python (3\.\d+) to (3\.\d+)", manual)[0]
+    ci.run(".ci/run")
+    check, fast, slow = steps(ci)
+    assert ci.calls("bin/make")[0].endswith(f"/python{oldest}")
+    assert (check, slow) == (["check"], ["test-slow"])
+    assert re.match(rf"test EXTRA_VENV=\w+ PYTHON=\S+/python{newest} ", " ".join(fast))
+
+
+def test_ci_rejects_an_unknown_part(ci: Checkout) -> None:
+    assert ci.run(".ci/run", "check", "fats").returncode == 2
+    assert ci.calls("bin/make") == []
+
+
+def test_the_workflow_jobs_add_up_to_all_of_ci(ci: Checkout) -> None:
+    workflow = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())
+    for parts in workflow["jobs"]["test"]["strategy"]["matrix"]["parts"]:
+        assert ci.run(".ci/run", *parts.split()).returncode == 0
+    check, fast, *slow = steps(ci)
+    assert (check[0], fast[0]) == ("check", "test")
+    assert slow
+    assert slow == [["test-slow", f"SHARD={n + 1}/{len(slow)}"] for n in range(len(slow))]

@@ -100,7 +100,8 @@ def test_environment_variables_are_settings(path: str) -> None:
         for name, section in SECTIONS.items()
         for key in section.__struct_fields__
     }
-    used = set(re.findall(r"HEARTH_\w+", (ROOT / path).read_text())) - {"HEARTH_SECTION_KEY"}
+    used = set(re.findall(r"HEARTH_\w+", (ROOT / path).read_text()))
+    used -= {"HEARTH_SECTION_KEY", "HEARTH_FULL_MATRIX"}
     assert used
     assert used <= settings
 
