@@ -6,6 +6,7 @@ import secrets
 import time
 from collections import OrderedDict
 from collections.abc import Callable
+from math import inf
 
 import msgspec
 from msgspec import Raw, Struct
@@ -31,6 +32,9 @@ MAX_POSITIONS = 100_000
 
 OUTAGE_GRACE_S = 2.0
 """How long the broker may fail before calls are rejected, so that a reconnect goes unnoticed."""
+
+STALL_TIMEOUT_S = 30.0
+"""How long a batch may be in flight, even without an error, before calls are rejected."""
 
 RETRY_DELAY_S = 0.1
 
@@ -68,13 +72,14 @@ class Publisher:
         self._in_flight_sent = asyncio.Event()
         self._wake = asyncio.Event()
         self._failing_since: float | None = None
+        self._stalls_at = inf
 
     @property
     def is_available(self) -> bool:
         """Whether new records can be expected to reach the broker soon."""
         since = self._failing_since
         is_failing = since is not None and time.monotonic() - since >= OUTAGE_GRACE_S
-        return not is_failing and not self.is_full
+        return not is_failing and not self.is_full and time.monotonic() < self._stalls_at
 
     @property
     def is_full(self) -> bool:
@@ -123,7 +128,9 @@ class Publisher:
                 Publication(topic, entry.epoch, _encode((entry.row, entry.records)))
                 for topic, entry in entries
             ]
+            self._stalls_at = time.monotonic() + STALL_TIMEOUT_S
             positions = await self._send(batch_number, batch)
+            self._stalls_at = inf
             for (topic, _), position in zip(entries, positions, strict=True):
                 if position is None:
                     self._on_fatal(f"partition {partition_of(topic.id)} has a newer leader")

@@ -359,8 +359,13 @@ class ReplicaFeed:
         if replica is None or replica.aggregate is None:
             return
         payload = msgspec.msgpack.encode(is_urgent)
-        response = await self._router.request(aggregate_id, FrameKind.FOLLOW, payload)
-        await self._router.settle(aggregate_id, response)
+        while True:
+            restarts = self._subscriber.bridged_restarts
+            response = await self._router.request(aggregate_id, FrameKind.FOLLOW, payload)
+            await self._router.settle(aggregate_id, response)
+            # Without Valkey, the fingerprint can be lost with its leader. Then ask the next one.
+            if restarts == self._subscriber.bridged_restarts:
+                break
         if replica.held is None and replica.epoch < response.epoch:
             self.drop(replica)  # A deleted aggregate has no fingerprint.
         elif replica.aggregate.version == UNCONFIRMED:

@@ -70,6 +70,7 @@ class Subscriber:
         """The listener for each kind of topic."""
         self.bridge_restart: Callable[[], Awaitable[None]] | None = None
         """Recovers what was lost with an in-memory broker, so that topics can carry on."""
+        self.bridged_restarts = 0
         self.received_bytes = 0
         self.losses = 0
         self._cursors = {BROADCAST: _Cursor()}
@@ -328,6 +329,7 @@ class Subscriber:
             cursor.position = target
         elif cursor.position.generation != target.generation and self.bridge_restart is not None:
             await self.bridge_restart()
+            self.bridged_restarts += 1
             for each in self._cursors.values():
                 each.restarts = each.position is not None
             self._mark_behind([*self._cursors])

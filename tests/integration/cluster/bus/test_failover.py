@@ -1,5 +1,6 @@
 """Sessions outlast a leader that fails between storing a change and publishing it."""
 
+import asyncio
 import random
 import secrets
 from contextlib import AsyncExitStack
@@ -11,7 +12,7 @@ from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
 from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.bus import broadcast, failover, leader_bus, replay, replicas
+from hearth.net.cluster.bus import broadcast, failover, leader_bus, publisher, replay, replicas
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
     Interrupted,
@@ -19,6 +20,7 @@ from hearth.net.cluster.bus.records import (
     aggregate_topic,
     read_back,
 )
+from hearth.net.cluster.router import Router
 from hearth.runtime.aggregate import UNCONFIRMED
 from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
@@ -198,6 +200,48 @@ async def test_voice_states_expire_only_in_a_partition_that_moved(
     runtime.publish(runtime.aggregates[OTHER_GUILD_ID], delete=[state])
     await cluster.leader_of(OTHER_GUILD_ID).network.flush()
     assert await worker.client.sync_calls({partition_of(OTHER_GUILD_ID)}) == []
+
+
+@pytest.mark.parametrize("cluster", ["hosted"], indirect=True)
+async def test_sessions_outlast_a_fingerprint_that_is_lost_with_its_leader(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(failover, "BACKLOG_DELAY_S", 1000.0)
+    await worker.catch_up()
+    worker.broker.cut()
+    await cluster.fail_over()
+    answered, settle = asyncio.Event(), Router.settle
+    monkeypatch.setattr(Router, "settle", lambda *args: answered.set() or settle(*args))
+    replica = worker.runtime.aggregates[GUILD_ID]
+    confirming = asyncio.ensure_future(worker.runtime.confirm_replica(replica))
+    await answered.wait()
+    await cluster.fail_over()
+    await worker.catch_up()
+    await confirming
+    await worker.say("one")
+    await worker.catch_up()
+    assert (messages(bob), INVALID_SESSION in bob.ops()) == ([("CREATE", "one")], False)
+
+
+async def test_a_publisher_without_progress_is_unhealthy(
+    cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader, thaw, publish = cluster.leader, asyncio.Event(), cluster.leader.broker.publish
+
+    async def hang(*args: object) -> object:
+        await thaw.wait()
+        return await publish(*args)
+
+    monkeypatch.setattr(leader.broker, "publish", hang)
+    monkeypatch.setattr(publisher, "STALL_TIMEOUT_S", 0)
+    await leader.runtime.load_aggregate(GUILD_ID)
+    await wait_until(leader.network.is_broker_unavailable)
+    thaw.set()
+    await leader.network.flush()
+    assert not leader.network.is_broker_unavailable()
 
 
 async def run_random_faults(cluster: InProcessCluster, seed: int) -> None:
