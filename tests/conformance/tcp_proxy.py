@@ -40,6 +40,10 @@ class TcpProxy:
             for end in ends:
                 end.transport.abort()
 
+    def pause(self) -> None:
+        """Keep connections open, but hold their data back until `reconnect`."""
+        self._whole.clear()
+
     def reconnect(self) -> None:
         """Forward connections again."""
         self._whole.set()
@@ -52,7 +56,7 @@ class TcpProxy:
             await self._whole.wait()
             far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.far)
             ends.append(far_writer)
-            await asyncio.gather(_copy_stream(reader, far_writer), _copy_stream(far_reader, writer))
+            await asyncio.gather(self._copy(reader, far_writer), self._copy(far_reader, writer))
         except OSError:
             pass
         finally:
@@ -60,9 +64,11 @@ class TcpProxy:
                 end.transport.abort()
             del self._carrying[task]
 
-
-async def _copy_stream(source: asyncio.StreamReader, drain: asyncio.StreamWriter) -> None:
-    while data := await source.read(65536):
-        drain.write(data)
-        await drain.drain()
-    raise ConnectionResetError
+    async def _copy(self, source: asyncio.StreamReader, drain: asyncio.StreamWriter) -> None:
+        while data := await source.read(65536):
+            await self._whole.wait()
+            if drain.is_closing():
+                break
+            drain.write(data)
+            await drain.drain()
+        raise ConnectionResetError

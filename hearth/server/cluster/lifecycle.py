@@ -147,6 +147,8 @@ class _Leader:
         await self._agent.lead(RuntimeHost(self._runtime, self._log, self._network.flush))
 
     def _find_engine_fault(self) -> Fault | None:
+        if reason := self._log.rejection_reason():
+            return Fault(reason)
         if self._log.is_upstream_unavailable():
             return Fault("Cassandra does not answer", REMOTE_GRACE_S)
         if self._network.is_broker_unavailable():

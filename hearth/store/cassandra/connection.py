@@ -17,6 +17,8 @@ T = TypeVar("T")
 SCHEMA_TIMEOUT_S = 60.0
 """Timeout for creating or truncating tables."""
 
+PAGE_TIMEOUT_S = 20.0
+
 _RETRY_DELAY_S = 0.2
 
 _PAGE_RETRY_DELAYS_S = 1.0, 3.0, 10.0
@@ -44,13 +46,13 @@ class CassandraConnection:
         )
         self._thread.start()
         try:
-            self.run(self.session.connect(), None)
+            self.run(self.session.connect())
         except BaseException:
             self.close()
             raise
 
-    def run(self, work: Coroutine[Any, Any, T], timeout_s: float | None) -> T:
-        """Return the result of a coroutine.
+    def run(self, work: Coroutine[Any, Any, T], timeout_s: float | None = None) -> T:
+        """Return the result of a coroutine. `timeout_s` limits all of its requests together.
 
         Raises `StorageUnavailableError` if the cluster does not respond.
         """
@@ -60,15 +62,14 @@ class CassandraConnection:
         try:
             return future.result(timeout_s)
         except CancelledError as error:
-            raise unavailable_error("The connection ends.") from error
+            raise unavailable_error("The connection is closing.") from error
         except TimeoutError as error:
             future.cancel()
-            raise unavailable_error("It does not answer.") from error
+            raise unavailable_error("The request timed out.") from error
 
     async def _execute(self, cql: str, values: Sequence[Any], timeout_s: float) -> Any:
         statement = await self.session.bind(cql, values)
-        statement.set_timeout(timeout_s)
-        return await self.session.execute(statement)
+        return await self.session.execute(statement, timeout_s=timeout_s)
 
     def all(
         self,
@@ -85,9 +86,7 @@ class CassandraConnection:
         while True:
             tries -= 1
             try:
-                result = self.run(
-                    self._execute(cql, values, timeout_s), timeout_s + 2 * REQUEST_TIMEOUT_S
-                )
+                result = self.run(self._execute(cql, values, timeout_s))
             except StorageUnavailableError:
                 if not tries or self._interrupted:
                     raise
@@ -99,9 +98,8 @@ class CassandraConnection:
         self, cql: str, values: Sequence[Any] = (), size: int = 1_000
     ) -> Iterator[list[tuple[Any, ...]]]:
         """Yield the rows of a large result in pages. Raises `StorageUnavailableError`."""
-        statement = self.run(self.session.bind(cql, values), 3 * REQUEST_TIMEOUT_S)
+        statement = self.run(self.session.bind(cql, values))
         statement.set_page_size(size)
-        statement.set_timeout(5 * REQUEST_TIMEOUT_S)
         more = True
         while more:
             result = self._fetch_page(statement)
@@ -113,16 +111,16 @@ class CassandraConnection:
         """Fetch a page with retries, so that a brief outage does not abort a long scan."""
         for delay_s in _PAGE_RETRY_DELAYS_S:
             try:
-                return self.run(self.session.execute(statement), 10 * REQUEST_TIMEOUT_S)
+                return self.run(self.session.execute(statement, timeout_s=PAGE_TIMEOUT_S))
             except StorageUnavailableError as error:
                 if self._interrupted or error.failure is FailureKind.OPERATOR:
                     raise
                 time.sleep(delay_s)
-        return self.run(self.session.execute(statement), 10 * REQUEST_TIMEOUT_S)
+        return self.run(self.session.execute(statement, timeout_s=PAGE_TIMEOUT_S))
 
     def execute_ddl(self, cql: str) -> None:
         """Create or empty a table. Raises `StorageUnavailableError`."""
-        self.run(self.session.execute_ddl(cql, SCHEMA_TIMEOUT_S), SCHEMA_TIMEOUT_S + 1)
+        self.run(self.session.execute_ddl(cql, SCHEMA_TIMEOUT_S))
 
     def interrupt(self) -> None:
         """Make the thread that uses this connection fail with `StorageUnavailableError`."""

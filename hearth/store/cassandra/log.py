@@ -431,10 +431,14 @@ class CassandraLog:
         return len(self._pending)
 
     def rejection_reason(self) -> str | None:
+        if self._writer.is_stalled:
+            return "log stalled"
         return "log stopped" if self._writer.task.done() and not self._closed else None
 
     def problem(self) -> str | None:
+        if self._writer.is_stalled:
+            return "Writes to Cassandra have stalled. Restart Hearth."
         return self._wal.health.problem()
 
     def is_upstream_unavailable(self) -> bool:
-        return self._wal.is_unavailable or self._wal.error is not None
+        return self._wal.is_unavailable or self._wal.error is not None or self._writer.is_stalled

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -25,6 +25,13 @@ Statement = tuple[str, Sequence[Any]]
 Rows = list[tuple[Any, ...]]
 
 REQUEST_TIMEOUT_S = 2.0
+
+DEADLINE_MARGIN_S = 3.0
+"""How long after its timeout the driver may still complete a request.
+
+The driver stops its timer when a speculative execution finds no other host, and never completes
+that request if the connection then breaks. The margin leaves a single busy node time to respond.
+"""
 
 CONNECT_TIMEOUT_S = 5.0
 """Connect timeout per host."""
@@ -50,7 +57,8 @@ logging.getLogger("acsylla").setLevel(logging.CRITICAL)  # Errors are raised any
 class CassandraSession:
     """A session for one event loop. Reads and writes use LOCAL_QUORUM.
 
-    Requests raise `StorageUnavailableError`. A write that raises may still take effect.
+    Every call has a deadline. Requests raise `StorageUnavailableError`, and a write that raises may
+    still take effect.
     """
 
     def __init__(self, location: KeyspaceLocation) -> None:
@@ -66,20 +74,20 @@ class CassandraSession:
         location = self.location
         try:
             self._cluster = _create_cluster(location)
-            async with asyncio.timeout(CONNECT_TIMEOUT_S * (len(location.hosts) + 1)):
-                self._session = await self._cluster.create_session()
+            timeout_s = CONNECT_TIMEOUT_S * (len(location.hosts) + 1)
+            self._session = await _with_deadline(self._cluster.create_session(), timeout_s)
         except (DriverError, OSError) as error:
             await self.close()
             is_login = isinstance(error, _driver.errors.CassErrorServerBadCredentials)
             if is_login and classify(error) is FailureKind.OPERATOR:
                 raise StorageOpenError(
-                    f"Hearth cannot log in to {location.name}. Compare the user and the password in"
-                    " messages in section [storage]."
+                    f"Hearth cannot log in to {location.name}. Check the username and password in"
+                    " storage.messages."
                 ) from error
             raise StorageUnreachableError(
                 f"Hearth cannot connect to {location.name}, port {location.port}. Check that"
-                " Cassandra runs, and compare the address in messages in section [storage]. The"
-                f" reason: {describe_error(error)}",
+                " Cassandra is running, and that storage.messages is correct."
+                f" Reason: {describe_error(error)}",
                 "messages",
             ) from error
 
@@ -105,25 +113,20 @@ class CassandraSession:
         for cql, values in statements:
             batch.add_statement(await self.bind(cql, values))
         self.queries["write"] += 1
-        try:
-            await self._require_session().execute_batch(batch)
-        except DriverError as error:
-            raise translate_error(error) from error
+        await _request(self._require_session().execute_batch(batch), REQUEST_TIMEOUT_S)
 
     async def execute_ddl(self, cql: str, timeout_s: float) -> None:
         """Run a statement without preparing it."""
         text = cql.format(self.location.keyspace)
-        await self.execute(_driver.create_statement(text, timeout=timeout_s), "write")
+        await self.execute(_driver.create_statement(text), "write", timeout_s)
 
     async def bind(self, cql: str, values: Sequence[Any]) -> Any:
         """Return the driver's statement."""
         prepared = self._prepared.get(cql)
         if prepared is None:
             text = cql.format(self.location.keyspace)
-            try:
-                prepared = self._prepared[cql] = await self._require_session().create_prepared(text)
-            except DriverError as error:
-                raise translate_error(error) from error
+            preparing = self._require_session().create_prepared(text)
+            prepared = self._prepared[cql] = await _request(preparing, REQUEST_TIMEOUT_S)
         statement = prepared.bind()
         if values:
             statement.bind_list(list(values))
@@ -131,13 +134,15 @@ class CassandraSession:
         statement.set_is_idempotent(" IF " not in cql)
         return statement
 
-    async def execute(self, statement: Any, kind: str = "read") -> Any:
-        """Return the driver's result for one of its statements."""
+    async def execute(
+        self, statement: Any, kind: str = "read", timeout_s: float | None = None
+    ) -> Any:
+        """Return the driver's result for one of its statements. Long work passes `timeout_s`."""
         self.queries[kind] += 1
-        try:
-            return await self._require_session().execute(statement)
-        except DriverError as error:
-            raise translate_error(error) from error
+        if timeout_s is not None:
+            statement.set_timeout(timeout_s)
+        request = self._require_session().execute(statement)
+        return await _request(request, timeout_s or REQUEST_TIMEOUT_S)
 
     def _require_session(self) -> Any:
         if self._session is None:
@@ -150,9 +155,22 @@ class CassandraSession:
         self._session = self._cluster = None
         if session is not None:
             with suppress(DriverError, TimeoutError):
-                await asyncio.wait_for(session.close(), REQUEST_TIMEOUT_S + 1)
+                await _with_deadline(session.close(), REQUEST_TIMEOUT_S)
         if cluster is not None:
             cluster.destroy()
+
+
+async def _with_deadline(call: Awaitable[Any], timeout_s: float) -> Any:
+    """Await a driver call, or raise TimeoutError. Nothing else may await the driver."""
+    async with asyncio.timeout(timeout_s + DEADLINE_MARGIN_S):
+        return await call
+
+
+async def _request(call: Awaitable[Any], timeout_s: float) -> Any:
+    try:
+        return await _with_deadline(call, timeout_s)
+    except (DriverError, TimeoutError) as error:
+        raise translate_error(error) from error
 
 
 def _create_cluster(location: KeyspaceLocation) -> Any:
@@ -200,6 +218,6 @@ def translate_error(error: Exception) -> StorageUnavailableError:
 def describe_error(error: Exception) -> str:
     """Format a driver error as a one-line sentence."""
     if isinstance(error, TimeoutError):
-        return "It does not answer."
+        return "The request timed out."
     lines = str(error).split("\n")
     return f"{lines[0].strip().rstrip('.') or type(error).__name__}."

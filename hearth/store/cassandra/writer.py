@@ -39,6 +39,9 @@ PROBE_INTERVAL_S = 1.0
 
 CHECKPOINT_INTERVAL_S = 5.0
 
+STALL_TIMEOUT_S = 60.0
+"""A step that takes this long counts as hung. During an outage, steps fail much sooner."""
+
 MAX_LOAD_WAIT_S = 0.3
 """How long a batch waits for a channel's reads before it goes on without that channel."""
 
@@ -79,10 +82,17 @@ class CassandraWriter:
         """Loads that missed their batch. Each joins the queue once it is done."""
         self._wake = asyncio.Event()
         self._is_stopping = self._is_probe_due = False
+        self._busy_since: float | None = None
         self._loop = asyncio.get_running_loop()
         self._timer = self._loop.call_later(PROBE_INTERVAL_S, self._request_probe)
         self._next_checkpoint = time.monotonic() + CHECKPOINT_INTERVAL_S
         self.task = asyncio.create_task(self._write_loop(), name="log-writer")
+
+    @property
+    def is_stalled(self) -> bool:
+        """Whether the current step has neither succeeded nor failed in time. Thread-safe."""
+        since = self._busy_since
+        return since is not None and time.monotonic() - since >= STALL_TIMEOUT_S
 
     def put(self, item: LogEntry | _Job | _Load) -> None:
         """Queue an entry."""
@@ -117,9 +127,11 @@ class CassandraWriter:
     async def _write_loop(self) -> None:
         try:
             while self._queue or self._deferred or not self._is_stopping:
+                self._busy_since = time.monotonic()
                 if self._is_probe_due and not self._is_stopping:
                     await self._probe()
                 elif not self._queue:
+                    self._busy_since = None
                     self._wake.clear()
                     await self._wake.wait()
                 elif isinstance(job := self._queue[0], _Job):
@@ -129,6 +141,7 @@ class CassandraWriter:
                     await self._run_batch(*self._take_batch())
             await self._wal.recover(checkpoint=True)
         finally:
+            self._busy_since = None
             self._timer.cancel()
 
     async def _probe(self) -> None:

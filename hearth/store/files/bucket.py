@@ -240,9 +240,7 @@ class S3Bucket:
             body = b"".join([chunk async for chunk in chunks])
         elif self._tries > 1:
             await self.head(key)  # Parts cannot be replayed, so find a responsive endpoint first.
-        await self._request(
-            "write", send, REQUEST_TIMEOUT_S + size / MIN_BYTES_PER_S, source_errors, once=multipart
-        )
+        await self._request("write", send, size, source_errors, once=multipart)
 
     async def _is_duplicate(self, key: str, size: int, fault: BucketFault) -> bool:
         """Return whether a rejected write was for a blob that the bucket already has.
@@ -328,21 +326,15 @@ class S3Bucket:
         Stops after about `limit` objects. Blocking: for threads without an event loop.
         """
 
-        def read() -> dict[str, int]:
+        async def read() -> dict[str, int]:
             sizes: dict[str, int] = {}
-            for page in self._list(folder):
-                sizes |= {
-                    name: meta["size"] for meta in page if (name := parse_blob_key(meta["path"]))
-                }
+            async for page in self.pages(folder):
+                sizes |= {name: item.size for item in page if (name := parse_blob_key(item.key))}
                 if len(sizes) > limit:
                     break
             return sizes
 
-        with self._circuit_breaker("list"):
-            for _ in range(self._tries - 1):
-                with self._failover():
-                    return read()
-            return read()
+        return asyncio.run(read())
 
     def _list(self, folder: str | None) -> "ListStream[Sequence[ObjectMeta]]":
         return self._obstore.list(self._store, folder, chunk_size=PAGE_SIZE)  # pyright: ignore[reportUnknownMemberType]
@@ -351,7 +343,7 @@ class S3Bucket:
         self,
         access: Access,
         work: Callable[[], Awaitable[T]],
-        timeout_s: float = REQUEST_TIMEOUT_S,
+        upload_bytes: int = 0,
         source_errors: Sequence[Exception] = (),
         *,
         once: bool = False,
@@ -360,6 +352,7 @@ class S3Bucket:
 
         With `once`, the request cannot be retried on another endpoint.
         """
+        timeout_s = REQUEST_TIMEOUT_S + upload_bytes / MIN_BYTES_PER_S
         with self._circuit_breaker(access, source_errors):
             for _ in range(0 if once else self._tries - 1):
                 with self._failover():

@@ -187,8 +187,7 @@ class PostgresConnection:
 
     def _discard_if_broken(self, raw: RawConnection, error: psycopg.Error) -> None:
         """Discard the raw connection if an error has broken it."""
-        useless = (errors.ReadOnlySqlTransaction, errors._WaitTimeout)  # pyright: ignore[reportPrivateUsage]
-        if raw.closed or isinstance(error, useless):
+        if raw.closed or isinstance(error, errors.ReadOnlySqlTransaction):
             self._reconnector.discard(raw, describe_error(error))
 
 
@@ -246,7 +245,7 @@ class PostgresEngine:
         except psycopg.Error as error:
             text = (
                 f"Hearth cannot use {describe_database(parameters)}: {describe_error(error)}. Check"
-                " metadata in section [storage], and run `hearth doctor database`."
+                " storage.metadata, and run `hearth doctor database`."
             )
             if classify(error) is FailureKind.TEMPORARY:
                 raise StorageUnreachableError(text, "metadata") from error

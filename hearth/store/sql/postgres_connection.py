@@ -168,7 +168,11 @@ class RawConnection(psycopg.Connection[Any]):
         """Like psycopg's `wait`, but always with a timeout."""
         if self._probes is not None:
             gen = self._watched(gen, self._probes)
-        return super().wait(gen, interval, self.timeout_s if timeout is None else timeout)
+        try:
+            return super().wait(gen, interval, self.timeout_s if timeout is None else timeout)
+        except errors._WaitTimeout:  # pyright: ignore[reportPrivateUsage]
+            self.close()  # The statement is still in flight, so no other can follow it.
+            raise
 
     def watch(self, parameters: dict[str, Any]) -> None:
         """Probe the hosts of `parameters` from now on, whenever this server is silent."""
@@ -208,9 +212,11 @@ class RawConnection(psycopg.Connection[Any]):
 
     def allow_long_statements(self, on: bool) -> None:
         """Lift or restore the statement timeout."""
-        self.timeout_s = LONG_RESPONSE_TIMEOUT_S if on else RESPONSE_TIMEOUT_S
+        self.timeout_s = RESPONSE_TIMEOUT_S
         limit_ms = 0 if on else int(STATEMENT_TIMEOUT_S * 1000)
         self.execute(f"SET statement_timeout = {limit_ms}".encode())
+        if on:
+            self.timeout_s = LONG_RESPONSE_TIMEOUT_S
 
 
 def parse_postgres_url(address: str, name: str) -> dict[str, Any]:

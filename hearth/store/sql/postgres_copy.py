@@ -33,7 +33,6 @@ class PostgresSnapshot:
     def __init__(self, parameters: dict[str, Any]) -> None:
         self._parameters = parameters
         self._raw = connect(parameters)
-        self._raw.allow_long_statements(True)
 
     def begin(self) -> None:
         self._raw.execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
@@ -41,6 +40,8 @@ class PostgresSnapshot:
         self._raw.execute("SET LOCAL idle_in_transaction_session_timeout = '6h'")
         # PostgreSQL takes its snapshot on the first read.
         self._raw.execute("SELECT 1 FROM users LIMIT 1")
+        # Not earlier, because all writes are paused until this method returns.
+        self._raw.allow_long_statements(True)
 
     @contextmanager
     def pause_leaders(self) -> Generator[None]:

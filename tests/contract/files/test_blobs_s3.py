@@ -171,17 +171,33 @@ async def test_pauses_grow_until_the_server_is_back(
     assert (await blobs.put(pieces(b"more"), MANY)).size == 4
 
 
-async def test_a_silent_server_is_given_up(
+async def test_every_request_to_a_silent_server_ends(
     s3: S3Server, place: BucketLocation, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(requests, "REQUEST_TIMEOUT_S", 0.3)
-    bucket = S3Bucket(place)
+    calls = [
+        lambda bucket: bucket.put("any", pieces(b"data"), 4),
+        lambda bucket: bucket.head("any"),
+        lambda bucket: bucket.get("any"),
+        lambda bucket: bucket.read("any", 0, 1),
+        lambda bucket: anext(bucket.pages()),
+        lambda bucket: asyncio.to_thread(bucket.sizes),
+        lambda bucket: bucket.delete("other"),
+    ]
+    monkeypatch.setattr(requests, "MIN_BACKOFF_S", 0)
+    monkeypatch.setattr(requests, "REQUEST_TIMEOUT_S", 3600)
+    bucket = S3Bucket(place)  # The library's own timeouts never fire.
     s3.freeze()
     try:
-        with pytest.raises(StorageUnavailableError, match="does not answer in time"):
-            await asyncio.wait_for(bucket.head("any"), 10)
+        with monkeypatch.context() as patch:
+            patch.setattr(requests, "REQUEST_TIMEOUT_S", 0.05)
+            for call in calls:
+                with pytest.raises(StorageUnavailableError, match="in time"):
+                    await asyncio.wait_for(call(bucket), 30)
     finally:
         s3.thaw()
+    for call in calls:
+        await call(bucket)
+    assert await bucket.get("any") == b"data"
 
 
 @pytest.mark.parametrize(
@@ -262,7 +278,7 @@ async def test_the_next_endpoint_replaces_one_that_is_away(place: BucketLocation
         key = requests.blob_key("ab" * 32)
         for data in (bytes(PART_BYTES + 1), b"small"):
             await S3Bucket(both).put(key, pieces(data), len(data))
-            assert S3Bucket(both).sizes() == {"ab" * 32: len(data)}
+            assert await asyncio.to_thread(S3Bucket(both).sizes) == {"ab" * 32: len(data)}
         assert await S3Bucket(both).read(key, 1, 5) == b"mall"
         assert [item.key async for page in S3Bucket(both).pages() for item in page] == [key]
         with pytest.raises(StorageUnavailableError):

@@ -16,19 +16,20 @@ from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import EntryKind, LogEntry, MessageLog, NotLoadedError
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import decode_record, encode_record
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.errors import StorageUnavailableError, StorageUnreachableError
 from hearth.net.cluster.channel_heads import channel_head
 from hearth.net.cluster.remote_log import RemoteLog
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.log_reads import handle_log_read
 from hearth.store.broker.memory import MemoryBroker
-from hearth.store.cassandra import id_index, write_ahead, writer
+from hearth.store.cassandra import id_index, session, write_ahead, writer
 from hearth.store.cassandra.connection import CassandraConnection
 from hearth.store.cassandra.fencing import read_partitions
 from hearth.store.cassandra.log import CassandraLog
 from hearth.store.cassandra.session import Statement, unavailable_error
 from hearth.store.cassandra.tables import AUTHOR_SHARDS, BUCKET_BITS, TABLES
 from hearth.util.clock import SystemClock
+from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.actions import app as harness
 from tests.support.contract.cassandra_log import (
     ANN,
@@ -41,7 +42,7 @@ from tests.support.contract.cassandra_log import (
     put_all,
     resolve,
 )
-from tests.support.harness import wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK, size
@@ -128,6 +129,92 @@ def time_out(patch: pytest.MonkeyPatch, log: CassandraLog, part: str) -> None:
 async def recover(log: CassandraLog) -> None:
     log._writer._request_probe()
     await wait_until(lambda: not log.is_upstream_unavailable())
+
+
+# Silence
+
+
+async def test_every_call_to_a_silent_server_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    cassandra.reset_keyspace()
+    read, write = "SELECT writer FROM {}.fenced", ("DELETE FROM {}.fenced WHERE writer = ?", [-1])
+    monkeypatch.setattr(session, "REQUEST_TIMEOUT_S", 3600)  # The driver's timeout never fires.
+    async with TcpProxy(cassandra.port()) as proxy, asyncio.timeout(2 * WAIT_TIMEOUT_S):
+        location = replace(cassandra.shared_connection().location, port=proxy.near)
+        client = session.CassandraSession(location)
+        await client.connect()
+        await client.select(read)
+        await client.write(write)
+        calls = [
+            partial(client.select, read),
+            partial(client.select, f"{read} LIMIT 1"),  # Not prepared yet.
+            partial(client.write, write),
+            partial(client.write, write, write),
+        ]
+        proxy.pause()
+        with monkeypatch.context() as patch:
+            for name in "REQUEST_TIMEOUT_S", "CONNECT_TIMEOUT_S", "DEADLINE_MARGIN_S":
+                patch.setattr(session, name, 0.1)
+            long = asyncio.create_task(client.execute_ddl(read, 3600))
+            for call in calls:
+                with pytest.raises(StorageUnavailableError, match="timed out"):
+                    await call()
+            patch.setattr(session, "DEADLINE_MARGIN_S", WAIT_TIMEOUT_S)
+            with pytest.raises(StorageUnreachableError):
+                await session.CassandraSession(location).connect()
+        proxy.reconnect()
+        await asyncio.gather(long, *(call() for call in calls))
+        proxy.pause()
+        await client.close()
+
+
+@pytest.mark.parametrize("step", [BATCH, RECORD])
+@pytest.mark.parametrize("fate", ["late", "lost"])
+async def test_a_write_during_silence_is_stored_only_if_acknowledged(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch, step: str, fate: str
+) -> None:
+    async with TcpProxy(cassandra.port()) as proxy, asyncio.timeout(2 * WAIT_TIMEOUT_S):
+        location = replace(cassandra.shared_connection().location, port=proxy.near)
+        log = await CassandraLog.open(location, secrets.randbits(62), [GUILD])
+        log.subscribe(resolve)
+        await post(log, 1, "before")
+        freeze, unknown = Freeze(log, step), post(log, 2, "during")
+        await freeze.reached.wait()
+        with monkeypatch.context() as patch:
+            patch.setattr(session, "REQUEST_TIMEOUT_S", 0.5)
+            patch.setattr(session, "DEADLINE_MARGIN_S", 0)
+            patch.setattr(write_ahead, "RETRY_TIMEOUT_S", 0)
+            proxy.pause()
+            freeze.thaw.set()
+            assert (await unknown is None) == (step == RECORD)
+        assert log.is_upstream_unavailable()
+        if fate == "lost":
+            proxy.cut()
+        proxy.reconnect()
+        monkeypatch.setattr(writer, "PROBE_INTERVAL_S", 0.1)
+        await recover(log)
+        assert await post(log, 3, "after") is None
+        await log.close()
+    expected = ["before", "during", "after"] if step == RECORD else ["before", "after"]
+    reopened = await open_log(GUILD)
+    assert (await texts(reopened), reopened.count()) == (expected, len(expected))
+
+
+async def test_a_writer_without_progress_is_unhealthy(
+    open_log: Open, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def health() -> tuple[str | None, bool, bool]:
+        return log.rejection_reason(), log.is_upstream_unavailable(), bool(log.problem())
+
+    log = await open_log(GUILD)
+    freeze, posted = Freeze(log, BATCH), post(log, 1)
+    await freeze.reached.wait()
+    busy = health()
+    monkeypatch.setattr(writer, "STALL_TIMEOUT_S", 0)
+    stalled = health()
+    freeze.thaw.set()
+    await posted
+    assert stalled == ("log stalled", True, True)
+    assert busy == health() == (None, False, False)
 
 
 # Takeovers

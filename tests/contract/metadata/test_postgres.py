@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, nullcontext, suppress
 
+import psycopg
 import pytest
 
 from hearth.core.ports.errors import DatabaseUnavailableError
@@ -17,8 +18,9 @@ from hearth.store.sql import postgres_connection
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import number_placeholders
 from hearth.store.sql.postgres_copy import PostgresSnapshot
+from tests.conformance.tcp_proxy import TcpProxy
 from tests.support.cluster.standbys import RESUME_TIMEOUT_S
-from tests.support.harness import wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.services.postgres import PostgresServer, open_store, server
 
 ANN = User(id=1, username="ann")
@@ -109,7 +111,22 @@ async def test_a_snapshot_outlasts_the_idle_timeout() -> None:
         snapshot.begin()
         limit = "current_setting('idle_in_transaction_session_timeout')::interval"
         assert snapshot._raw.execute(f"SELECT {limit} > '1h'").fetchone() == (True,)
+        assert snapshot._raw.execute("SHOW statement_timeout").fetchone() == ("0",)
+        assert snapshot._raw.timeout_s == postgres_connection.LONG_RESPONSE_TIMEOUT_S
     await store.close()
+
+
+async def test_a_snapshot_does_not_wait_long_to_begin(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A backup pauses all writes meanwhile."""
+    async with TcpProxy(server().port) as proxy:
+        address = server().create().replace(f":{server().port}", f":{proxy.near}")
+        parameters = postgres_connection.parse_postgres_url(address, "test")
+        snapshot = await asyncio.to_thread(PostgresSnapshot, parameters)
+        monkeypatch.setattr(postgres_connection.RawConnection, "timeout_s", 0.1)
+        proxy.pause()
+        with pytest.raises(psycopg.OperationalError):
+            await asyncio.wait_for(asyncio.to_thread(snapshot.begin), WAIT_TIMEOUT_S)
+        assert snapshot._raw.closed
 
 
 async def test_a_silent_server_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -3,6 +3,7 @@
 import asyncio
 import re
 import secrets
+import signal
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import aclosing, suppress
 from itertools import count
@@ -334,3 +335,23 @@ async def test_a_failed_shard_costs_only_its_own_streams(tmp_path: Path) -> None
             await poll_until(subscribed)
             lost = {t for t, old, new in zip(topics, before, after, strict=True) if old != new}
             assert set() < lost == {*user.resets} < {*topics}
+
+
+async def test_a_batch_that_timed_out_is_stored_once(
+    valkey: Valkey, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with aclosing(ValkeyUser(valkey)) as user, asyncio.timeout(WAIT_TIMEOUT_S):
+        await user.subscription.subscribe([ONE])
+        before, batch = await user.say(ONE, b"before"), [Publication(ONE, 0, b"during")]
+        valkey.process.send_signal(signal.SIGSTOP)
+        try:
+            with monkeypatch.context() as patch:
+                patch.setattr(connection, "REQUEST_TIMEOUT_S", 0.1)
+                for _ in range(2):  # The second attempt has to connect.
+                    with pytest.raises(StorageUnavailableError):
+                        await user.broker.publish(7, 1, batch)
+                assert await user.is_reset()
+        finally:
+            valkey.process.send_signal(signal.SIGCONT)
+        await user.broker.publish(7, 1, batch)
+        assert await user.broker.read(ONE, before) == [b"during"]

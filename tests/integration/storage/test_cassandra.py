@@ -279,7 +279,7 @@ def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path
     keyspace = own.rpartition("/")[2]
     assert "CREATE KEYSPACE none WITH replication" in refusal(new, own.replace(keyspace, "none"))
     unreachable = refusal(new, "cassandra://a:secret@127.0.0.1:1/hearth")
-    assert "on 127.0.0.1, port 1. Check that Cassandra runs" in unreachable
+    assert "on 127.0.0.1, port 1. Check that Cassandra is running" in unreachable
     assert "such as %40 for @" in refusal(new, "cassandra://a:secret@b@127.0.0.1/hearth/x")
     assert not (new / "messages.cassandra").exists()
     lost = tmp_path / "lost"
@@ -301,7 +301,7 @@ def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
             time.sleep(0.1)
         for who in ("cassandra:secret@", ""):
             error = refusal(tmp_path / "data", f"cassandra://{who}{host}:{port}/hearth")
-            assert "Compare the user and the password" in error
+            assert "Check the username and password" in error
     finally:
         node.kill()
         node.wait()
