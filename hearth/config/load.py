@@ -14,7 +14,18 @@ from msgspec import Meta
 from hearth.config import derived
 from hearth.config.derived import ConfigValues
 from hearth.config.sections import SECTIONS, Config, SsoConfig
-from hearth.config.values import PROVIDER_ID_PATTERN, Host, Ip, IpPort, Network, PrivateHost
+from hearth.config.values import (
+    PROVIDER_ID_PATTERN,
+    AcmeDirectoryUrl,
+    BucketEndpoint,
+    Host,
+    Ip,
+    IpPort,
+    Network,
+    Origin,
+    PrivateHost,
+)
+from hearth.util.urls import ENCODING_HINT, may_contain_secret, strip_credentials
 
 
 class ConfigError(Exception):
@@ -208,9 +219,10 @@ def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) 
     try:
         return convert_value(kind, value, strict=strict)
     except msgspec.ValidationError:
-        # An invalid backup URL can contain a password.
         hidden = (family, key) in {*SECRET_SETTINGS, ("backups", "place")}
-        actual = "" if hidden else f", not {value!r}"
+        actual = "" if hidden or may_contain_secret(value) else f", not {value!r}"
+        if (family, key) in SECRET_SETTINGS and re.search("://.*@", str(value)):
+            actual = f". {ENCODING_HINT}".removesuffix(".")
         raise ConfigError(
             f"{source}: {key} in section [{section}] must be {describe_type(kind)}{actual}."
         ) from None
@@ -221,7 +233,24 @@ def convert_value(kind: Any, value: Any, *, strict: bool) -> Any:
     bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
     if get_origin(bare) is tuple and isinstance(value, str):
         value = [part.strip() for part in value.split(",") if part.strip()]
-    return msgspec.convert(value, kind, strict=strict, dec_hook=_decode_hook)
+    value = msgspec.convert(value, kind, strict=strict, dec_hook=_decode_hook)
+    if isinstance(value, str) and "@" in value:
+        if kind == BucketEndpoint | None:
+            return strip_credentials(value)  # S3 requests are signed instead.
+        if kind in (Origin, Origin | None, AcmeDirectoryUrl):
+            _check_http_url(value)
+    return value
+
+
+def _check_http_url(text: str) -> None:
+    """Reject a URL that aiohttp cannot use, because its errors would quote the password."""
+    from yarl import URL
+
+    try:
+        url = URL(text)
+        f"{url.user}:{url.password}".encode("latin-1")  # As in basic authentication.
+    except ValueError:
+        raise msgspec.ValidationError("invalid URL") from None
 
 
 SECRET_SETTINGS = {

@@ -6,6 +6,7 @@ import time
 from typing import Literal
 
 from hearth.util.text import escape_and_indent, escape_controls
+from hearth.util.urls import strip_credentials
 
 LogLevel = Literal["debug", "info", "warning", "error"]
 
@@ -22,7 +23,7 @@ class LineFormatter(logging.Formatter):
         text = f"{timestamp}.{int(record.msecs):03d}Z {level} {record.name}: {message}"
         if record.exc_info:
             text += "\n" + escape_and_indent(self.formatException(record.exc_info))
-        return text
+        return strip_credentials(text)  # aiohttp's errors quote the proxy's URL.
 
 
 def setup(level: LogLevel) -> None:

@@ -11,6 +11,7 @@ from hearth.core.messages.previews.ports import (
     WebResponse,
 )
 from hearth.net.outbound.policy import OutboundPolicy
+from hearth.util.urls import strip_credentials
 
 REQUEST_TIMEOUT_S = 5.0
 """Total timeout per request, including redirects and the body."""
@@ -43,7 +44,7 @@ class HttpWebClient:
                 # aiohttp's limit includes the final response.
                 response = await session.get(url, max_redirects=MAX_REDIRECTS + 1)
             except (ClientError, TimeoutError, OSError, ValueError) as error:
-                raise FetchError(str(error) or type(error).__name__) from error
+                raise FetchError(strip_credentials(str(error)) or type(error).__name__) from error
             try:
                 if response.status != 200:
                     raise FetchStatusError(response.status)

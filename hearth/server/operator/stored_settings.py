@@ -27,6 +27,7 @@ from hearth.core.operator.maintenance import SettingInfo, SettingList, StoredSet
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.runtime.runtime import Runtime
 from hearth.server.runtime_settings import build_runtime_settings
+from hearth.util.urls import may_contain_secret
 
 logger = logging.getLogger(__name__)
 
@@ -100,8 +101,9 @@ class LiveSettings:
         fixed, settings = get_locked_settings(self._base), dict[str, SettingInfo]()
         for name in EDITABLE_SETTINGS:
             value = get_setting(self.config, name)
-            # A URL from the config file can contain a token.
-            secret = name in WRITE_ONLY_SETTINGS or (name == "updates.url" and name in fixed)
+            # A URL from the config file can have a token anywhere, even in its path.
+            is_private_url = name == "updates.url" and (name in fixed or may_contain_secret(value))
+            secret = name in WRITE_ONLY_SETTINGS or is_private_url
             settings[name] = SettingInfo(
                 value=value is not None if secret else msgspec.to_builtins(value, enc_hook=str),
                 default=get_setting_field(name).default,

@@ -6,14 +6,13 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
+from hearth.util.urls import ENCODING_HINT
 
 DEFAULT_PORT = 6379
 
 _INVALID_URL = (
-    "counters in section [storage] is not a valid address. It must be"
-    " valkey://USER:PASSWORD@HOST1:PORT,HOST2:PORT/NUMBER, or begin with valkeys:// for TLS. Write"
-    " special characters in the password as % and two digits, such as %40 for @. The only option"
-    " is ?ca=FILE, with TLS."
+    "storage.counters must be a URL such as valkey://USER:PASSWORD@HOST1:PORT,HOST2:PORT/NUMBER."
+    f" For TLS, use valkeys://, whose only option is ?ca=FILE. {ENCODING_HINT}"
 )
 
 

@@ -202,7 +202,7 @@ def unavailable_error(
     reason: str, failure: FailureKind = FailureKind.TEMPORARY
 ) -> StorageUnavailableError:
     """Return the error of a cluster that cannot be used now."""
-    text = f"Cassandra does not store messages: {reason}"
+    text = f"Cassandra is unavailable: {reason}"
     return MessagesUnavailableError(text, RETRY_AFTER_S, failure)
 
 

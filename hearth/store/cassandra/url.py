@@ -5,15 +5,15 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 from msgspec import Struct
 
 from hearth.core.ports.errors import StorageOpenError
+from hearth.util.urls import ENCODING_HINT
 
 DEFAULT_PORT = 9042
 
 _OPTIONS = {"datacenter"}
 
 _INVALID_URL = (
-    "messages in section [storage] is not a valid address. It must be"
-    " cassandra://USER:PASSWORD@HOST1,HOST2/KEYSPACE. Write special characters in the password as"
-    " % and two digits, such as %40 for @. The only option is ?datacenter=NAME."
+    "storage.messages must be a URL such as cassandra://USER:PASSWORD@HOST1,HOST2/KEYSPACE. The"
+    f" only option is ?datacenter=NAME. {ENCODING_HINT}"
 )
 
 
@@ -61,6 +61,7 @@ def parse_cassandra_url(url: str) -> KeyspaceLocation:
     )
     if (
         not is_valid
+        or "@" in parts.fragment  # Parts of a password were taken for the host and keyspace.
         or len(location.keyspace) > 48
         or not all(location.hosts)
         or not options.keys() <= _OPTIONS

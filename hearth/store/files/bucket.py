@@ -118,7 +118,7 @@ class S3Bucket:
             import obstore
         except ImportError:
             raise StorageOpenError(
-                "Files in a bucket need a package that is not installed. Install it with:"
+                "S3 storage requires the obstore package. Install it with:"
                 f" {sys.executable} -m pip install 'hearth[cluster]'"
             ) from None
         self.location = location
@@ -403,7 +403,7 @@ class S3Bucket:
             if not backoff.fault.status:
                 self._backoffs[other] = backoff._replace(until=0.0)
         if self._backoffs.pop(access, None) is not None:
-            logger.info("file storage available place=%s access=%s", self.location.name, access)
+            logger.info("file storage available bucket=%s access=%s", self.location.name, access)
         self.fault = None
         self.health[access].record_success(time.monotonic())
 
@@ -414,7 +414,7 @@ class S3Bucket:
         problem = AlertText(f"Hearth cannot {access} files. {fault.text}", fault.todo)
         self.health[access].record_failure(fault.kind, problem, now)
         if fault.kind is FailureKind.ITEM:
-            logger.warning("object refused access=%s reason=%s %s", access, fault.text, fault.todo)
+            logger.warning("object rejected access=%s reason=%s %s", access, fault.text, fault.todo)
             return BucketError(fault, MAX_BACKOFF_S)
         if backoff is None or now >= backoff.until:  # Requests that failed together count once.
             failures = 0 if backoff is None else backoff.failures

@@ -113,7 +113,7 @@ class PostgresConnection:
             if result.rowcount == 0:
                 self.rollback()
                 raise DatabaseUnavailableError(
-                    "Another node of this cluster writes now.", RETRY_AFTER_S
+                    "Another node has taken over as leader.", RETRY_AFTER_S
                 )
 
     def commit(self) -> None:
@@ -272,7 +272,7 @@ class PostgresEngine:
             connection.rollback()
             database = describe_database(self._write_params)
             raise StorageOpenError(
-                f"{database} cannot be filled: {describe_error(error)}."
+                f"Hearth cannot load the data into {database}: {describe_error(error)}."
             ) from error
         except BaseException:
             connection.rollback()
@@ -321,7 +321,7 @@ class PostgresEngine:
         failure = classify(error)
         if failure is FailureKind.ITEM:
             return error
-        verb = "does not answer" if failure is FailureKind.TEMPORARY else "refuses a request"
+        verb = "does not answer" if failure is FailureKind.TEMPORARY else "rejected a request"
         text = f"{describe_database(self._write_params)} {verb}: {describe_error(error)}."
         is_deadlock = isinstance(error, errors.DeadlockDetected)
         kind = DeadlockError if is_deadlock else DatabaseUnavailableError

@@ -1,6 +1,7 @@
 """PostgreSQL connections with automatic reconnection and bounded waits."""
 
 import logging
+import re
 import select
 import threading
 import time
@@ -18,6 +19,7 @@ from psycopg.types.numeric import Int8Dumper, IntLoader
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.core.retry import FailureKind
 from hearth.store.sql.postgres_errors import classify
+from hearth.util.urls import ENCODING_HINT
 
 logger = logging.getLogger(__name__)
 
@@ -83,7 +85,7 @@ leader opens several.
 """
 
 
-_REPLACED = "another host accepts writes now"
+_REPLACED = "another host has become the primary"
 
 
 ServerId = tuple[str, str]
@@ -226,13 +228,12 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
     """
     try:
         parsed = conninfo_to_dict(address)
-    except psycopg.Error:
-        parsed = {"host": "@"}
-    if "@" in str(parsed.get("host", "")):
+    except (psycopg.Error, UnicodeError):
+        parsed = None
+    if parsed is None or _is_misread(address, parsed):
         raise StorageOpenError(
-            "metadata in section [storage] is not a valid address. It must be"
-            " postgresql://USER:PASSWORD@HOST/DATABASE. Write special characters in the password as"
-            " % and two digits, such as %40 for @."
+            "storage.metadata must be a URL such as postgresql://USER:PASSWORD@HOST/DATABASE."
+            f" {ENCODING_HINT}"
         )
     defaults: dict[str, Any] = {
         "connect_timeout": CONNECT_TIMEOUT_S,
@@ -243,11 +244,40 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
     return {**defaults, **parsed, "application_name": name}
 
 
+def _is_misread(address: str, parsed: dict[str, Any]) -> bool:
+    """Return whether libpq has split a password. It ends the credentials at the first @ or /."""
+    return bool(
+        "@" in parsed.get("host", "")
+        or not re.fullmatch(r"[0-9,]*", parsed.get("port", ""))
+        or re.match(r"\w+://[^/]*/[^?]*@[^?]*[/:]", address)  # The real host is in the path.
+        or re.match(r"\w+://[^/@]*[?&]\w*password=[^/@]*@", address)
+    )
+
+
+def _is_ambiguous(parameters: dict[str, Any]) -> bool:
+    """Return whether the host, port and database may be parts of a password.
+
+    In postgresql://a:1/b@c, either the database is b@c, or the password is 1/b.
+    """
+    return "@" in parameters.get("dbname", "")
+
+
 def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnection:
     """Return a new connection. The host `lost` is tried last. Raises psycopg errors."""
     key = _hosts_key(parameters)
     ordered = order_hosts(parameters, _primaries.get(key), lost)
-    raw = RawConnection.connect(make_conninfo("", **ordered), autocommit=True)
+    try:
+        raw = RawConnection.connect(make_conninfo("", **ordered), autocommit=True)
+    except psycopg.Error as error:
+        if _is_ambiguous(parameters):
+            reason = str(error)
+            for name in "dbname", "host", "port":
+                value = parameters.get(name, "")
+                for part in filter(None, (value, *value.split(","))):
+                    for shown in f'"{part}"', repr(part), f"port {part}":
+                        reason = reason.replace(shown, "…")
+            raise type(error)(reason) from None
+        raise
     try:
         _primaries[key] = raw.info.host, raw.info.port
         raw.prepare_threshold = 3
@@ -322,6 +352,8 @@ def shares_sessions(raw: RawConnection, parameters: dict[str, Any]) -> bool:
 
 def describe_database(parameters: dict[str, Any]) -> str:
     """Return a URL's host and database for display."""
+    if _is_ambiguous(parameters):
+        return "the PostgreSQL database in storage.metadata"
     host = parameters.get("host") or parameters.get("hostaddr") or "this machine"
     return f"the PostgreSQL database {parameters.get('dbname') or '(default)'} on {host}"
 
@@ -340,7 +372,7 @@ class Reconnector:
     ) -> None:
         """Connect. `prepare` is called with each new connection, and may reject it by an error.
 
-        Raises psycopg errors and of `prepare`.
+        Raises the errors of psycopg and `prepare`.
         """
         self._parameters = parameters
         self._host: Host | None = None
@@ -391,7 +423,7 @@ class Reconnector:
             self._failure = FailureKind.TEMPORARY
             self._connected.clear()
         raw.close()
-        logger.warning("database lost reason=%s", reason)
+        logger.warning("database connection lost reason=%s", reason)
         threading.Thread(target=self._reconnect, name="sql-return", daemon=True).start()
 
     def close(self) -> None:
@@ -431,14 +463,14 @@ class Reconnector:
                 raw = self._open()
             except (psycopg.Error, StorageOpenError) as error:
                 if (reason := describe_error(error)) != self._reason:
-                    logger.warning("database away reason=%s", reason)
+                    logger.warning("database unreachable reason=%s", reason)
                     self._reason = reason
                 temporary = classify(error) is FailureKind.TEMPORARY
                 self._failure = FailureKind.TEMPORARY if temporary else FailureKind.OPERATOR
             except Exception:
-                logger.exception("database not connected")
+                logger.exception("database reconnect failed")
             else:
-                logger.info("database back s=%.1f", time.monotonic() - self._lost_at)
+                logger.info("database reconnected outage_s=%.1f", time.monotonic() - self._lost_at)
                 self._use(raw)
                 return
             self._closed.wait(delay_s)

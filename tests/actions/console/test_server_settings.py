@@ -30,3 +30,11 @@ def test_the_log_keeps_doubtful_values_out_and_all_names_in() -> None:
         summarize_settings_change(ServerSettingsForm(long))
         == f"Change the settings {', '.join(long)}"
     )
+
+
+async def test_passwords_in_urls_are_not_shown(app: AppHarness) -> None:
+    settings = await LiveSettings.open(Config(), app.coordinator)
+    url = "https://ann:hunter2@127.0.0.1"
+    await settings.change({"updates.url": url, "backups.s3_endpoint": url})
+    assert settings.config.updates.url == url
+    assert "hunter2" not in repr(settings.show())
