@@ -1,6 +1,6 @@
 """Channels of a guild and their overwrites (Discord reference, "Channel", "Guild resource")."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Any
 
 from msgspec import UNSET
@@ -410,8 +410,12 @@ def require_category(
     parent_id: int | None,
     kind: int,
     path: tuple[str | int, ...] = ("parent_id",),
+    leaving: Container[int] = (),
 ) -> Channel | None:
-    """Return the parent category, or raise a form error at `path`."""
+    """Return the parent category, or raise a form error at `path`.
+
+    The channels in `leaving` don't count toward the category's limit.
+    """
     if parent_id is None:
         return None
     parent = scope.snapshot.channels.get(parent_id)
@@ -423,7 +427,10 @@ def require_category(
     elif parent.type != ChannelType.GUILD_CATEGORY:
         problem = "CHANNEL_PARENT_INVALID_TYPE", "Not a category"
     elif (
-        sum(child.parent_id == parent_id for child in scope.snapshot.channels.values())
+        sum(
+            child.parent_id == parent_id and child.id not in leaving
+            for child in scope.snapshot.channels.values()
+        )
         >= MAX_CHANNELS_PER_CATEGORY
     ):
         problem = (

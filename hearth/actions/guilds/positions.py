@@ -128,6 +128,11 @@ async def bulk_update_guild_channels(
     """Move channels within and between categories, atomically."""
     channels = scope.snapshot.channels
     moved: dict[int, Channel] = {}
+    leaving = {
+        item.id
+        for item in body
+        if item.id in channels and item.parent_id not in (UNSET, channels[item.id].parent_id)
+    }
     for index, item in enumerate(body):
         if item.id is None:
             continue
@@ -142,7 +147,7 @@ async def bulk_update_guild_channels(
             values["position"] = item.position
         if item.parent_id is not UNSET and item.parent_id != before.parent_id:
             values["parent_id"] = item.parent_id
-            require_category(scope, item.parent_id, before.type, (index, "parent_id"))
+            require_category(scope, item.parent_id, before.type, (index, "parent_id"), leaving)
         after = replace(moved.get(item.id, before), **values)
         if item.lock_permissions and after.parent_id is not None:
             if not permissions & P.MANAGE_ROLES:
