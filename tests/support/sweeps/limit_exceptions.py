@@ -1,0 +1,30 @@
+"""The limits that have no case in `limits.py`, each with the reason.
+
+A key is a regular expression for "MODULE FUNCTION CONSTANT".
+"""
+
+UNTRIED = {
+    r".* (MAX_ID|MAX_EVENT_TIME_MS|MAX_PRESERVED_POSITION)": "It is the range of a stored number.",
+    r".* \w+_M?S": "It is a duration, not a count or size.",
+    r"runtime.caches.* \w+|.* MAX_(CACHE\w+|CHANNEL_LOOKUPS|RESERVED_IDS|INTERNED_DECISIONS"
+    r"|CHANGES|BADGE_USERS)": "It is the size of a cache.",
+    r".* (_?MAX_CONCURRENT_\w+|M\w\w_(\w*BATCH\w*|BULK_SIZE|INLINE_\w+|SCANNED_ENTRIES"
+    r"|EAGER_SAVE_USERS|OPEN_FILES|INDEX_BACKLOG|IN_FLIGHT|REQUESTS_PER_\w+|UNWRITTEN"
+    r"|PENDING_\w+|OVERFLOW_IDS))|users.mentions \w+ MAX_PAGES": "It paces or batches work.",
+    r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
+    r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
+    r"|DECISIONS|(MENTION_)?POSTS|(MISSED|COUNTED)_MESSAGES|BADGE_CHANNELS"
+    r"|(TEXT|FIELD|SUMMARY|ALERT|TITLE|NAME)_LENGTH)|.* get_guild_person MAX_ACTIONS": (
+        "It shortens a summary for display."
+    ),
+    r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
+    r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",
+    r"imports.(authors|convert\w+|link_rewriting) \w+ _?MAX_(REASON_LENGTH|ASSET_BYTES|STICKERS"
+    r"|CONTENT_LENGTH|ATTACHMENTS|EMBEDDED_FILES|EMBEDS|COMPONENTS|FILE_TEXT_LENGTH"
+    r"|ACTIVE_PER_GUILD)": "It truncates an import, which no single request runs.",
+    r".* MAX_(HOURLY_PER_\w+|GUESSES|RESETS_PER_EMAIL|KNOWN_DEVICES)"
+    r"|messages.previews.fetch \w+ MAX_((PAGE|VIDEO|IMAGE)_BYTES|IMAGE_SIDE)"
+    r"|.* (search_gifs MAX_PAGES|MAX_RESIZED_BYTES|ingest_referenced_uploads MAX_ATTACHMENTS)": (
+        "It needs another service: mail, Discord, a website or a bucket."
+    ),
+}
