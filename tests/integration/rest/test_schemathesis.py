@@ -9,7 +9,6 @@ import copy
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any
-from zlib import crc32
 
 import pytest
 import requests
@@ -29,7 +28,7 @@ from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from tests.support.harness import Server
 from tests.support.samples.images import data_uri, still
-from tests.support.sizes import size
+from tests.support.sizes import sample, size
 
 assert MODULES
 
@@ -43,27 +42,13 @@ NAMES = [name for name, each in OPERATIONS.items() if each.path]
 RIGHT = WRONG = size(3, 300)
 """Number of requests of each kind per operation."""
 
-TWINS = {
-    "create_thread",
-    "execute_slack_compatible_webhook",
-    "execute_webhook",
-    "list_prunable_members",
-    "preview_prune_guild",
-    "bulk_set_application_commands",
-    "update_all_notification_settings",
-    "put_guilds_onboarding",
-    "dry_run_auto_moderation_rule",
-    "update_auto_moderation_rule",
-    "put_guild_new_member_welcome",
-    "bulk_set_guild_application_commands",
-    "update_guild_application_command",
-    "update_application_command",
-    "update_webhook_message",
-    "update_original_webhook_message",
-}
-"""Operations of the slow tier. Their forms take long, and others share most of them."""
+WITH_BODY = sorted(name for name in NAMES if OPERATIONS[name].body is not None)
+"""Generating a body takes long, so each commit fuzzes a third of these operations."""
 
-SLOW = (pytest.mark.slow, pytest.mark.timeout(600))
+FUZZED = [
+    *(name for name in NAMES if name not in WITH_BODY),
+    *sample(WITH_BODY, len(WITH_BODY) // 3),
+]
 
 MAX_URL = 16 << 10
 """The HTTP parser rejects longer request lines."""
@@ -150,18 +135,7 @@ def test_every_operation_is_called(field: FuzzTarget) -> None:
     assert field.operations.keys() == {*NAMES}
 
 
-def is_slow(name: str) -> bool:
-    """Return whether only `make test-slow` calls an operation.
-
-    Generating a body takes long, so other runs call a fixed quarter of the operations with one.
-    """
-    return name in TWINS or (OPERATIONS[name].body is not None and crc32(name.encode()) % 4 != 0)
-
-
-@pytest.mark.parametrize(
-    "name",
-    [pytest.param(name, marks=SLOW) if is_slow(name) else name for name in NAMES],
-)
+@pytest.mark.parametrize("name", FUZZED)
 def test_an_operation_answers_as_described(field: FuzzTarget, name: str) -> None:
     ids, tokens = field.standing if OPERATIONS[name].method == "GET" else field.fresh()
     modes = [(GenerationMode.POSITIVE, RIGHT)]
