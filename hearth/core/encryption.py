@@ -1,16 +1,30 @@
 """Authenticated encryption, tickets and keyed hashes, based on the data directory's key.
 
-The key is 32 random bytes. The cipher is HMAC-SHA256 in counter mode with a random nonce, followed
-by a tag over everything (encrypt-then-MAC). Each purpose gets its own derived key.
+The key is 32 random bytes, and each purpose gets its own derived key. There are two formats:
+
+- Current: a format byte, the nonce, and the output of AES-256-GCM.
+- Legacy: the nonce, HMAC-SHA256 in counter mode, and an HMAC of both. It stays readable forever,
+  and is written only for an earlier version: during a rolling upgrade, and by a rollback.
 """
 
 import base64
 import binascii
 import hashlib
 import hmac
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 NONCE_BYTES = 16
-TAG_BYTES = 32
+
+AEAD_MIGRATION = "0059_aead"
+"""Versions without this migration read only the legacy format."""
+
+_FORMAT = b"\x01"
+_HEADER_BYTES = len(_FORMAT) + NONCE_BYTES
+_LEGACY_TAG_BYTES = 32
 
 
 def _derive_key(key: bytes, purpose: str) -> bytes:
@@ -22,40 +36,50 @@ def keyed_hash(key: bytes, purpose: str, text: bytes) -> bytes:
     return hmac.digest(_derive_key(key, purpose), text, hashlib.sha256)
 
 
-def _keystream(key: bytes, nonce: bytes, length: int) -> bytes:
-    blocks = -(-length // 32)
-    digests = (
-        hmac.digest(key, nonce + i.to_bytes(4, "big"), hashlib.sha256) for i in range(blocks)
-    )
-    return b"".join(digests)[:length]
-
-
-def _xor(text: bytes, stream: bytes) -> bytes:
-    return (int.from_bytes(text) ^ int.from_bytes(stream)).to_bytes(len(text))
-
-
-def seal(key: bytes, purpose: str, plaintext: bytes, nonce: bytes) -> bytes:
-    """Encrypt `plaintext`. `nonce` must be random and never reused."""
-    stream = _keystream(_derive_key(key, f"{purpose} stream"), nonce, len(plaintext))
-    body = nonce + _xor(plaintext, stream)
-    return body + keyed_hash(key, f"{purpose} tag", body)
+def seal(
+    key: bytes, purpose: str, plaintext: bytes, nonce: bytes, *, legacy: bool = False
+) -> bytes:
+    """Encrypt `plaintext`. `nonce` must be random, or a keyed hash of the plaintext."""
+    if legacy:
+        body = nonce + _apply_legacy_keystream(key, purpose, nonce, plaintext)
+        return body + keyed_hash(key, f"{purpose} tag", body)
+    return _FORMAT + nonce + _create_cipher(key, purpose).encrypt(nonce, plaintext, _FORMAT)
 
 
 def unseal(key: bytes, purpose: str, sealed: bytes) -> bytes | None:
     """Return the plaintext, or None if the key or purpose is wrong or the data was modified."""
-    body, tag = sealed[:-TAG_BYTES], sealed[-TAG_BYTES:]
-    if len(sealed) < NONCE_BYTES + TAG_BYTES:
-        return None
+    if sealed.startswith(_FORMAT) and len(sealed) > _HEADER_BYTES:
+        from cryptography.exceptions import InvalidTag
+
+        nonce, ciphertext = sealed[len(_FORMAT) : _HEADER_BYTES], sealed[_HEADER_BYTES:]
+        with suppress(InvalidTag):  # A legacy nonce can start with the format byte.
+            return _create_cipher(key, purpose).decrypt(nonce, ciphertext, _FORMAT)
+    body, tag = sealed[:-_LEGACY_TAG_BYTES], sealed[-_LEGACY_TAG_BYTES:]
     if not hmac.compare_digest(keyed_hash(key, f"{purpose} tag", body), tag):
         return None
-    nonce, ciphertext = body[:NONCE_BYTES], body[NONCE_BYTES:]
-    stream = _keystream(_derive_key(key, f"{purpose} stream"), nonce, len(ciphertext))
-    return _xor(ciphertext, stream)
+    return _apply_legacy_keystream(key, purpose, body[:NONCE_BYTES], body[NONCE_BYTES:])
 
 
-def seal_ticket(key: bytes, purpose: str, plaintext: bytes, nonce: bytes) -> str:
+def _create_cipher(key: bytes, purpose: str) -> "AESGCM":
+    # The library takes megabytes of memory, which a server without secrets can save.
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+    return AESGCM(_derive_key(key, f"{purpose} aes-gcm"))
+
+
+def _apply_legacy_keystream(key: bytes, purpose: str, nonce: bytes, text: bytes) -> bytes:
+    key, size = _derive_key(key, f"{purpose} stream"), len(text)
+    blocks = range(-(-size // 32))
+    stream = b"".join(hmac.digest(key, nonce + i.to_bytes(4), hashlib.sha256) for i in blocks)
+    return (int.from_bytes(text) ^ int.from_bytes(stream[:size])).to_bytes(size)
+
+
+def seal_ticket(
+    key: bytes, purpose: str, plaintext: bytes, nonce: bytes, *, legacy: bool = False
+) -> str:
     """Return the result of `seal` as text for JSON and URLs."""
-    return base64.urlsafe_b64encode(seal(key, purpose, plaintext, nonce)).rstrip(b"=").decode()
+    sealed = seal(key, purpose, plaintext, nonce, legacy=legacy)
+    return base64.urlsafe_b64encode(sealed).rstrip(b"=").decode()
 
 
 def unseal_ticket(key: bytes, purpose: str, text: str) -> bytes | None:

@@ -19,6 +19,7 @@ Choose the write method by where the data lives:
 
 import asyncio
 import logging
+import secrets
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 
@@ -28,6 +29,7 @@ from hearth.core.backups.manifest import BackupWriter
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
 from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
+from hearth.core.encryption import NONCE_BYTES, seal, seal_ticket
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.models import Guild, Snapshot
@@ -165,6 +167,8 @@ class Runtime:
         """Whether this process is a leader in a cluster, where there can be others."""
         self.has_workers = self.has_peers
         """Whether other processes render this leader's events."""
+        self.has_legacy_readers: Callable[[], bool] = lambda: False
+        """Whether a running worker or node can decrypt only the legacy format."""
         self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
         self.leads = self.partitions.leads
         self.clock = clock
@@ -246,6 +250,16 @@ class Runtime:
         if self.is_leader:
             # Only the leader writes to the log.
             log.subscribe(self.on_batch_written)
+
+    def seal(self, purpose: str, plaintext: bytes) -> bytes:
+        """Encrypt a secret in a format that every running process can read."""
+        key, nonce = self.settings.key, secrets.token_bytes(NONCE_BYTES)
+        return seal(key, purpose, plaintext, nonce, legacy=self.has_legacy_readers())
+
+    def seal_ticket(self, purpose: str, plaintext: bytes) -> str:
+        """Return the result of `seal` as text for JSON and URLs."""
+        key, nonce = self.settings.key, secrets.token_bytes(NONCE_BYTES)
+        return seal_ticket(key, purpose, plaintext, nonce, legacy=self.has_legacy_readers())
 
     def wall_ms(self) -> int:
         """Return the time in epoch milliseconds."""

@@ -56,7 +56,7 @@ IMPURE_STDLIB = {
 }  # fmt: skip
 """Pure modules take time and randomness as arguments, and do no I/O or logging."""
 
-PURE_LIBRARIES = ("idna.", "msgspec.", "re2.", "regex.", "urllib.parse.")
+PURE_LIBRARIES = ("cryptography.", "idna.", "msgspec.", "re2.", "regex.", "urllib.parse.")
 
 Imports = list[tuple[int, str]]
 """Line numbers and dotted names. `from a import b` counts as `a.b`."""

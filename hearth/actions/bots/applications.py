@@ -1,6 +1,5 @@
 """Reads and updates an application on behalf of its bot or its owner."""
 
-import secrets
 from contextlib import suppress
 
 from msgspec import UNSET
@@ -11,7 +10,6 @@ from hearth.actions.bots.scopes import ApplicationScope
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES, prepare_image_change
 from hearth.core.bots.models import ApplicationObject, ApplicationPatch, application_object
 from hearth.core.commits import Entity
-from hearth.core.encryption import NONCE_BYTES, seal
 from hearth.core.errors import UNKNOWN_APPLICATION, ApiError, invalid_form
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.rate_limits import Rate
@@ -32,12 +30,11 @@ def with_new_key_pair(runtime: Runtime, application: Application) -> Application
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
     private_key = Ed25519PrivateKey.generate()
-    nonce = secrets.token_bytes(NONCE_BYTES)
     purpose = f"application {application.id}"
     return replace(
         application,
         public_key=private_key.public_key().public_bytes_raw(),
-        private_key=seal(runtime.settings.key, purpose, private_key.private_bytes_raw(), nonce),
+        private_key=runtime.seal(purpose, private_key.private_bytes_raw()),
     )
 
 

@@ -1,7 +1,6 @@
 """Creates local placeholder accounts for the users of an imported guild."""
 
 import asyncio
-import secrets
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from itertools import count
@@ -11,7 +10,6 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.files.assets import MAX_ASSET_BYTES, as_chunks, asset_type
 from hearth.core.commits import Entity
-from hearth.core.encryption import NONCE_BYTES, seal
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.ids import MAX_ID, first_id
@@ -66,9 +64,7 @@ class AuthorMapping(NamedTuple):
 
 def with_bot_token(runtime: Runtime, origin: ImportOrigin, token: str) -> ImportOrigin:
     """Return the origin with this bot token stored for the next 90 days."""
-    sealed = seal(
-        runtime.settings.key, BOT_TOKEN_PURPOSE, token.encode(), secrets.token_bytes(NONCE_BYTES)
-    )
+    sealed = runtime.seal(BOT_TOKEN_PURPOSE, token.encode())
     return replace(origin, bot_token=sealed, bot_until_ms=runtime.wall_ms() + BOT_TOKEN_TTL_MS)
 
 

@@ -1,7 +1,6 @@
 """The persistent state of an import while its task is running."""
 
 import asyncio
-import secrets
 from collections.abc import AsyncGenerator, Iterable, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
@@ -10,7 +9,7 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.remote_source import RemoteSource
 from hearth.core.commits import Entity
-from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.encryption import unseal
 from hearth.core.imports.foreign import ImportLoss
 from hearth.core.imports.models import ImportCounts, ImportRun, SourceSpec
 from hearth.core.imports.ports import ImportSource, ImportSourceError
@@ -23,9 +22,7 @@ _KEY_PURPOSE = "import token"
 
 def encrypt_bot_token(runtime: Runtime, token: str) -> bytes:
     """Encrypt a bot token for storage."""
-    return seal(
-        runtime.settings.key, _KEY_PURPOSE, token.encode(), secrets.token_bytes(NONCE_BYTES)
-    )
+    return runtime.seal(_KEY_PURPOSE, token.encode())
 
 
 def decrypt_bot_token(runtime: Runtime, run: ImportRun) -> str | None:

@@ -1,8 +1,6 @@
 """One-click unsubscribe links for digest emails (RFC 8058)."""
 
-import secrets
-
-from hearth.core.encryption import seal_ticket, unseal_ticket
+from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import INVALID_LINK, ApiError
 from hearth.core.notifications.models import PreferencesPatch
 from hearth.core.operations import OPERATIONS, Principal
@@ -12,9 +10,7 @@ from hearth.runtime.runtime import Runtime
 
 def unsubscribe_url(runtime: Runtime, user_id: int) -> str:
     """Return a user's unsubscribe URL. It grants no other access."""
-    code = seal_ticket(
-        runtime.settings.key, "unsubscribe", str(user_id).encode(), secrets.token_bytes(16)
-    )
+    code = runtime.seal_ticket("unsubscribe", str(user_id).encode())
     return f"{runtime.settings.origin}/unsubscribe/{code}"
 
 

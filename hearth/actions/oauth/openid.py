@@ -2,7 +2,6 @@
 
 import asyncio
 import base64
-import secrets
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -10,7 +9,7 @@ import msgspec
 
 from hearth.actions.oauth.authorizations import BearerScope
 from hearth.actions.users.users import render_own_user
-from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
+from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.oauth.models import (
     OAUTH_SCOPES,
     AccessToken,
@@ -118,7 +117,7 @@ async def _get_signing_key(runtime: Runtime) -> "RSAKey":
                 if der is not None:
                     return await asyncio.to_thread(_load_key, stored.id, der)
             der = await asyncio.to_thread(_generate_key)
-            sealed = seal(runtime.settings.key, _KEY_PURPOSE, der, secrets.token_bytes(NONCE_BYTES))
+            sealed = runtime.seal(_KEY_PURPOSE, der)
             # Leaders that race derive the same ID, so the database keeps only one of their keys.
             digest = keyed_hash(runtime.settings.key, "signing key ID", b"%d" % len(rows))
             row = SigningKey(id=int.from_bytes(digest[:6]), private_key=sealed)

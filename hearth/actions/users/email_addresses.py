@@ -4,8 +4,6 @@ Only the user and the operator's commands see an address. Accounts may share one
 duplicates would reveal who has an account.
 """
 
-import secrets
-
 from msgspec import UNSET, Struct, UnsetType
 from msgspec.structs import replace
 
@@ -15,7 +13,7 @@ from hearth.actions.users.email_queue import (
     hash_email_address,
 )
 from hearth.core.commits import Entity
-from hearth.core.encryption import seal, seal_ticket, unseal, unseal_ticket
+from hearth.core.encryption import unseal, unseal_ticket
 from hearth.core.errors import FEATURE_DISABLED, INVALID_LINK, ApiError, invalid_form
 from hearth.core.notifications.email.models import (
     EmailAddress,
@@ -89,9 +87,7 @@ async def prepare_email_change(
     problem = email_address_problem(text)
     if problem is not None:
         raise invalid_form(problem)
-    encrypted = seal(
-        runtime.settings.key, f"mail address {user_id}", text.encode(), secrets.token_bytes(16)
-    )
+    encrypted = runtime.seal(f"mail address {user_id}", text.encode())
     row = EmailAddress(user_id=user_id, address=encrypted, hash=hash_email_address(runtime, text))
     return EmailChange(save=[row], row=row, old_address=old_address)
 
@@ -123,7 +119,7 @@ async def send_confirmation(scope: Scope, user: User, row: EmailAddress) -> bool
         return False
     until = int(runtime.clock.wall()) + CONFIRMATION_TTL_HOURS * 3600
     payload = f"{row.user_id} {until} {row.hash.hex()[:16]}".encode()
-    code = seal_ticket(runtime.settings.key, "verify", payload, secrets.token_bytes(16))
+    code = runtime.seal_ticket("verify", payload)
     texts = await texts_for(runtime, user.id, accept_language(scope))
     url = f"{runtime.settings.origin}/#verify={code}"
     await enqueue_account_email(

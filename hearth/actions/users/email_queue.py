@@ -4,13 +4,12 @@ Emails can contain password reset links, so they are stored encrypted.
 """
 
 import logging
-import secrets
 from contextlib import suppress
 
 import msgspec
 from msgspec.structs import replace
 
-from hearth.core.encryption import keyed_hash, seal, unseal
+from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import ApiError
 from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.notifications.email.models import QueuedEmail
@@ -67,7 +66,7 @@ async def enqueue_email(
     row = QueuedEmail(
         id=id,
         user_id=user_id,
-        content=seal(runtime.settings.key, f"letter {id}", payload, secrets.token_bytes(16)),
+        content=runtime.seal(f"letter {id}", payload),
         due_at_ms=now,
         expires_at_ms=now + hours * HOUR_S * 1000,
     )

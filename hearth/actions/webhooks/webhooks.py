@@ -11,7 +11,7 @@ from hearth.actions.webhooks.avatars import build_avatar_asset, store_webhook_av
 from hearth.actions.webhooks.followed_channels import add_source_fields
 from hearth.actions.webhooks.scopes import WebhookScope, WebhookTokenScope, hash_webhook_token
 from hearth.core.commits import Entity
-from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.encryption import unseal
 from hearth.core.errors import (
     MAX_GUILD_WEBHOOKS,
     MAX_WEBHOOKS,
@@ -296,8 +296,8 @@ def _key_purpose(webhook: Webhook) -> str:
 
 
 def _with_new_token(runtime: Runtime, webhook: Webhook) -> Webhook:
-    token, nonce = secrets.token_urlsafe(TOKEN_BYTES), secrets.token_bytes(NONCE_BYTES)
-    sealed = seal(runtime.settings.key, _key_purpose(webhook), token.encode(), nonce)
+    token = secrets.token_urlsafe(TOKEN_BYTES)
+    sealed = runtime.seal(_key_purpose(webhook), token.encode())
     return replace(webhook, token_hash=hash_webhook_token(token), sealed_token=sealed)
 
 

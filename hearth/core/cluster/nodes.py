@@ -8,11 +8,14 @@ from msgspec import Meta, Struct
 
 T = TypeVar("T")
 
-OLDEST_VERSION, NEWEST_VERSION = 1, 2
+OLDEST_VERSION, NEWEST_VERSION = 1, 3
 """The range of cluster protocol versions that this release supports."""
 
 PARTITIONED_VERSION = 2
 """Nodes of earlier versions elect a single leader, and share only gossip with later ones."""
+
+AEAD_VERSION = 3
+"""Nodes of earlier versions decrypt only the legacy format of `core/encryption.py`."""
 
 
 class NodeAddress(NamedTuple):

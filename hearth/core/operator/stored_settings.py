@@ -10,9 +10,11 @@ from hearth.core.encryption import seal, unseal
 _PURPOSE = "settings"
 
 
-def encrypt_settings(key: bytes, values: Mapping[str, Any], nonce: bytes) -> bytes:
+def encrypt_settings(
+    key: bytes, values: Mapping[str, Any], nonce: bytes, *, legacy: bool = False
+) -> bytes:
     """Encode and encrypt the values for storage."""
-    return seal(key, _PURPOSE, msgspec.json.encode(values), nonce)
+    return seal(key, _PURPOSE, msgspec.json.encode(values), nonce, legacy=legacy)
 
 
 def decrypt_settings(key: bytes, content: bytes) -> dict[str, Any] | None:

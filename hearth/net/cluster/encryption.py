@@ -57,9 +57,9 @@ class ClusterKey:
         """Return the cipher for the datagrams of one sender."""
         return ChaCha20Poly1305(keyed_hash(self._key, "datagrams", sender))
 
-    def seal(self, plaintext: bytes) -> bytes:
+    def seal(self, plaintext: bytes, *, legacy: bool = False) -> bytes:
         """Encrypt `plaintext` for shared storage."""
-        return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES))
+        return seal(self._key, "shared", plaintext, os.urandom(NONCE_BYTES), legacy=legacy)
 
     def unseal(self, sealed: bytes) -> bytes | None:
         """Return what a node sealed, or None if that node has another key."""

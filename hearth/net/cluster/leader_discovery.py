@@ -9,7 +9,7 @@ from typing import TypeVar
 import msgspec
 from msgspec import Struct
 
-from hearth.core.cluster.nodes import Node, NodeAddress
+from hearth.core.cluster.nodes import AEAD_VERSION, Node, NodeAddress
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, LeaseHolder, PartitionMap
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.net.cluster.services import connect_service
@@ -40,6 +40,11 @@ class ClusterView(Struct, frozen=True):
     def coordinator(self) -> LeaseHolder | None:
         """The leader that runs the server-wide jobs, if there is one."""
         return self.partitions.leader_of(COORDINATOR_PARTITION)
+
+    @property
+    def has_legacy_readers(self) -> bool:
+        """Whether another node can decrypt only the legacy format."""
+        return any(peer.newest < AEAD_VERSION for peer in self.peers)
 
 
 class WorkerLoad(Struct, frozen=True):

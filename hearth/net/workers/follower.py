@@ -23,6 +23,7 @@ from hearth.net.workers.backlog import RequestBacklog
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
 from hearth.net.workers.leader import (
     NO_ROW,
+    READS_AEAD,
     READS_REMOTELY,
     SUPPORTS_BATCHES,
     LeaderInfo,
@@ -163,7 +164,7 @@ class LeaderClient:
         )
         self.on_join()
         prefix = SUPPORTS_BATCHES if self.heads is None else READS_REMOTELY
-        hello = prefix + self.number.to_bytes(2)
+        hello = READS_AEAD + prefix + self.number.to_bytes(2)
         return _decode(await self._connection.request(FrameKind.HELLO, hello), type=LeaderInfo)
 
     def _new_connection(self) -> RpcConnection:

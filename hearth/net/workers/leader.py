@@ -87,6 +87,9 @@ It leaves the number's value unchanged.
 READS_REMOTELY = b"\0\0"
 """Replaces `SUPPORTS_BATCHES` in workers without a local log, which need channel heads."""
 
+READS_AEAD = b"\0\0\0"
+"""Precedes either prefix in workers that decrypt both formats of `core/encryption.py`."""
+
 NO_ROW = -1
 """Placeholder for leaders whose version sends no journal row."""
 
@@ -250,7 +253,9 @@ class Leader:
         self._runtime = runtime
         self._bus = runtime.bus
         self._connections = runtime.bus.connections
+        self._legacy_readers: WeakSet[RpcConnection] = WeakSet()
         runtime.has_workers = True
+        runtime.has_legacy_readers = lambda: any(worker.is_open for worker in self._legacy_readers)
         runtime.on_loaded = runtime.bus.publish_loaded
         runtime.bus.start_at(runtime.log)
         runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))
@@ -418,7 +423,10 @@ class Leader:
             connection.worker = int.from_bytes(data)
             self._connections[connection] = None
             rows = None if self._bus.rows is None else {**self._bus.rows}
-            if data[:-2] == (SUPPORTS_BATCHES if rows is None else READS_REMOTELY):
+            if not data[:-2].startswith(READS_AEAD):
+                self._legacy_readers.add(connection)
+            prefix = data[:-2].removeprefix(READS_AEAD)
+            if prefix == (SUPPORTS_BATCHES if rows is None else READS_REMOTELY):
                 self._bus.supports_batches.add(connection)
             self._changed.set()
             hello = self._handle_hello(

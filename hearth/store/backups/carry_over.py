@@ -14,7 +14,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from hearth.core.backups.manifest import KEY_FILE
-from hearth.core.encryption import NONCE_BYTES
+from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED
 from hearth.core.moderation.retention.models import GRACE_MS
@@ -270,7 +270,9 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
                 return
             values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
             values |= {k: v for k, v in current.items() if k.startswith("backups.")}
-            row = revision + 1, encrypt_settings(key, values, secrets.token_bytes(NONCE_BYTES))
+            schema = _select(old, "_sqlite_migrations", "name FROM _sqlite_migrations")
+            nonce, legacy = secrets.token_bytes(NONCE_BYTES), (AEAD_MIGRATION,) not in schema
+            row = revision + 1, encrypt_settings(key, values, nonce, legacy=legacy)
             old.execute(
                 "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
             )

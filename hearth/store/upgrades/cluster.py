@@ -11,6 +11,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.backups.manifest import MESSAGES_FILE
+from hearth.core.encryption import AEAD_MIGRATION
 from hearth.core.ports.errors import StorageOpenError
 from hearth.store.data_directory import CASSANDRA_ID_FILE
 from hearth.store.filesystem import fsync_dir, write_durably
@@ -59,7 +60,7 @@ def decode_holder(note: bytes) -> SnapshotHolder | None:
 class Sealer(Protocol):
     """The key of the cluster."""
 
-    def seal(self, plaintext: bytes) -> bytes: ...
+    def seal(self, plaintext: bytes, *, legacy: bool = False) -> bytes: ...
     def unseal(self, sealed: bytes) -> bytes | None: ...
 
 
@@ -110,10 +111,20 @@ class ClusterRollback:
         return epoch
 
     def publish_identity(self, connection: SqlConnection) -> None:
-        """Within the open transaction, make this node's keyspace that of the cluster."""
+        """Within the open transaction, make this node's keyspace that of the cluster.
+
+        The shared tables are not in the snapshot, so this encrypts them for the restored schema.
+        """
+        legacy = not connection.one(
+            "SELECT 1 FROM _sqlite_migrations WHERE name = ?", (AEAD_MIGRATION,)
+        )
+        for name, content in connection.all("SELECT name, content FROM hearth_notes"):
+            if (plaintext := self._key.unseal(bytes(content))) is not None:
+                note = self._key.seal(plaintext, legacy=legacy), name
+                connection.execute("UPDATE hearth_notes SET content = ? WHERE name = ?", note)
         identity = read_identity(self._data)
         assert identity is not None
-        sealed = self._key.seal(msgspec.msgpack.encode(identity))
+        sealed = self._key.seal(msgspec.msgpack.encode(identity), legacy=legacy)
         connection.execute("UPDATE hearth_shared SET sealed = ?", (sealed,))
         connection.execute("DELETE FROM hearth_notes WHERE name = ?", (SNAPSHOT_NOTE,))
         # The upgrade has disabled the earlier version's elections. Its first node starts them anew.

@@ -181,12 +181,14 @@ async def _render_visible(scope: HumanScope, gifs: Sequence[Gif]) -> list[GifObj
 
 def _gif_object(scope: HumanScope, gif: Gif, file: StoredFile | None) -> GifObject | None:
     settings, wall_s = scope.runtime.settings, int(scope.runtime.clock.wall())
+    legacy = scope.runtime.has_legacy_readers()
     if file is not None:
         path = sign_attachment_path(settings.key, wall_s, file.channel_id, file.id, file.filename)
     elif gif.thumbnail_url is not None:
-        path = "gifs/" + proxy_token(settings.key, wall_s, gif.thumbnail_url, None)
+        path = "gifs/" + proxy_token(settings.key, wall_s, gif.thumbnail_url, None, legacy=legacy)
     elif gif.url is not None:
-        path = "gifs/" + proxy_token(settings.key, wall_s, gif.url, scope.caller.user_id)
+        user_id = scope.caller.user_id
+        path = "gifs/" + proxy_token(settings.key, wall_s, gif.url, user_id, legacy=legacy)
     else:
         return None
     upload = file if gif.url is None else None

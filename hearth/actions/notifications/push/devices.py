@@ -4,7 +4,6 @@ import asyncio
 import base64
 import binascii
 import logging
-import secrets
 from urllib.parse import urlsplit
 
 from msgspec import Struct
@@ -12,7 +11,7 @@ from msgspec.structs import replace
 
 from hearth.actions.notifications.push.vapid import is_p256_point, vapid_public_key
 from hearth.actions.users.settings import adopt_client_locale
-from hearth.core.encryption import NONCE_BYTES, keyed_hash, seal, unseal
+from hearth.core.encryption import keyed_hash, unseal
 from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS, delivery_error_name
 from hearth.core.notifications.push.models import (
@@ -141,9 +140,9 @@ async def register_device(scope: HumanScope, body: DevicePost) -> None:
         login=scope.caller.token,
         provider=body.provider,
         mark=address_hash,
-        address=seal(key, f"device {id}", body.token.encode(), secrets.token_bytes(NONCE_BYTES)),
+        address=runtime.seal(f"device {id}", body.token.encode()),
         key=keys.p256dh,
-        auth=seal(key, f"auth {id}", keys.auth.encode(), secrets.token_bytes(NONCE_BYTES)),
+        auth=runtime.seal(f"auth {id}", keys.auth.encode()),
         name=body.name or "",
         created_at_ms=runtime.wall_ms() if existing is None else existing.created_at_ms,
     )

@@ -12,7 +12,6 @@ fail if it has changed.
 """
 
 import hashlib
-import secrets
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -23,7 +22,7 @@ from hearth.actions.users.auth.security_emails import notify_if_new_device
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
 from hearth.actions.users.auth.tokens import issue_token, reenable_account, require_enabled
 from hearth.actions.users.email_addresses import user_by_email
-from hearth.core.encryption import seal_ticket, unseal_ticket
+from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     INVALID_MFA_TICKET,
@@ -196,7 +195,7 @@ def _issue_mfa_ticket(runtime: Runtime, user_id: int, fingerprint: str, *, undel
     """Return an encrypted proof of the first factor, which any worker can redeem."""
     expires_at = int(runtime.clock.wall()) + MFA_TICKET_TTL_S
     payload = f"{user_id} {expires_at} {int(undelete)} {fingerprint}".encode()
-    return seal_ticket(runtime.settings.key, "login", payload, secrets.token_bytes(16))
+    return runtime.seal_ticket("login", payload)
 
 
 async def _redeem_mfa_ticket(runtime: Runtime, ticket: str) -> tuple[User, str, bool]:

@@ -16,7 +16,6 @@ from hearth.actions.users.auth.mfa_codes import (
 )
 from hearth.actions.users.auth.sessions import rotate_token
 from hearth.actions.users.users import render_own_user
-from hearth.core.encryption import seal
 from hearth.core.errors import (
     INVALID_MFA_CODE,
     MFA_ENABLED_ALREADY,
@@ -104,7 +103,7 @@ async def enable_totp(scope: HumanScope, body: TotpEnable) -> TotpEnabled:
     if step is None:
         raise ApiError(INVALID_MFA_CODE)
     await attempt.succeed()
-    encrypted = seal(runtime.settings.key, f"totp {caller_id}", secret, secrets.token_bytes(16))
+    encrypted = runtime.seal(f"totp {caller_id}", secret)
     factor = SecondFactor(user_id=caller_id, secret=encrypted, step=step)
     codes, rows = _generate_backup_codes(runtime, caller_id)
     old_codes = await runtime.metadata.recovery_codes(caller_id)

@@ -1,12 +1,11 @@
 """Tickets: encrypted state that the client holds between two calls, so workers stay stateless."""
 
 import hashlib
-import secrets
 from typing import TypeVar
 
 import msgspec
 
-from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
+from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import UNAUTHORIZED, ApiError, invalid_form
 from hearth.core.ports.errors import ConflictError
 from hearth.core.ports.preconditions import Insert
@@ -27,7 +26,7 @@ T = TypeVar("T")
 def issue(runtime: Runtime, purpose: str, value: object, seconds: int) -> str:
     """Return a ticket that holds `value` and is valid only for `purpose`."""
     payload = msgspec.msgpack.encode((int(runtime.clock.wall()) + seconds, value))
-    return seal_ticket(runtime.settings.key, purpose, payload, secrets.token_bytes(NONCE_BYTES))
+    return runtime.seal_ticket(purpose, payload)
 
 
 def read(runtime: Runtime, purpose: str, text: str, kind: type[T]) -> T | None:

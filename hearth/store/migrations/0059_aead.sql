@@ -1,0 +1,2 @@
+-- Secrets are encrypted with AES-GCM, which earlier versions cannot read, so they must reject this
+-- database, and the upgrade must take a snapshot.
