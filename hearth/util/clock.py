@@ -1,4 +1,4 @@
-"""The system clock. No other module reads it directly."""
+"""The system clock."""
 
 import time
 

@@ -47,8 +47,6 @@ ALL_INTENTS = sum(Intent)
 KNOWN_INTENTS = (1 << 28) - 1
 """Intents that bots may send. Some libraries also set bits that no event needs."""
 
-PRIVILEGED_INTENTS = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
-
 AudienceKind = Literal["guild", "channel", "messages", "user", "place"]
 """The audience of an event: a guild's members, a channel's viewers or readers, or one user.
 

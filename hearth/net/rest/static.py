@@ -196,10 +196,6 @@ class StaticRoutes:
             else:
                 self._unread[name] = path
 
-    @property
-    def is_built(self) -> bool:
-        return bool(self._files)
-
     def respond(self, path: str, headers: Mapping[str, str]) -> web.Response | None:
         """Return the file at a path, or None if the client has none there."""
         name = "/index.html" if CLIENT_ROUTES.match(path) else path

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.users.gateway import DAILY_IDENTIFY_RATE, IDENTIFY_RATE, MAX_CONCURRENCY
-from hearth.core.events.base import PRIVILEGED_INTENTS
+from hearth.core.events.base import Intent
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import Principal
 from hearth.net.gateway.connection import MAX_CONNECTIONS
@@ -136,7 +136,8 @@ async def test_the_identify_of_each_library_starts_a_session(
     gateway_env: GatewayEnv, library: str
 ) -> None:
     # The bot has no privileged intents, and the test client reads only uncompressed frames.
-    intents = LIBRARIES[library]["intents"] & ~PRIVILEGED_INTENTS
+    privileged = Intent.GUILD_MEMBERS | Intent.GUILD_PRESENCES | Intent.MESSAGE_CONTENT
+    intents = LIBRARIES[library]["intents"] & ~privileged
     identify = {**LIBRARIES[library], "intents": intents, "compress": False}
     ann = await gateway_env.connect("token11")
     ann.take()

@@ -92,7 +92,6 @@ def test_files_with_a_hash_are_cached_forever(static: StaticRoutes) -> None:
 
 def test_a_missing_build_is_explained_on_the_page(tmp_path: Path) -> None:
     static = StaticRoutes(tmp_path / "none")
-    assert not static.is_built
     response = static.respond("/", {})
     assert response is not None
     assert b"make setup" in response.body  # type: ignore[operator]
