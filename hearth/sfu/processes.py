@@ -6,14 +6,12 @@ each child's UDP socket open, so ports survive restarts.
 
 import asyncio
 import logging
-import os
 import secrets
 import socket
-import sys
 import zlib
 from asyncio.subprocess import DEVNULL, Process
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from functools import partial
 from itertools import count
 from typing import cast
@@ -34,6 +32,7 @@ from hearth.core.voice.ports import (
 )
 from hearth.sfu import control
 from hearth.sfu.transport.tcp_handover import HandoverTarget, TcpHandover
+from hearth.util import child_process
 
 logger = logging.getLogger(__name__)
 
@@ -281,15 +280,13 @@ class MediaProcess:
                 stack.callback(sock.close)
                 sock.setblocking(False)
             child_fds = child_control.fileno(), self._udp.fileno(), child_handover.fileno()
-            argv = [
-                sys.executable,
-                "-m",
+            process = await child_process.start_module(
                 "hearth.sfu.worker",
-                *map(str, child_fds),
-                str(os.getpid()),
-            ]
-            process = await asyncio.create_subprocess_exec(
-                *argv, stdin=DEVNULL, stdout=DEVNULL, pass_fds=child_fds
+                *child_fds,
+                pid_last=True,
+                stdin=DEVNULL,
+                stdout=DEVNULL,
+                pass_fds=child_fds,
             )
             child_control.close()
             child_handover.close()
@@ -311,7 +308,7 @@ class MediaProcess:
                     writer.transport.abort()
             finally:
                 is_graceful = self._closing and self._writer is not None
-                code = await _wait_or_kill(process, STOP_TIMEOUT_S if is_graceful else 0.0)
+                code = await child_process.stop(process, STOP_TIMEOUT_S if is_graceful else 0.0)
                 if not self._closing:
                     logger.error("voice process ended process=%d code=%d", self.index, code)
 
@@ -319,7 +316,7 @@ class MediaProcess:
         self, process: Process, writer: asyncio.StreamWriter, handover_socket: socket.socket
     ) -> None:
         self.pid = process.pid
-        self._kill = process.kill
+        self._kill = partial(child_process.kill, process)
         self._handover_socket = handover_socket
         self._silent_ticks, self._timeout_ticks = 0, STARTUP_TIMEOUT_TICKS
         self._writer = writer
@@ -432,17 +429,6 @@ class MediaProcess:
             callback()
         except Exception:
             logger.exception("voice event failed process=%d", self.index)
-
-
-async def _wait_or_kill(process: Process, timeout_s: float) -> int:
-    """Wait for a process to end, or kill it. Return its exit code."""
-    try:
-        async with asyncio.timeout(timeout_s):
-            return await process.wait()
-    except TimeoutError:
-        with suppress(ProcessLookupError):
-            process.kill()
-        return await process.wait()
 
 
 class MediaProcessPool:

@@ -4,10 +4,23 @@ import contextlib
 import ctypes
 import os
 import signal
+import sys
+from collections.abc import Callable
 
-from hearth.util.priority import prefer_oom_kill
+from hearth.util.priority import prefer_oom_kill, set_low_priority
 
 _PR_SET_PDEATHSIG = 1
+
+
+def init_child(set_priority: Callable[[], None] = set_low_priority) -> None:
+    """Set up a process that `child_process.start_module` started. Exit if its parent is gone."""
+    # Terminals and systemd signal the whole process group, but the server stops its children.
+    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        signal.signal(number, signal.SIG_IGN)
+    # Earlier versions pass no PID to image workers.
+    if not exit_with_parent(int(sys.argv[1]) if sys.argv[1:] else os.getppid()):
+        sys.exit()
+    set_priority()
 
 
 def exit_with_parent(parent: int, *, serves_clients: bool = False) -> bool:

@@ -7,6 +7,12 @@ from contextlib import suppress
 from pathlib import Path
 
 
+def set_low_priority() -> None:
+    """Let chat go first, without starving this process."""
+    with suppress(OSError):  # A sandbox can forbid it.
+        os.nice(10)
+
+
 def set_idle_priority() -> None:
     """Give this thread, and those it starts later, idle scheduling priority.
 

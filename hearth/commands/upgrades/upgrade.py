@@ -2,7 +2,6 @@
 
 import os
 import re
-import subprocess
 from pathlib import Path
 
 import click
@@ -82,10 +81,12 @@ def _verify(config: Config, file: Path, content: Path) -> None:
 
 def _check_version(file: Path, candidate: Path) -> str:
     """Return the version of the new program. Exit if it does not run here, or is older."""
-    result = _run(candidate, "--version")
-    match = re.fullmatch(rf"hearth, version ({VERSION_PATTERN})\n", result.stdout, re.ASCII)
+    from hearth.util import child_process
+
+    output, error = child_process.run([candidate, "--version"], timeout_s=PREFLIGHT_TIMEOUT_S)
+    match = re.fullmatch(rf"hearth, version ({VERSION_PATTERN})\n", output, re.ASCII)
     if match is None:
-        reason = f" ({escape_and_indent(result.stderr.strip())})" if result.stderr.strip() else ""
+        reason = f" ({escape_and_indent(error)})" if error else ""
         raise click.ClickException(
             f"{file} is not a Hearth executable that runs on this machine{reason}. Download the"
             f" executable for Linux on {os.uname().machine}."
@@ -102,34 +103,14 @@ def _preflight(candidate: Path, config: Config, settings_file: Path | None) -> N
     """Exit if the new program rejects the settings, or has no room for its snapshot."""
     from hearth.commands.file_ownership import preserve_ownership
     from hearth.server.workers.reexec import DRY_RUN_ENV
+    from hearth.util import child_process
 
     args = [] if settings_file is None else ["--config", str(settings_file)]
     with preserve_ownership(config.server.data):
-        result = _run(
-            candidate, "serve", "--data", str(config.server.data), *args, **{DRY_RUN_ENV: "1"}
-        )
-    if result.returncode:
-        reason = result.stderr.strip().removeprefix("Error: ")
+        command = [candidate, "serve", "--data", config.server.data, *args]
+        _, error = child_process.run(command, {DRY_RUN_ENV: "1"}, PREFLIGHT_TIMEOUT_S)
+    if error is not None:
+        reason = error.removeprefix("Error: ")
         raise click.ClickException(
             escape_and_indent(f"The new version cannot start, so it was not installed. {reason}")
         )
-
-
-def _run(program: Path, *args: str, **environment: str) -> subprocess.CompletedProcess[str]:
-    try:
-        return subprocess.run(  # noqa: S603
-            [program, *args],
-            env={**os.environ, **environment},
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=PREFLIGHT_TIMEOUT_S,
-            check=False,
-        )
-    except subprocess.TimeoutExpired:
-        return subprocess.CompletedProcess(
-            args, 1, "", f"no answer within {PREFLIGHT_TIMEOUT_S:.0f} s"
-        )
-    except OSError as error:
-        return subprocess.CompletedProcess(args, 1, "", error.strerror)

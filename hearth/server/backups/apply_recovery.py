@@ -2,7 +2,6 @@
 
 import logging
 import os
-import subprocess
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -23,6 +22,7 @@ from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
 from hearth.store.lock import AlreadyRunningError, lock_directory
 from hearth.store.upgrades.executable import Executable
 from hearth.store.upgrades.snapshot import REPORT_FILE, ROLLBACK_DIR
+from hearth.util import child_process
 
 logger = logging.getLogger(__name__)
 
@@ -85,17 +85,11 @@ def _is_rolled_back(data: Path, plan: RecoveryPlan) -> bool:
 def _roll_back(config: Config, plan: RecoveryPlan) -> bool:
     """Run `hearth rollback`, and return whether it has succeeded."""
     data, command = config.server.data, build_command(config, "rollback", "--yes")
-    try:
-        result = subprocess.run(  # noqa: S603
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
-        )
-        failure = result.stderr.strip().rpartition("Error: ")[2] or "The command was killed."
-        failure = failure if result.returncode else ""
-    except OSError as error:
-        failure = str(error)
-    if not failure or _is_rolled_back(data, plan):
+    _, error = child_process.run(command)
+    if error is None or _is_rolled_back(data, plan):
         _finish_rollback(data, plan)
         return True
+    failure = error.rpartition("Error: ")[2]
     logger.error("rollback failed reason=%s", failure)
     _save_result(data, replace(plan, failure=failure))
     if not (data / ROLLBACK_DIR).exists():

@@ -8,7 +8,6 @@ import asyncio
 import logging
 import os
 import secrets
-import signal
 import sys
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
@@ -38,9 +37,7 @@ from hearth.store.backups.upload import BackupUploader
 from hearth.store.files.bucket import S3Bucket
 from hearth.store.filesystem import FileCopier, digest_file, make_private_dirs
 from hearth.store.retry import Retrier
-from hearth.util.parent_process import exit_with_parent
-
-NICENESS = 10
+from hearth.util.parent_process import init_child
 
 MAX_REPORTED_FAULTS = 3
 """Maximum number of problems listed in a record or an alert."""
@@ -231,12 +228,9 @@ def _write_line(line: bytes) -> None:
 
 def main() -> None:
     """Make one backup for the server whose process ID is the argument."""
-    # Terminals and systemd signal the whole process group, but the server stops this process.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)
-    if not exit_with_parent(int(sys.argv[1])) or not (line := sys.stdin.buffer.readline()):
+    init_child()
+    if not (line := sys.stdin.buffer.readline()):
         return
-    os.nice(NICENESS)
     os.umask(0o077)
     logging.disable()  # The report has the reason of each failure.
     request = msgspec.json.decode(

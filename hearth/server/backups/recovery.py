@@ -7,8 +7,6 @@ stopped.
 import asyncio
 import os
 import shutil
-import sys
-from asyncio.subprocess import PIPE
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -59,6 +57,7 @@ from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.upgrades import snapshot
 from hearth.store.upgrades.executable import Executable, PreviousVersion
 from hearth.store.upgrades.metadata import StoredMetadata, known_schema
+from hearth.util import child_process
 
 RESTORE_WORK_DIR = "restore.work"
 """Scratch directory for downloads and tests. It is deleted after each step and at startup."""
@@ -348,14 +347,11 @@ class RecoveryManager:
 
 async def _run_process(request: RestoreRequest) -> RestoreResponse:
     """Run the child process. Secrets go through a pipe, which other users cannot read."""
-    argv = [sys.executable, "-m", "hearth.server.backups.restore_process", str(os.getpid())]
-    process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE)
+    process = await child_process.start_module("hearth.server.backups.restore_process")
     try:
         output, _ = await process.communicate(msgspec.json.encode(request, enc_hook=str))
     finally:
-        with suppress(ProcessLookupError):
-            process.kill()
-        await process.wait()
+        await child_process.stop(process)
     if process.returncode:
         text = f"The process ended with status {process.returncode}. {_UNCHANGED}"
         return RestoreResponse([error_finding(text, "Memory may be short, or the log says why.")])

@@ -10,7 +10,6 @@ import io
 import logging
 import os
 import secrets
-import signal
 import sys
 from functools import partial
 from pathlib import Path
@@ -26,7 +25,7 @@ from hearth.core.operator.stored_settings import decrypt_settings, encrypt_setti
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.runtime import Runtime
-from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS, NICENESS
+from hearth.server.backups.backup_process import MAX_REPORTED_FAULTS
 from hearth.server.backups.destinations import open_repository
 from hearth.server.backups.recovery import (
     FETCHED_DIR,
@@ -44,7 +43,7 @@ from hearth.store.backups.repository import BackupRepository
 from hearth.store.filesystem import make_private_dirs
 from hearth.store.free_space import disk_full_error, free_bytes
 from hearth.store.retry import Retrier
-from hearth.util.parent_process import exit_with_parent
+from hearth.util.parent_process import init_child
 
 _KEY_HINT = f"Choose the key file, or paste the line that begins with {age.PRIVATE_KEY_PREFIX}1."
 
@@ -186,11 +185,7 @@ async def _preserve_settings(
 
 def main() -> None:
     """Handle one request from the server whose PID is the argument."""
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)  # The server ends this process itself.
-    if not exit_with_parent(int(sys.argv[1])):
-        return
-    os.nice(NICENESS)
+    init_child()
     os.umask(0o077)
     logging.disable()  # The response explains each failure.
     payload = sys.stdin.buffer.read()

@@ -10,8 +10,7 @@ import logging
 import os
 import secrets
 import shutil
-import sys
-from asyncio.subprocess import PIPE, Process
+from asyncio.subprocess import Process
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, suppress
 from datetime import datetime, time, timedelta
@@ -33,6 +32,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.server.operator.stored_settings import LiveSettings
 from hearth.store.data_directory import POSTGRES_ID_FILE
 from hearth.store.filesystem import FileCopier, fsync_dir
+from hearth.util import child_process
 from hearth.util.metrics import Metrics
 
 logger = logging.getLogger(__name__)
@@ -234,7 +234,7 @@ class BackupScheduler:
         """Stop the current backup and the `run_forever` task, then apply `config`."""
         self._reconfiguring = True
         try:
-            self._kill()
+            child_process.kill(self._process)
             async with self._lock:
                 task.cancel()
                 self._config, self.destination = config, config.backups.place
@@ -244,7 +244,7 @@ class BackupScheduler:
 
     async def close(self) -> None:
         self._closed = True
-        self._kill()
+        child_process.kill(self._process)
         if self._runtime.backups.creator is not None:
             await self._runtime.backups.creator.close()
         async with self._lock:
@@ -321,9 +321,8 @@ class BackupScheduler:
 
     async def _run_process(self, request: BackupRequest) -> BackupReport:
         """Run the child process, take the snapshot when it asks, and return its report."""
-        argv = [sys.executable, "-m", "hearth.server.backups.backup_process", str(os.getpid())]
-        process = self._process = await asyncio.create_subprocess_exec(
-            *argv, stdin=PIPE, stdout=PIPE, limit=_MAX_REPORT_BYTES
+        process = self._process = await child_process.start_module(
+            "hearth.server.backups.backup_process", limit=_MAX_REPORT_BYTES
         )
         assert process.stdin is not None
         assert process.stdout is not None
@@ -341,10 +340,8 @@ class BackupScheduler:
                     line = await process.stdout.readline()
             code = await process.wait()
         finally:
-            self._kill()
-            process.stdin.close()
             self._process = None
-            await process.wait()
+            await child_process.stop(process)
         if not line.endswith(b"\n"):
             raise BackupError(
                 f"Its process ended with status {code}. Memory may be short, or the log says why."
@@ -362,11 +359,6 @@ class BackupScheduler:
         )
         if not manifest.bucket:
             await stack.aclose()
-
-    def _kill(self) -> None:
-        if self._process is not None and self._process.returncode is None:
-            with suppress(ProcessLookupError):
-                self._process.kill()
 
     async def _clean(self) -> None:
         await asyncio.to_thread(shutil.rmtree, self._data / BACKUP_WORK_DIR, ignore_errors=True)

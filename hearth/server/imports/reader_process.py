@@ -6,11 +6,9 @@ time, and the child responds with a series of frames.
 
 import asyncio
 import logging
-import os
 import pickle
-import signal
 import sys
-from asyncio.subprocess import PIPE, Process
+from asyncio.subprocess import Process
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
@@ -30,7 +28,8 @@ from hearth.core.imports.foreign import (
 )
 from hearth.core.imports.ports import ImportSource, ImportSourceError
 from hearth.store.imports.archive import ImportArchive
-from hearth.util.parent_process import exit_with_parent
+from hearth.util import child_process
+from hearth.util.parent_process import init_child
 from hearth.util.priority import set_idle_priority
 
 logger = logging.getLogger(__name__)
@@ -141,10 +140,8 @@ class SubprocessSource:
     async def close(self) -> None:
         """End the process. It writes nothing, so it may end at any moment."""
         await self._local.close()
-        if (process := self._process) is not None:
-            with suppress(ProcessLookupError):
-                process.kill()
-            await process.communicate()
+        if self._process is not None:
+            await child_process.stop(self._process)
 
     async def _pages(self, *request: object) -> AsyncIterator[list[Any]]:
         page = await self._request(*request)
@@ -156,8 +153,7 @@ class SubprocessSource:
     async def _request(self, *request: object) -> list[Any]:
         """Return the items of an answer. After a cancellation, only `close` works."""
         if self._process is None:
-            argv = [sys.executable, "-m", __name__, str(os.getpid())]
-            self._process = await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE)
+            self._process = await child_process.start_module(__name__)
             self._send(self._options)
         elif self._has_pending:  # The caller abandoned the previous iterator.
             await self._receive()
@@ -226,12 +222,9 @@ def _decode_frame(data: bytes) -> Any:
 
 def main() -> None:
     """Handle the server's requests until it kills this process."""
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)
-    if exit_with_parent(int(sys.argv[1])):
-        set_idle_priority()
-        with suppress(EOFError, BrokenPipeError):
-            asyncio.run(_serve(sys.stdin.buffer, sys.stdout.buffer))
+    init_child(set_idle_priority)
+    with suppress(EOFError, BrokenPipeError):
+        asyncio.run(_serve(sys.stdin.buffer, sys.stdout.buffer))
 
 
 async def _serve(requests: BinaryIO, responses: BinaryIO) -> None:

@@ -5,12 +5,12 @@ The console uses this for work that a command already does and that imports many
 
 import asyncio
 import os
-import sys
-from contextlib import suppress
+from asyncio.subprocess import DEVNULL
 from typing import BinaryIO, NamedTuple
 
 from hearth.config import Config, env_var_name
 from hearth.server.upgrades.installation import get_executable
+from hearth.util import child_process
 
 MAX_OUTPUT_BYTES = 1 << 20
 """Limit for each of stdout and stderr."""
@@ -26,8 +26,7 @@ class SubcommandResult(NamedTuple):
 
 def build_command(config: Config, *args: str) -> list[str]:
     """Return the command line of `hearth ARGS` for this server's data and configuration."""
-    program, file = get_executable(), config.source.file
-    command = [str(program)] if program else [sys.executable, "-m", "hearth"]
+    file, command = config.source.file, child_process.hearth_command(get_executable())
     command += [*args, "--data", str(config.server.data)]
     return [*command, f"--config={file}"] if file else command
 
@@ -36,29 +35,22 @@ async def run_command(
     config: Config, *args: str, timeout_s: float, detached: bool = False
 ) -> SubcommandResult:
     """Run `hearth ARGS`. A `detached` command survives this server's shutdown."""
-    environment = dict(os.environ)
+    environment: dict[str, str] = {}
     if "http.listen" in config.source.names:  # It may come from `--listen`.
         environment[env_var_name("http", "listen")] = ",".join(config.http.listen)
     with _memory_file() as output, _memory_file() as errors:
-        process = await asyncio.create_subprocess_exec(
-            *build_command(config, *args),
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=output,
-            stderr=errors,
-            env=environment,
+        process = await child_process.start(
+            build_command(config, *args), environment, stdin=DEVNULL, stdout=output, stderr=errors
         )
         try:
             async with asyncio.timeout(timeout_s):
                 code = await process.wait()
         except TimeoutError:
             detached = False
-            return SubcommandResult(
-                1, b"", f"The command has not ended after {timeout_s:.0f} seconds."
-            )
+            return SubcommandResult(1, b"", f"The command timed out after {timeout_s:.0f} seconds.")
         finally:
-            if process.returncode is None and not detached:
-                with suppress(ProcessLookupError):
-                    process.kill()
+            if not detached:
+                await child_process.stop(process)
         output.seek(0)
         errors.seek(0)
         error = errors.read(MAX_OUTPUT_BYTES).decode(errors="replace").strip()

@@ -7,9 +7,7 @@ workers one by one.
 import logging
 import os
 import socket
-import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
@@ -18,6 +16,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.server.upgrades.installation import get_executable
+from hearth.util import child_process
 
 logger = logging.getLogger(__name__)
 
@@ -26,9 +25,6 @@ _HANDOVER_ENV, DRY_RUN_ENV = "_HEARTH_LEGACY", "_HEARTH_TRIAL"
 
 DRY_RUN_TIMEOUT_S = 60.0
 """Timeout for the dry run."""
-
-POLL_INTERVAL_S = 0.2
-"""How often the supervisor checks for a stop request during the dry run."""
 
 
 class WorkerProcess(Struct, frozen=True, rename={"slot": "place", "started_at": "began"}):
@@ -155,31 +151,5 @@ def dry_run_error(
     environment: Mapping[str, str], must_stop: Callable[[], bool], program: Path | None = None
 ) -> str | None:
     """Return why `program` or the installed one cannot start, or None if it can."""
-    try:
-        return _dry_run(own_command(program), {**environment, DRY_RUN_ENV: "1"}, must_stop)
-    except OSError as error:
-        return str(error)
-
-
-def _dry_run(
-    command: Sequence[str], environment: Mapping[str, str], must_stop: Callable[[], bool]
-) -> str | None:
-    """Dry-run the program. Return its error, or None."""
-    deadline = time.monotonic() + DRY_RUN_TIMEOUT_S
-    with subprocess.Popen(  # noqa: S603
-        command,
-        env=environment,
-        stdout=subprocess.DEVNULL,
-        stderr=subprocess.PIPE,
-        text=True,
-    ) as process:
-        while True:
-            try:
-                stderr = process.communicate(timeout=POLL_INTERVAL_S)[1]
-            except subprocess.TimeoutExpired:
-                if must_stop() or time.monotonic() > deadline:
-                    process.kill()
-                    process.communicate()
-                    return f"no answer within {DRY_RUN_TIMEOUT_S:.0f} s"
-            else:
-                return stderr.strip() if process.returncode else None
+    environment = {**environment, DRY_RUN_ENV: "1"}
+    return child_process.run(own_command(program), environment, DRY_RUN_TIMEOUT_S, must_stop)[1]

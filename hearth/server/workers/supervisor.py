@@ -204,7 +204,7 @@ class Supervisor:
         running_peers = sum(_is_alive(pid) for pid in self._children)
         read_fd, write_fd = os.pipe()
         supervisor_pid = os.getpid()
-        pid = os.fork()
+        pid = os.fork()  # noqa: TID251 - workers share the imported code
         if pid == 0:
             os.close(read_fd)
             self._run_child(slot, number, running_peers, write_fd, supervisor_pid)

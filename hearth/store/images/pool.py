@@ -12,7 +12,7 @@ import logging
 import os
 import secrets
 import sys
-from asyncio.subprocess import DEVNULL, PIPE, Process
+from asyncio.subprocess import DEVNULL, Process
 from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from pathlib import Path
@@ -30,6 +30,7 @@ from hearth.core.messages.files.strip_metadata import file_type
 from hearth.core.messages.previews.open_graph import PageMetadata
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.free_space import NO_SPACE_ERRNOS, disk_full_error, free_bytes
+from hearth.util import child_process
 
 logger = logging.getLogger(__name__)
 
@@ -285,7 +286,7 @@ class ImagePool:
             self._idle_timer.cancel()
         idle, self._idle = self._idle, []
         for worker in idle:
-            await _stop_worker(worker)
+            await child_process.stop(worker)
 
     async def _process_blob(self, action: str, hash: bytes, **options: object) -> dict[str, Any]:
         """Have a worker process a blob. Raises `InvalidImageError` on failure."""
@@ -306,7 +307,7 @@ class ImagePool:
                 line = await asyncio.wait_for(worker.stdout.readline(), timeout_s)
                 response: dict[str, Any] = json.loads(line)
             except (TimeoutError, ConnectionError, ValueError) as error:
-                await _stop_worker(worker)
+                await child_process.stop(worker)
                 logger.warning(
                     "image worker failed; restart Hearth if it was just updated code=%s reason=%s",
                     worker.returncode,
@@ -314,7 +315,7 @@ class ImagePool:
                 )
                 raise InvalidImageError("The image needs too much memory or time.") from None
             except BaseException:
-                worker.kill()
+                child_process.kill(worker)
                 raise
             self._idle.append(worker)
             self._reset_idle_timer()
@@ -336,15 +337,7 @@ class ImagePool:
 
 
 async def _start_worker() -> Process:
-    return await asyncio.create_subprocess_exec(
-        sys.executable, "-m", "hearth.store.images.worker", stdin=PIPE, stdout=PIPE, stderr=DEVNULL
-    )  # fmt: skip
-
-
-async def _stop_worker(worker: Process) -> None:
-    if worker.returncode is None:
-        worker.kill()
-    await worker.communicate()
+    return await child_process.start_module("hearth.store.images.worker", stderr=DEVNULL)
 
 
 async def _peek(chunks: AsyncIterable[bytes]) -> tuple[bytes, AsyncIterator[bytes]]:

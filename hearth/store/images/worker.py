@@ -45,7 +45,8 @@ from hearth.core.messages.previews.open_graph import parse_page
 from hearth.store.images.colors import read_code_points, to_rgb
 from hearth.store.images.downscale import decode_photo
 from hearth.util.memory import load_malloc_trim
-from hearth.util.priority import prefer_oom_kill, yield_single_core
+from hearth.util.parent_process import init_child
+from hearth.util.priority import yield_single_core
 
 MAX_MEMORY_BYTES = 1536 << 20
 MAX_OUTPUT_BYTES = 256 << 20
@@ -94,8 +95,7 @@ _STILL_TYPES = ("jpeg", "heic")
 
 def main() -> None:
     """Handle requests until stdin closes."""
-    prefer_oom_kill()
-    yield_single_core()
+    init_child(yield_single_core)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     Image.MAX_IMAGE_PIXELS = None  # `_open` has its own limit, and rejects instead of warning.

@@ -4,11 +4,7 @@ The old file stays the only valid one until a rename, so a crash or a full disk 
 """
 
 import asyncio
-import os
-import sys
-from asyncio.subprocess import PIPE
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
 import lmdb
@@ -18,6 +14,7 @@ from hearth.core.ports.errors import StorageOpenError
 from hearth.store.messages import rewrite, swap
 from hearth.store.messages.tables import LogTables
 from hearth.store.messages.writer import LogWriter
+from hearth.util import child_process
 
 MAX_FINAL_KEYS = 500
 """Changed rows that may be left for the last step, during which new messages wait."""
@@ -81,10 +78,8 @@ def _prepare(old: LogTables, reserve_bytes: int) -> Path:
 async def _copy(writer: LogWriter, stage: Path, reserve_bytes: int) -> None:
     """Copy the log to the staging directory until it has nearly caught up."""
     old = writer.tables
-    arguments = os.getpid(), old.path, stage, old.map_size_bytes, reserve_bytes
-    process = await asyncio.create_subprocess_exec(
-        sys.executable, "-m", rewrite.__name__, *map(str, arguments), stdin=PIPE, stdout=PIPE
-    )
+    arguments = old.path, stage, old.map_size_bytes, reserve_bytes
+    process = await child_process.start_module(rewrite.__name__, *arguments)
 
     async def wait_for_ack() -> None:
         assert process.stdout is not None
@@ -104,9 +99,7 @@ async def _copy(writer: LogWriter, stage: Path, reserve_bytes: int) -> None:
                 await wait_for_ack()
         raise StorageOpenError("Messages arrive faster than they can be copied.")
     finally:
-        with suppress(ProcessLookupError):
-            process.kill()
-        await process.communicate()
+        await child_process.stop(process)
 
 
 def _require_complete(old: lmdb.Environment, new: lmdb.Environment) -> None:

@@ -6,7 +6,6 @@ interpreter lock after every row.
 """
 
 import os
-import signal
 import sys
 import time
 from collections.abc import Callable, Iterable
@@ -17,12 +16,11 @@ import msgspec
 
 from hearth.core.ports.errors import StorageFullError
 from hearth.store.free_space import disk_full_error, free_bytes, translate_lmdb_error
-from hearth.util.parent_process import exit_with_parent
+from hearth.util.parent_process import init_child
 
 BATCH_BYTES = 512 << 10
 """Size of one transaction. A larger flush would delay the flushes of new messages."""
 
-NICENESS = 10
 
 Key = tuple[bytes, bytes]
 """The name of a table, and a key in it."""
@@ -118,15 +116,12 @@ def _serve(old: Path, new: Path, map_size_bytes: int, reserve_bytes: int) -> Non
 
 def main() -> None:
     """Work for the server whose process ID is the first argument. Print the cause of a failure."""
-    parent, old, new, map_size, reserve = sys.argv[1:]
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)  # The server ends this process itself.
-    if exit_with_parent(int(parent)):
-        os.nice(NICENESS)
-        try:
-            _serve(Path(old), Path(new), int(map_size), int(reserve))
-        except (lmdb.Error, StorageFullError) as error:
-            sys.stdout.write(f"{translate_lmdb_error(error, Path(old), int(map_size))}\n")
+    init_child()
+    old, new, map_size, reserve = sys.argv[2:]
+    try:
+        _serve(Path(old), Path(new), int(map_size), int(reserve))
+    except (lmdb.Error, StorageFullError) as error:
+        sys.stdout.write(f"{translate_lmdb_error(error, Path(old), int(map_size))}\n")
 
 
 if __name__ == "__main__":

@@ -10,10 +10,9 @@ import ctypes
 import logging
 import os
 import select
-import signal
 import sys
 import time
-from asyncio.subprocess import PIPE, Process
+from asyncio.subprocess import Process
 from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -27,7 +26,8 @@ from hearth.store.filesystem import sync_filesystem
 from hearth.store.search.tables import IndexChange, apply
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.sqlite import SqliteEngine
-from hearth.util.parent_process import exit_with_parent
+from hearth.util import child_process
+from hearth.util.parent_process import init_child
 from hearth.util.priority import cpu_idle_s, set_idle_priority
 
 logger = logging.getLogger(__name__)
@@ -95,11 +95,8 @@ class BulkWriter:
         if self._backoff_s and not self._can_retry():
             return False
         if self._process is None:
-            command = [sys.executable, "-m", __name__, str(os.getpid()), str(self._path)]
             try:
-                self._process = await asyncio.create_subprocess_exec(
-                    *command, stdin=PIPE, stdout=PIPE
-                )
+                self._process = await child_process.start_module(__name__, self._path)
             except OSError as error:
                 self._back_off(error)
                 return False
@@ -128,9 +125,7 @@ class BulkWriter:
         """End the process."""
         if (process := self._process) is None:
             return
-        with suppress(ProcessLookupError):
-            process.kill()
-        await process.communicate()
+        await child_process.stop(process)
         if self._is_flushing:
             # The next write reuses the WAL, so the main file must be durable first. Opening and
             # closing that file here would release SQLite's locks on it.
@@ -187,13 +182,10 @@ class BulkWriter:
 
 def main() -> None:
     """Write the server's changes until they stop coming."""
-    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        signal.signal(number, signal.SIG_IGN)
-    if exit_with_parent(int(sys.argv[1])):
-        set_idle_priority()
-        # After a failure, the server writes the change itself, and then reports the reason.
-        with suppress(Exception):
-            _serve(Path(sys.argv[2]), sys.stdin.buffer, sys.stdout.buffer)
+    init_child(set_idle_priority)
+    # After a failure, the server writes the change itself, and then reports the reason.
+    with suppress(Exception):
+        _serve(Path(sys.argv[2]), sys.stdin.buffer, sys.stdout.buffer)
     os._exit(0)  # Closing the connection could flush everything at once.
 
 

@@ -6,12 +6,10 @@ notifications through a new one, as it would after a network error.
 
 import asyncio
 import logging
-import os
 import socket
-import sys
 from asyncio.subprocess import DEVNULL, Process
 from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from itertools import count
 
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
@@ -24,6 +22,7 @@ from hearth.net.outbound.push.ipc import (
     encode_frame,
     read_frame,
 )
+from hearth.util import child_process
 
 logger = logging.getLogger(__name__)
 
@@ -98,14 +97,8 @@ class PushSender:
             for sock in (parent_sock, child_sock):
                 stack.callback(sock.close)
                 sock.setblocking(False)
-            argv = [
-                sys.executable,
-                "-m",
-                "hearth.net.outbound.push.sender_process",
-                str(os.getpid()),
-            ]
-            process = await asyncio.create_subprocess_exec(
-                *argv, stdin=child_sock.fileno(), stdout=DEVNULL
+            process = await child_process.start_module(
+                "hearth.net.outbound.push.sender_process", stdin=child_sock.fileno(), stdout=DEVNULL
             )
             child_sock.close()
             watchdog = None
@@ -125,9 +118,7 @@ class PushSender:
                 self._writer = None
                 if watchdog is not None:
                     watchdog.cancel()
-                with suppress(ProcessLookupError):
-                    process.kill()
-                code = await process.wait()
+                code = await child_process.stop(process)
                 if not self._closed:
                     logger.error("push process ended code=%d", code)
 
@@ -148,8 +139,7 @@ class PushSender:
             await asyncio.sleep(WATCHDOG_INTERVAL_S)
             self._silent_checks = self._silent_checks + 1 if self._pending else 0
         logger.error("push process is stuck pid=%d", process.pid)
-        with suppress(ProcessLookupError):
-            process.kill()
+        child_process.kill(process)
 
     async def close(self) -> None:
         """Stop the process. The outbox has already waited for in-flight requests."""

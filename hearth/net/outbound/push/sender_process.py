@@ -8,12 +8,8 @@ that the server can finish its requests first.
 import asyncio
 import faulthandler
 import logging
-import os
-import signal
 import socket
-import sys
 from asyncio import StreamReader, StreamWriter
-from contextlib import suppress
 
 from msgspec import Struct
 
@@ -37,12 +33,9 @@ from hearth.runtime.settings import RuntimeSettings
 from hearth.util import logs
 from hearth.util.clock import SystemClock
 from hearth.util.loop import run_loop
-from hearth.util.parent_process import exit_with_parent
+from hearth.util.parent_process import init_child
 
 logger = logging.getLogger(__name__)
-
-NICENESS = 10
-"""Gives chat about nine times as much CPU time as push when they share a core."""
 
 
 class SenderContext(Struct):
@@ -102,14 +95,8 @@ async def _handle_requests(reader: StreamReader, writer: StreamWriter) -> None:
 
 def main() -> None:
     """Run until the server ends the process."""
-    for signum in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
-        signal.signal(signum, signal.SIG_IGN)
+    init_child()
     faulthandler.enable()
-    # The server could die without closing the socket.
-    if not exit_with_parent(int(sys.argv[1])):
-        return
-    with suppress(OSError):  # Some containers forbid it.
-        os.nice(NICENESS)
     logs.setup("info")
     sock = socket.socket(fileno=0)
     sock.setblocking(False)
