@@ -6,9 +6,12 @@ from collections.abc import Generator, Iterator
 from typing import TYPE_CHECKING
 
 import pytest
+from hypothesis import HealthCheck, settings
+from hypothesis.internal.conjecture import providers
 
 from tests.support import fork_server
 from tests.support.requirements import missing
+from tests.support.sizes import SOAK
 
 if TYPE_CHECKING:
     from tests.support.services.s3 import S3Server
@@ -23,6 +26,16 @@ fork_server.enable()
 os.environ["HEARTH_PREVIEWS_ENABLED"] = "false"
 # On a busy machine, a bot can need more than 3 seconds for its answer.
 os.environ["HEARTH_INTERACTIONS_ANSWER_SECONDS"] = "60"
+
+# By default, Hypothesis fails a test whose example takes 200 ms.
+settings.register_profile(
+    "hearth", deadline=None, derandomize=not SOAK, suppress_health_check=[HealthCheck.too_slow]
+)
+settings.load_profile("hearth")
+if not SOAK:
+    # It also draws constants from all loaded modules. Parsing those takes seconds, and makes the
+    # examples depend on which tests ran before.
+    pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
 
 
 @pytest.fixture(scope="session")
