@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 _destination_option = click.option(
-    "--place", metavar="PLACE", help="Backup destination. Default: place in [backups]."
+    "--place", metavar="PLACE", help="Backup destination. Default: backups.place."
 )
 _KEY_HELP = "File with the private key, or - for standard input."
 
@@ -64,14 +64,14 @@ def key(operator: AdminClient, file: Path) -> None:
             os.fsync(new.fileno())
     except FileExistsError:
         raise click.ClickException(
-            f"{file} exists already, and backups may need it. Name a new file."
+            f"{file} already exists, and backups may depend on it. Choose a new file."
         ) from None
     except OSError as error:
         raise click.ClickException(f"{file} cannot be written: {error.strerror}.") from None
     operator.show(
         {"file": str(file), "public_key": public_key},
-        f"{file} has the private key. Without it, nobody can restore a backup.",
-        "Keep it in two safe places, and not on the server. Add this to the server's settings:",
+        f"{file} contains the private key. Without it, nobody can restore a backup.",
+        "Keep it in two safe places, away from the server. Add this to the server's settings:",
         "",
         "[backups]",
         f'public_keys = ["{public_key}"]',
@@ -161,7 +161,7 @@ def test(
     value = {"name": chosen, "counts": msgspec.to_builtins(result.counts), "faults": result.faults}
     if result.faults or result.counts is None:
         operator.show(value, *result.faults)
-        raise click.ClickException(f"{chosen} is damaged. `hearth backups list` names the others.")
+        raise click.ClickException(f"{chosen} is damaged. `hearth backups list` shows the others.")
     operator.show(
         value, f"This key restores {chosen}: {_format_counts(result.counts)}. All is well."
     )
@@ -203,8 +203,8 @@ def restore(
         operator,
         config,
         result,
-        f"The data are those of backup {chosen}. If this server replaces the one that made it,"
-        f" let it continue the backups{_takeover_hint(operator)}",
+        f"Restored backup {chosen}. If this server replaces the one that made it, let it take over"
+        f" the backups{_takeover_hint(operator)}",
     )
 
 
@@ -263,7 +263,7 @@ def _restore(
         if damaged and not without_damaged:
             raise click.ClickException(
                 f"{chosen} has {pluralize(len(damaged), 'damaged or missing file')}, such as"
-                f" {damaged[0]}. --without-damaged leaves such files out."
+                f" {damaged[0]}. Use --without-damaged to skip such files."
             )
         deleted = finalize_restore(
             stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes, newer
@@ -326,7 +326,7 @@ def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
 def _read_private_keys(file: BinaryIO) -> list[str]:
     from hearth.store.backups.age import read_private_keys
 
-    return read_private_keys(file, "the file of --key")
+    return read_private_keys(file, "the --key file")
 
 
 async def _select_backup(repository: "BackupRepository", name: str | None, keys: list[str]) -> str:
@@ -342,14 +342,14 @@ async def _select_backup(repository: "BackupRepository", name: str | None, keys:
     if name not in contents.names:
         raise click.ClickException(
             escape_and_indent(
-                f"There is no backup {name}. `hearth backups list` names all of them."
+                f"There is no backup {name}. `hearth backups list` shows all of them."
             )
         )
     for record in contents.records:
         if record.name == name and not set(record.public_keys) & set(map(derive_public_key, keys)):
             raise click.ClickException(
                 escape_and_indent(
-                    f"This key does not open {name}. It needs the private key of"
+                    f"This key cannot decrypt {name}. It needs the private key for"
                     f" {' or '.join(record.public_keys)}."
                 )
             )
@@ -369,7 +369,7 @@ def _run_backup(operator: AdminClient, *, test: bool, take_over: bool) -> None:
     if (record := report.backup) is not None and report.counts is not None:
         lines += [
             f"Backup {record.name} contains {_format_counts(report.counts)}.",
-            f"{pluralize(report.sent_files, 'new file')} and the archive were sent"
+            f"{pluralize(report.sent_files, 'new file')} and the archive were uploaded"
             f" ({format_size(report.sent_bytes)}).",
         ]
         if record.damaged:

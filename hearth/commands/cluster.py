@@ -23,14 +23,14 @@ def cluster(config: Path | None, data: str | None, as_json: bool) -> None:
     if settings.cluster.address is None:
         require_data(settings)
         raise click.ClickException(
-            "This server is not part of a cluster: address in section [cluster] is not set. Name"
-            " its settings with --config."
+            "This server is not part of a cluster: cluster.address is not set. Pass its config"
+            " file with --config."
         )
     status = fetch_cluster_status(settings.server.data)
     if status is None:
         raise click.ClickException(
-            f"No node runs with the data in {settings.server.data}. Start Hearth, or name the data"
-            " directory with --data."
+            f"No node is running with the data in {settings.server.data}. Start Hearth, or specify"
+            " the data directory with --data."
         )
     if as_json:
         click.echo(msgspec.json.encode(status).decode())

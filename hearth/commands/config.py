@@ -57,8 +57,8 @@ def require_data(config: Config) -> None:
         raise click.ClickException(_permission_denied_message(Path(error.filename))) from None
     if not exists:
         raise click.ClickException(
-            f"There is no data in {data.absolute()}. Name the server's data directory with"
-            " --data, or its settings with --config."
+            f"There is no data in {data.absolute()}. Specify the server's data directory with"
+            " --data, or its config file with --config."
         )
 
 

@@ -12,7 +12,7 @@ from hearth.net.admin_client import send_admin_request
 
 
 @click.command()
-@click.option("--config", type=click.Path(path_type=Path), help="Config file, in TOML.")
+@click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option(
     "--timeout",

@@ -24,7 +24,7 @@ def proxy(domain: str, wanted: str | None, port: int) -> None:
     except ValueError:
         host = None
     if host is None or parse_ip(host) is not None:
-        raise click.BadParameter("Name a domain such as chat.example.org.", param_hint="DOMAIN")
+        raise click.BadParameter("Specify a domain such as chat.example.org.", param_hint="DOMAIN")
     lines = render_proxy_configs(host, port)
     snippets = (f"# {name}\n{lines[name]}" for name in PROXIES if wanted in (None, name))
     click.echo("\n".join(snippets), nl=False)

@@ -13,8 +13,10 @@ newer_option = click.option(
     "--newer",
     type=click.Path(path_type=Path),
     metavar="DIRECTORY",
-    help="Newer data or plain backup of this server. Accounts that were deleted there stay deleted."
-    " Default: the data directory of the settings.",
+    help=(
+        "Newer data or plain backup of this server. Accounts that were deleted there stay deleted."
+        " Default: the configured data directory."
+    ),
 )
 
 revive_option = click.option(
@@ -32,8 +34,8 @@ def find_newer_data(
         raise click.UsageError("Use either --newer or --revive-accounts.")
     if named is not None and not _is_readable(named):
         raise click.ClickException(
-            f"{named} has no readable {METADATA_FILE} and {KEY_FILE}. If its metadata are in"
-            " PostgreSQL, make a backup with `hearth admin backup`, and name that."
+            f"{named} has no readable {METADATA_FILE} and {KEY_FILE}. If its metadata is in"
+            " PostgreSQL, make a backup with `hearth admin backup`, and pass that instead."
         )
     if named is not None:
         return [named]

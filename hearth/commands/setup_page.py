@@ -101,7 +101,7 @@ def _print_setup_link(page: str, claim: str, *, behind_nat: bool) -> None:
     lines = ["", "Set up your server with this link. It is valid for a day:", "", f"    {page}", ""]
     host = urlsplit(page).hostname or LOOPBACK
     if behind_nat:
-        lines.append(f"If it does not open, replace {host} with another address of the host.")
+        lines.append(f"If it does not open, replace {host} with another of the host's addresses.")
     elif host != LOOPBACK:
         lines.append("It also works from another device.")
         if is_private(host):
@@ -109,7 +109,7 @@ def _print_setup_link(page: str, claim: str, *, behind_nat: bool) -> None:
     else:
         lines.append(
             "It works on this machine only. For other devices, connect this machine to their"
-            " network and restart, or set [setup] host to its address."
+            " network and restart, or set setup.host to its address."
         )
     if urlsplit(claim).hostname == LOOPBACK and not behind_nat:
         lines.append(f"To try Hearth on this machine only, create your account here: {claim}")

@@ -42,7 +42,7 @@ def serve_with_workers(
         handoff = read_handover(config.http.listen, count)
     except TopologyChangedError:
         raise click.ClickException(
-            "[http] listen or [server] workers has changed. Stop the server and start it again."
+            "http.listen or server.workers has changed. Stop the server and start it again."
         ) from None
     if is_dry_run():
         preflight_upgrade(config)

@@ -51,24 +51,24 @@ def check_tls_names(values: ConfigValues) -> str | None:
     """Return why Hearth cannot get a certificate for `names`, or None."""
     tls = TlsConfig(**values["tls"])
     if not tls.names:
-        return "Section [tls] needs names with redirect." if tls.redirect else None
+        return "tls.redirect requires tls.names." if tls.redirect else None
     if tls.certificate is not None:
-        return "Section [tls] has both names and certificate. Remove one of them."
+        return "tls.names and tls.certificate are both set. Remove one of them."
     if values["cluster"].get("address") and tls.uses_local_ca:
         return (
-            'A cluster has no local CA for private names in section [tls]. Set issuer = "acme"'
-            " with an acme_directory of your network, or set certificate and key."
+            'A cluster has no local CA for the private names in tls.names. Set tls.issuer = "acme"'
+            " with a tls.acme_directory on your network, or set tls.certificate and tls.key."
         )
     private = [name for name in tls.names if is_private(name)]
     public = [name for name in tls.names if name not in private]
     if tls.issuer == "own" and public:
         return (
-            f"The local CA cannot issue a certificate for {public[0]} in section [tls]. Use a"
-            " private address, or a name that ends with .local, .lan, .home.arpa or .internal."
+            f"The local CA cannot issue a certificate for {public[0]} in tls.names. Use a private"
+            " address, or a name that ends with .local, .lan, .home.arpa or .internal."
         )
     if tls.issuer == "auto" and private and public:
         return (
-            f"names in section [tls] has the private {private[0]} and the public {public[0]}. No"
+            f"tls.names mixes the private name {private[0]} with the public name {public[0]}. No"
             " CA issues a certificate for both. Remove one of them."
         )
     return None

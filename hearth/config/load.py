@@ -60,7 +60,7 @@ def read_values(
             if section not in SECTIONS:
                 for parent, kind in SECTIONS.items():
                     if not isinstance(table, dict) and section in kind.__struct_fields__:
-                        raise ConfigError(f"{file}: {section} must be in section [{parent}].")
+                        raise ConfigError(f"{file}: {section} belongs in the [{parent}] section.")
                 raise ConfigError(f"{file}: there is no section [{section}].")
             if not isinstance(table, dict):
                 raise ConfigError(f"{file}: {section} must be a section, [{section}].")
@@ -87,25 +87,25 @@ def apply_setup_choice(values: ConfigValues) -> ConfigValues:
 def build_config(values: ConfigValues) -> Config:
     """Apply the defaults. Raises ConfigError if the values conflict."""
     if values["http"].get("listen") == ():
-        raise ConfigError("listen in section [http] must name at least one address.")
+        raise ConfigError("http.listen must contain at least one address.")
     if len(values["tls"].keys() & {"certificate", "key"}) == 1:
-        raise ConfigError("Section [tls] needs both certificate and key.")
+        raise ConfigError("tls.certificate and tls.key must be set together.")
     if values["voice"].get("turn") and not values["voice"].get("turn_secret"):
-        raise ConfigError("Section [voice] needs turn_secret with turn.")
+        raise ConfigError("voice.turn requires voice.turn_secret.")
     if bool(values["mail"].get("server")) != bool(values["mail"].get("sender")):
-        raise ConfigError("Section [mail] needs both server and sender.")
+        raise ConfigError("mail.server and mail.sender must be set together.")
     storage = values["storage"]
     missing = [key for key in ("s3_key_id", "s3_secret") if key not in storage]
     if storage.get("files", "disk") != "disk" and missing:
         variables = " and ".join(env_var_name("storage", key) for key in missing)
         raise ConfigError(
-            f"Section [storage] needs {' and '.join(missing)} with files in a bucket. You can also"
-            f" set {variables} in the environment."
+            "Storing files in a bucket requires"
+            f" {' and '.join('storage.' + key for key in missing)}. You can also set {variables}"
+            " in the environment."
         )
     if values["backups"].get("place") and not values["backups"].get("public_keys"):
         raise ConfigError(
-            "Section [backups] needs public_keys with place. Create a key with: hearth backups key"
-            " FILE"
+            "backups.place requires backups.public_keys. Create a key with: hearth backups key FILE"
         )
     _check_cluster(values)
     if problem := derived.check_tls_names(values):
@@ -134,13 +134,13 @@ def _read_sso_providers(
     for source, id, key, value in entries:
         if not re.fullmatch(PROVIDER_ID_PATTERN, id):
             raise ConfigError(
-                f"{source}: the ID of a provider must be up to 32 lowercase letters and digits."
+                f"{source}: a provider ID must be up to 32 lowercase letters and digits."
             )
         values.setdefault(id, {})[key] = _validate(source, f"sso.{id}", key, value, strict=True)
     issuers: dict[str, str] = {}
     for id, table in values.items():
         if not table.keys() >= {"issuer", "client_id"}:
-            raise ConfigError(f"Section [sso.{id}] needs both issuer and client_id.")
+            raise ConfigError(f"sso.{id}.issuer and sso.{id}.client_id are both required.")
         if (other := issuers.setdefault(table["issuer"].rstrip("/"), id)) != id:
             raise ConfigError(f"Sections [sso.{other}] and [sso.{id}] have the same issuer.")
     return {id: SsoConfig(**table) for id, table in values.items()}
@@ -151,12 +151,12 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
     cluster, storage = values["cluster"], values["storage"]
     if not cluster.get("address"):
         if configured := [key for key, value in cluster.items() if value and key != "roles"]:
-            raise ConfigError(f"Section [cluster] needs address with {configured[0]}.")
+            raise ConfigError(f"cluster.{configured[0]} requires cluster.address.")
         return
     if not cluster.get("key"):
         raise ConfigError(
-            "Section [cluster] needs key with address. All nodes have the same key. You can also"
-            f" set {env_var_name('cluster', 'key')} in the environment."
+            "cluster.address requires cluster.key, which must be the same on all nodes. You can"
+            f" also set {env_var_name('cluster', 'key')} in the environment."
         )
     shared = {
         "metadata": "a PostgreSQL database",
@@ -164,13 +164,12 @@ def _check_cluster(values: Mapping[str, Mapping[str, Any]]) -> None:
         "files": "a bucket",
     }
     if steps := [
-        f"Set {key} in section [storage] to {engine}."
+        f"Set storage.{key} to {engine}."
         for key, engine in shared.items()
         if storage.get(key, "disk") in (None, "disk")
     ]:
         raise ConfigError(
-            f"The nodes of a cluster share their data. {' '.join(steps)} Or remove section"
-            " [cluster]."
+            f"Cluster nodes need shared storage. {' '.join(steps)} Or remove the [cluster] section."
         )
 
 
@@ -199,7 +198,7 @@ def _read_toml(file: Path) -> dict[str, Any]:
     except UnicodeDecodeError:
         raise ConfigError(f"{file} is not UTF-8 text.") from None
     except tomllib.TOMLDecodeError as error:
-        raise ConfigError(f"{file} is not TOML: {error}.") from None
+        raise ConfigError(f"{file} is not valid TOML: {error}.") from None
 
 
 def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) -> Any:
@@ -211,10 +210,10 @@ def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) 
         from difflib import get_close_matches
 
         moved = [name for name, kind in SECTIONS.items() if key in kind.__struct_fields__]
-        hint = f"; section [{moved[0]}] has" if moved else ""
+        hint = f" Did you mean {moved[0]}.{key}?" if moved else ""
         if not moved and (similar := get_close_matches(key, known, 1, 0.8)):
-            hint = f", but it has {similar[0]}"
-        raise ConfigError(f"{source}: section [{section}] has no key {key}{hint}.")
+            hint = f" Did you mean {section}.{similar[0]}?"
+        raise ConfigError(f"{source}: unknown setting {section}.{key}.{hint}")
     kind = known[key].type
     try:
         return convert_value(kind, value, strict=strict)
@@ -224,7 +223,7 @@ def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) 
         if (family, key) in SECRET_SETTINGS and re.search("://.*@", str(value)):
             actual = f". {ENCODING_HINT}".removesuffix(".")
         raise ConfigError(
-            f"{source}: {key} in section [{section}] must be {describe_type(kind)}{actual}."
+            f"{source}: {section}.{key} must be {describe_type(kind)}{actual}."
         ) from None
 
 

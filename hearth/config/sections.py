@@ -132,7 +132,7 @@ class HttpConfig(Struct, frozen=True, kw_only=True):
     """
 
     body_rate_bytes: Annotated[
-        int, Meta(ge=1, le=1 << 30, description="a whole number of bytes a second, at least 1")
+        int, Meta(ge=1, le=1 << 30, description="a whole number of bytes per second, at least 1")
     ] = 500
     """Minimum average transfer rate of a request body, in bytes per second, after `head_timeout_s`.
     Slower clients are disconnected.

@@ -75,9 +75,9 @@ _LOCKED_TOGETHER = (
 
 _DEPENDENCIES = (
     ("mail.server", "mail.sender", "A mail server needs a sender address."),
-    ("mail.sender", "mail.server", "Name the mail server too."),
+    ("mail.sender", "mail.server", "Enter the mail server too."),
     ("backups.place", "backups.public_keys", "Backups need a key. Create one first."),
-    ("voice.turn", "voice.turn_secret", "Relays need their secret."),
+    ("voice.turn", "voice.turn_secret", "TURN relays need a shared secret."),
 )
 """A setting, the setting that it requires, and the error if that one is missing."""
 

@@ -56,7 +56,7 @@ SmtpHost = Annotated[
     str,
     Meta(
         pattern=r"^([^\s:,\[\]/@]+|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$",
-        description="the name or IP address of a host, without a port",
+        description="a host name or IP address, without a port",
         examples=["smtp.example.org"],
     ),
 ]
@@ -109,7 +109,7 @@ ReleaseKey = Annotated[
     str,
     Meta(
         pattern=r"^RW[A-Za-z0-9+/]{54}$",
-        description="a public key of minisign: the second line of its file, which begins with RW",
+        description="a minisign public key: the second line of its file, which begins with RW",
         examples=["RW" + "x" * 54],
     ),
 ]
@@ -187,7 +187,7 @@ GuildId = Annotated[
     str,
     Meta(
         pattern=r"^[1-8]?[0-9]{1,18}\Z",
-        description="the ID of a community in quotes, or a list of IDs",
+        description="a community ID in quotes, or a list of IDs",
     ),
 ]
 FileBackend = Annotated[
@@ -221,7 +221,7 @@ BucketEndpoint = Annotated[
     str,
     Meta(
         pattern=r"^https?://[^/?#\s,]+(,https?://[^/?#\s,]+)*$",
-        description="https://HOST:PORT or http://HOST:PORT, or several with commas between",
+        description="https://HOST:PORT or http://HOST:PORT, or several separated by commas",
         examples=["https://s3.eu-central-1.example.org"],
     ),
 ]
@@ -323,14 +323,18 @@ IssuerUrl = Annotated[
 
 ClientId = Annotated[
     str,
-    Meta(pattern=r"^[ -~]{1,500}\Z", description="the text from the provider", examples=["hearth"]),
+    Meta(
+        pattern=r"^[ -~]{1,500}\Z",
+        description="the value issued by the provider",
+        examples=["hearth"],
+    ),
 ]
 
 ClientSecret = Annotated[
     str,
     Meta(
         pattern=r"^[ -~]{1,2000}\Z",
-        description="the text from the provider",
+        description="the value issued by the provider",
         examples=["a-long-random-text"],
     ),
 ]

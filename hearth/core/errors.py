@@ -664,7 +664,7 @@ CONSOLE_OFF = ErrorSpec(
     990002,
     403,
     "The console is turned off on this server",
-    "Use `hearth admin`, or set `enabled` in the section `[console]` and restart the server.",
+    "Use `hearth admin`, or set `console.enabled` and restart the server.",
 )
 PROOF_NEEDED = ErrorSpec(
     990003,
@@ -744,13 +744,13 @@ GIF_SEARCH_DISABLED = ErrorSpec(
     990201,
     403,
     "GIF search is not set up on this server",
-    "Ask the operator to set `api_key` in `[gifs]`, and to turn on link previews.",
+    "Ask the operator to set `gifs.api_key`, and to turn on link previews.",
 )
 GIF_KEY_REJECTED = ErrorSpec(
     990202,
     424,
     "The GIF provider rejected this server's API key",
-    "Ask the operator to check `provider` and `api_key` in `[gifs]`.",
+    "Ask the operator to check `gifs.provider` and `gifs.api_key`.",
 )
 GIF_QUOTA_EXCEEDED = ErrorSpec(
     990203,

@@ -69,7 +69,7 @@ async def handle_admin_request(runtime: Runtime, raw: bytes, uid: int) -> bytes:
                 body["message"] = str(error)
         return msgspec.json.encode({"error": body})
     except Exception:
-        logger.exception("operator's call failed")
+        logger.exception("admin request failed")
         return msgspec.json.encode({"error": ApiError(INTERNAL).body})
 
 

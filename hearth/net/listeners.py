@@ -58,7 +58,7 @@ def bind_sockets(
     if inherited and INHERITED not in addresses:
         return list(inherited)
     if INHERITED in addresses and not inherited:
-        raise NoInheritedSocketError("listen names inherited, but no socket was handed over.")
+        raise NoInheritedSocketError("http.listen is inherited, but no socket was passed in.")
     opened: list[socket.socket] = []
     for address in addresses:
         try:
@@ -274,7 +274,7 @@ class Listener:
             except OSError as error:
                 if error.errno not in _RESOURCE_ERRNOS:
                     raise
-                logger.error("connection not accepted reason=%s", error.strerror)
+                logger.error("could not accept connection reason=%s", error.strerror)
                 self._loop.remove_reader(self._socket)
                 self._retry_timer = self._loop.call_later(1.0, self._resume_accepting)
                 return

@@ -158,7 +158,7 @@ class CounterSaver:
             self.last_error = str(error)
         else:
             if self.last_error:
-                logger.info("counters are saved again")
+                logger.info("counter storage recovered")
             self.last_error = ""
 
     async def _load(self) -> None:

@@ -782,7 +782,10 @@ class Runtime:
             return
         if commit.version > expected:
             logger.warning(
-                "missed commit home=%d n=%d expected=%d", replica.id, commit.version, expected
+                "missed commit aggregate=%d version=%d expected=%d",
+                replica.id,
+                commit.version,
+                expected,
             )
             self._drop_replica(replica, commit.epoch)
             return
@@ -835,5 +838,7 @@ def _resolve_futures(results: Sequence[tuple[LogEntry, Exception | None]]) -> No
         elif isinstance(error, StorageFullError):
             pending.done.set_exception(error.to_api_error())
         else:
-            logger.error("log failed channel=%d id=%d", entry.channel_id, entry.id, exc_info=error)
+            logger.error(
+                "message write failed channel=%d id=%d", entry.channel_id, entry.id, exc_info=error
+            )
             pending.done.set_exception(ApiError(STORAGE_FULL))

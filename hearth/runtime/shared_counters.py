@@ -118,7 +118,7 @@ class PartitionCounters:
                 self._unsaved.update(self._keys)  # The broker may have lost everything.
             else:
                 if self.last_error:
-                    logger.info("counters are saved again")
+                    logger.info("counter storage recovered")
                 self.last_error = ""
 
     async def _acquire(self, grants: Sequence[PartitionGrant]) -> None:

@@ -133,7 +133,7 @@ def raise_open_file_limit() -> None:
     try:
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard_limit, hard_limit))
     except (OSError, ValueError) as error:
-        logger.info("open file limit not raised reason=%s", error)
+        logger.info("could not raise open file limit reason=%s", error)
 
 
 def make_async(value: Callable[[], T]) -> Callable[[], Awaitable[T]]:

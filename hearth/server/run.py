@@ -170,7 +170,7 @@ class _Server:
         if self._worker is not None and self._setup is None:
             self._hand_over_listeners(self._worker)
         logger.info(
-            "ready listeners=%d subjects=%d pid=%d", len(self._listeners), len(MODULES), os.getpid()
+            "ready listeners=%d modules=%d pid=%d", len(self._listeners), len(MODULES), os.getpid()
         )
 
     async def shut_down(self) -> None:

@@ -97,7 +97,7 @@ def create_voice_gateway(
     """Return the voice gateway, which starts the media server at its first use."""
     address = _udp_address(config, addresses)
     if address is None:
-        logger.info("no voice: the server has no TCP address, and [voice] udp is not set")
+        logger.info("voice disabled: the server has no TCP address, and voice.udp is not set")
         return None
     settings = _media_settings(config, address, addresses)
 
@@ -110,7 +110,7 @@ def create_voice_gateway(
             if config.voice.udp is not None:
                 raise
             # Another program uses this port. Clients are told the port that is used instead.
-            logger.warning("UDP port taken port=%d reason=%s", port, error)
+            logger.warning("UDP port unavailable port=%d reason=%s", port, error)
             return bind_udp(address[0], 0)
 
     async def open_media(listener: MediaListener) -> MediaBackend:

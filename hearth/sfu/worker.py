@@ -53,7 +53,7 @@ class MediaWorker:
             await self._execute(request)
         except Exception as error:
             if not isinstance(error, ValueError):
-                logger.exception("control request failed order=%s", type(request).__name__)
+                logger.exception("control request failed kind=%s", type(request).__name__)
             if isinstance(request, control.Expect | control.Select | control.Offer | control.Check):
                 reason = str(error) if isinstance(error, ValueError) else "It failed."
                 self.send(control.Answer(request.ask, reason, refused=True))

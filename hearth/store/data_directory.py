@@ -55,17 +55,17 @@ def require_intact(data: Path, *, uses_postgres: bool = False) -> None:
             f"A restore into {data} was interrupted. Start the server to complete it."
         )
     if (data / RESTORE_DIR).exists():
-        raise StorageOpenError(f"A restore into {data} was interrupted. Repeat it to continue.")
+        raise StorageOpenError(f"A restore into {data} was interrupted. Run it again to resume.")
     metadata, messages = data / "metadata.db", data / "messages" / "data.mdb"
     if uses_postgres and _size(metadata):
         raise StorageOpenError(
-            f"{metadata} has the metadata of this server, but metadata in section [storage] names a"
+            f"{metadata} contains this server's metadata, but storage.metadata points to a"
             " database. Remove this setting. To move the metadata there, run `hearth move`."
         )
     if not uses_postgres and (data / POSTGRES_ID_FILE).exists():
         raise StorageOpenError(
-            f"The metadata of {data} are in a PostgreSQL database. Name it in metadata in section"
-            " [storage]. To move the metadata to this disk, run `hearth move`."
+            f"The metadata of {data} is in a PostgreSQL database. Set storage.metadata to its URL."
+            " To move the metadata to this disk, run `hearth move`."
         )
     if not uses_postgres and has_messages(data) and not _size(metadata):
         raise StorageOpenError(

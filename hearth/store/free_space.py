@@ -32,15 +32,16 @@ def disk_full_error(path: Path, needed_bytes: int = 0) -> StorageFullError:
     free = free_bytes(path)
     needed = needed_bytes or free + _DEFAULT_RESERVE_BYTES
     return StorageFullError(
-        f"The disk of {path} has too little space: {_format_size(free)} are free, and Hearth needs"
-        f" {_format_size(needed)}. Free at least {_format_size(max(needed - free, 1 << 20))}."
+        f"The disk containing {path} has too little space: {_format_size(free)} are free, and"
+        f" Hearth needs {_format_size(needed)}. Free at least"
+        f" {_format_size(max(needed - free, 1 << 20))}."
     )
 
 
 def log_full_error(map_size_bytes: int) -> StorageFullError:
     """Return the error for a message log that has reached its maximum size."""
     return StorageFullError(
-        f"The message log has reached map_size_bytes = {map_size_bytes} of [storage]. Set a larger"
+        f"The message log has reached storage.map_size_bytes = {map_size_bytes}. Set a larger"
         " value and restart Hearth.",
         "map_size_bytes reached",
     )

@@ -51,8 +51,8 @@ def adopt_identity(data: Path, identity: ServerIdentity, files: str) -> None:
     )
     if on_disk or any(content and content != parts[name] for name, content in known.items()):
         raise StorageOpenError(
-            f"{data.absolute()} belongs to another server than the cluster. Name an empty directory"
-            " in data in section [server], or another database in metadata in section [storage]."
+            f"{data.absolute()} belongs to another server, not to this cluster. Set server.data to"
+            " an empty directory, or storage.metadata to another database."
         )
     data.mkdir(mode=0o700, parents=True, exist_ok=True)
     for name, content in parts.items():

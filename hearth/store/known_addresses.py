@@ -61,8 +61,8 @@ class KnownAddresses:
         """Raise `StorageOpenError` if the unreachable address has changed."""
         if self.has_changed(error.setting):
             raise StorageOpenError(
-                f"{error.setting} in section [storage] has changed since it last worked, and the"
-                f" new address does not answer. {error}"
+                f"storage.{error.setting} has changed since it last worked, and the new address is"
+                f" not responding. {error}"
             ) from error
 
     @contextmanager

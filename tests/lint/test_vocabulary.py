@@ -1,4 +1,4 @@
-"""Python names use the project's standard terms, so that each concept has one name."""
+"""Names and log lines use the project's standard terms, so that each concept has one name."""
 
 import ast
 import re
@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.paths import ROOT
+from tests.support.unit.source_strings import find_strings, server_strings
 
 PREFERRED_TERMS = {
     "checkup": "doctor check",
@@ -20,6 +21,16 @@ PREFERRED_TERMS = {
     "world": "runtime",
 }
 PREFERRED_PREFIXES = {"MOST_": "MAX_", "LEAST_": "MIN_"}
+PREFERRED_LOG_KEYS = {
+    "home": "aggregate",
+    "people": "users",
+    "person": "user",
+    "place": "bucket or destination",
+    "problem": "reason",
+    "subject": "module",
+    "way": "transport or mode",
+    "why": "reason",
+}
 
 ALLOWED = {
     ("hearth/net/cluster/leader.py", "crew"),  # A field of the cluster protocol.
@@ -81,3 +92,33 @@ def test_names_use_standard_terms(folder: str) -> None:
 )
 def test_nonstandard_terms_are_found(source: str, expected: list[str]) -> None:
     assert list(filter(None, map(preferred_term, defined_names(source)))) == expected
+
+
+def preferred_log_terms(line: str) -> list[str]:
+    """Return the terms to use instead of a log line's nonstandard words and keys."""
+    keys = [PREFERRED_LOG_KEYS.get(key.removesuffix("s")) for key in re.findall(r"(\w+)=", line)]
+    return list(filter(None, [preferred_term(line), *keys]))
+
+
+def test_log_lines_use_standard_terms() -> None:
+    lines = [(path, string) for path, string in server_strings() if string.is_logged]
+    assert lines
+    problems = [
+        f"{path}:{string.line}: use {preferred} in {string.text!r}"
+        for path, string in lines
+        for preferred in preferred_log_terms(string.text)
+    ]
+    assert not problems, "\n".join(problems)
+
+
+@pytest.mark.parametrize(
+    ("source", "expected"),
+    [
+        ('logger.info("crew started homes=%d", 1)', ["supervisor", "aggregate"]),
+        ('logger.log(level, "failed" " why=%s", error)', ["reason"]),
+        ('logger.info("connected gateway=%d", 1); print("way=1")', []),
+    ],
+)
+def test_nonstandard_log_terms_are_found(source: str, expected: list[str]) -> None:
+    lines = [string.text for string in find_strings(source) if string.is_logged]
+    assert preferred_log_terms(" ".join(lines)) == expected

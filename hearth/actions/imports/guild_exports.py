@@ -214,7 +214,7 @@ async def _export_now(scope: OperatorScope, body: GuildSelector) -> tuple[int, i
             logger.warning("export failed guild=%d reason=%s", guild_id, error.strerror)
             if error.errno != errno.ENOSPC:
                 raise ApiError(STORAGE_FULL) from error
-            full = StorageFullError(f"The disk of {folder} has no room for this export.")
+            full = StorageFullError(f"Not enough disk space in {folder} for this export.")
             raise full.to_api_error() from full
     return guild_id, id
 

@@ -89,7 +89,9 @@ async def run_copy_sync(runtime: Runtime) -> None:
             await sync_stale(runtime)
         except Exception as error:
             is_known = isinstance(error, ApiError | StorageFullError)
-            logger.warning("copies not updated reason=%s", error, exc_info=not is_known)
+            logger.warning(
+                "could not update message copies reason=%s", error, exc_info=not is_known
+            )
             delay_s = RETRY_DELAY_S
         await asyncio.sleep(DEBOUNCE_S)
         with suppress(TimeoutError):

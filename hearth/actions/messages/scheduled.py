@@ -340,7 +340,7 @@ async def post_scheduled(scope: MessageScope, body: ScheduledMessage) -> None:
     except Exception:
         if not await _is_sent(scope, body, started):
             raise
-        logger.exception("scheduled message sent with an error id=%d", body.id)
+        logger.exception("error after sending scheduled message id=%d", body.id)
 
 
 def _without_silent_prefix(content: str) -> str:

@@ -205,7 +205,7 @@ class NotificationFanout:
                 return await self._fan_out(aggregate_id, audience, messages)
             except Exception:
                 logger.exception(
-                    "notification fanout failed home=%d count=%d", aggregate_id, len(messages)
+                    "notification fanout failed aggregate=%d count=%d", aggregate_id, len(messages)
                 )
             await asyncio.sleep(RETRY_DELAY_S)
 

@@ -330,7 +330,7 @@ class Notifier:
         elif remaining:
             self.delay_queue.drop(batch, remaining)
             logger.error(
-                "notifications given up channel=%d people=%d", batch.channel_id, len(remaining)
+                "notifications given up channel=%d users=%d", batch.channel_id, len(remaining)
             )
 
     async def _notify_users(

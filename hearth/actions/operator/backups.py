@@ -47,8 +47,8 @@ async def send_backup(scope: OperatorScope, body: BackupSendForm) -> BackupRepor
     if schedule is None:
         text = "The server has no backup destination."
         remedy = (
-            "Set place and public_keys in section [backups] of a config file. Name this file with"
-            " --config, here and in `hearth serve`, and restart the server."
+            "Set backups.place and backups.public_keys in a config file. Pass it with --config,"
+            " both here and to `hearth serve`, and restart the server."
         )
         return BackupReport(backup_trouble=BackupProblem(text, remedy))
     await log_operator_action(scope, "send_backup")

@@ -109,7 +109,7 @@ async def export_user(scope: OperatorScope, body: UserSelector) -> CreatedExport
             logger.warning("export failed user=%d reason=%s", user.id, error.strerror)
             if error.errno != errno.ENOSPC:
                 raise ApiError(STORAGE_FULL) from error
-            full = StorageFullError(f"The disk of {folder} has no room for this export.")
+            full = StorageFullError(f"Not enough disk space in {folder} for this export.")
             raise full.to_api_error() from full
     return CreatedExport(str(path))
 

@@ -241,7 +241,9 @@ async def start_recovery(scope: OperatorScope, body: RecoveryForm) -> Maintenanc
     assert entry is not None
     running = {name for name in _STEP_SUMMARIES if name in tasks and tasks[name].ended_at is None}
     if running.difference(_CANCELABLE_STEPS if body.step == "discard" else ()):
-        raise invalid_form((("step",), "RECOVERY_RUNNING", "Another step is running. Wait for it."))
+        raise invalid_form(
+            (("step",), "RECOVERY_RUNNING", "Another task is running. Wait for it to finish.")
+        )
     task = tasks[body.step] = MaintenanceTask(started_at=timestamp(runtime.wall_ms()))
     work = _run_task(runtime, body.step, _recover(runtime, body, entry, task), task)
     runtime.tasks.start(work, name=f"task-{body.step}")
@@ -276,7 +278,9 @@ async def _run_task(
         task.findings = [TaskFinding("server", "trouble", exc.error.text, "Try again later.")]
     except Exception:
         logger.exception("task failed name=%s", name)
-        task.findings = [TaskFinding("server", "trouble", "The task failed.", "The log says why.")]
+        task.findings = [
+            TaskFinding("server", "trouble", "The task failed.", "See the log for details.")
+        ]
     task.ended_at = timestamp(runtime.wall_ms())
 
 
@@ -288,14 +292,14 @@ async def _execute_task(
         case "check":
             faults = [*await check_stores(runtime), *await future_ids.find_problems(runtime)]
             if (more := len(faults) - MAX_FINDINGS) > 0:
-                faults[MAX_FINDINGS:] = [f"Further faults: {more}."]
+                faults[MAX_FINDINGS:] = [f"Additional problems: {more}."]
             return [TaskFinding("data", "trouble", fault) for fault in faults]
         case "compact":
             done = await _compact_everywhere(runtime, CompactionForm())
             return [
                 *(TaskFinding("data", "trouble", failure) for failure in done.failures),
                 *(
-                    TaskFinding("data", "warning", f"Deleted data can remain in {location}.")
+                    TaskFinding("data", "warning", f"Deleted data may remain in {location}.")
                     for location in done.copies
                 ),
             ]
@@ -314,7 +318,9 @@ async def _execute_task(
 async def _back_up(runtime: Runtime, name: str) -> list[TaskFinding]:
     if runtime.backups.schedule is None:
         return [
-            TaskFinding("backups", "trouble", "No backup destination is set.", "Set them up first.")
+            TaskFinding(
+                "backups", "trouble", "No backup destination is set.", "Set up backups first."
+            )
         ]
     run = runtime.backups.schedule.run
     report = await run(test=name == "backup_test", take_over=name == "take_over")

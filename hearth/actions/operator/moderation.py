@@ -377,7 +377,7 @@ def _resolve_name(
     if not matches:
         raise ApiError(unknown)
     if len(matches) > 1:
-        message = f"Several {field}s have it: {', '.join(map(str, matches))}."
+        message = f"Several {field}s match: {', '.join(map(str, matches))}."
         raise invalid_form(((field,), f"{field.upper()}_AMBIGUOUS", message))
     return matches[0]
 

@@ -222,7 +222,7 @@ async def find_guild_id(runtime: Runtime, text: str) -> int:
     ids = await metadata.guild_ids_by_name(text)
     if len(ids) > 1:
         names = ", ".join(map(str, ids))
-        raise invalid_form((("guild",), "GUILD_AMBIGUOUS", f"Several guilds have it: {names}."))
+        raise invalid_form((("guild",), "GUILD_AMBIGUOUS", f"Several guilds match: {names}."))
     if not ids:
         raise ApiError(UNKNOWN_GUILD)
     return ids[0]
@@ -423,7 +423,7 @@ async def _find_channel(runtime: Runtime, user: User, text: str) -> tuple[Snapsh
         raise ApiError(UNKNOWN_CHANNEL)
     if len(matches) > 1:
         ids = ", ".join(str(channel.id) for _, channel in matches)
-        raise invalid_form((("channel",), "CHANNEL_AMBIGUOUS", f"Several have it: {ids}."))
+        raise invalid_form((("channel",), "CHANNEL_AMBIGUOUS", f"Several match: {ids}."))
     return matches[0]
 
 

@@ -80,7 +80,7 @@ async def report_voice(scope: OperatorScope) -> VoiceReport:
     fault = ""
     routes: Sequence[MediaRoute] = ()
     if runtime.voice.check is None:
-        fault = "Voice is off: listen in [http] has no TCP address, and udp in [voice] is not set."
+        fault = "Voice is off: http.listen has no TCP address, and voice.udp is not set."
     else:
         try:
             routes = await runtime.voice.check()

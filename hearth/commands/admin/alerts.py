@@ -23,10 +23,10 @@ def list_alerts(operator: AdminClient) -> None:
 @click.argument("key")
 @admin_command
 def clear_alert(operator: AdminClient, key: str) -> None:
-    """Clear an alert. If its problem lasts, the alert returns."""
+    """Clear an alert. It returns if the problem persists."""
     if not operator.call("delete_alert", {"key": key})["found"]:
         raise click.ClickException("There is no such alert; `hearth admin alert list` lists them.")
-    operator.show({}, f"The alert {key} is cleared.")
+    operator.show({}, f"Cleared the alert {key}.")
 
 
 @click.group("operator")
@@ -54,7 +54,7 @@ def list_operators(operator: AdminClient) -> None:
 def add_operator(operator: AdminClient, name: str) -> None:
     """Make a user an operator, with full control of the server in the console."""
     operator.call("add_operator", {"user": name})
-    operator.show({}, f"{name} is an operator, and can manage this whole server in the console.")
+    operator.show({}, f"{name} is now an operator and can manage the entire server in the console.")
 
 
 @operators.command("remove")
@@ -63,4 +63,4 @@ def add_operator(operator: AdminClient, name: str) -> None:
 def remove_operator(operator: AdminClient, name: str) -> None:
     """Revoke a user's access to the console and to alerts."""
     operator.call("remove_operator", {"user": name})
-    operator.show({}, f"{name} is not an operator, and has neither the console nor alerts.")
+    operator.show({}, f"{name} is not an operator, and has no access to the console or alerts.")

@@ -14,7 +14,7 @@ def appeal() -> None:
 
 
 @appeal.command("list")
-@click.option("--guild", "guild_name", metavar="GUILD", help="Only the appeals of this guild.")
+@click.option("--guild", "guild_name", metavar="GUILD", help="Only this guild's appeals.")
 @click.option("--decided", is_flag=True, help="List decided appeals instead of open ones.")
 @click.option("--before", type=int, help="Only IDs below this one.")
 @click.option("--limit", type=int, default=50, help="Maximum number of results, up to 100.")
@@ -43,7 +43,7 @@ def _format_appeal(item: dict[str, Any]) -> Iterator[str]:
 @click.option("--answer", default="", help="Message to the banned user.")
 @admin_command
 def accept_appeal(operator: AdminClient, appeal_id: int, answer: str) -> None:
-    """Accept an appeal and lift the ban, also after moderators have denied it."""
+    """Accept an appeal and lift the ban, even if moderators have denied it."""
     body = {"appeal": appeal_id, "state": "accepted", "answer": answer}
     value = operator.call("decide_appeal_as_operator", body)
     operator.show(value, f"{value['user']['username']} can join {value['guild_name']} again.")

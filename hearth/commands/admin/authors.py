@@ -15,7 +15,7 @@ def author() -> None:
 
 @author.command("list")
 @click.argument("guild")
-@click.option("--search", default="", help="Only authors with this text in an old name.")
+@click.option("--search", default="", help="Only authors whose old name contains this text.")
 @click.option("--after", type=int, default=0, help="Only IDs above this one.")
 @click.option("--limit", type=int, default=50, help="Maximum number of results, up to 200.")
 @admin_command
@@ -52,7 +52,7 @@ def _run_step(
 def assign_author(operator: AdminClient, guild: str, name: str, user: str) -> None:
     """Give an author's messages to a member. This also approves the member's request."""
     value = _run_step(operator, "assign", guild, name, user)
-    operator.show(value, f"The messages of {name} are moving to {user}.")
+    operator.show(value, f"Reassigning messages from {name} to {user}.")
 
 
 @author.command("decline")
@@ -62,7 +62,7 @@ def assign_author(operator: AdminClient, guild: str, name: str, user: str) -> No
 @admin_command
 def decline_request(operator: AdminClient, guild: str, name: str, user: str) -> None:
     """Decline a member's request for an author."""
-    operator.show(_run_step(operator, "decline", guild, name, user), "The request is declined.")
+    operator.show(_run_step(operator, "decline", guild, name, user), "Declined the request.")
 
 
 @author.command("release")
@@ -72,7 +72,7 @@ def decline_request(operator: AdminClient, guild: str, name: str, user: str) -> 
 def release_author(operator: AdminClient, guild: str, name: str) -> None:
     """Undo a claim. The member keeps their roles."""
     value = _run_step(operator, "release", guild, name)
-    operator.show(value, f"The messages are moving back to {name}.")
+    operator.show(value, f"Reassigning the messages back to {name}.")
 
 
 @author.command("restore")
@@ -83,7 +83,7 @@ def restore_rights(operator: AdminClient, guild: str, name: str) -> None:
     """Give the member who claimed an author the old roles, overwrites and private threads."""
     value = _run_step(operator, "restore", guild, name)
     lines = [f"{kind}: {entry}" for kind in ("given", "skipped") for entry in value[kind]]
-    operator.show_list(value, lines or ["Nothing was left to give."])
+    operator.show_list(value, lines or ["There was nothing left to grant."])
 
 
 @author.command("link")
@@ -123,5 +123,5 @@ def object_to_imports(operator: AdminClient, foreign_id: str, lift: bool, yes: b
         identity = {"slack_id": foreign_id}
     confirm(f"Delete all imported messages of {foreign_id} permanently?", yes or lift)
     value = operator.call("record_objection", {**identity, "lift": lift})
-    done = f"Imports leave this person out. Guilds that had the person: {value['guilds']}."
-    operator.show(value, "The objection is lifted." if lift else done)
+    done = f"This user is now excluded from imports. Guilds affected: {value['guilds']}."
+    operator.show(value, "Withdrew the objection." if lift else done)

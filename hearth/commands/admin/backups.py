@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 )
 @admin_command
 def backup(operator: AdminClient, directory: Path, previous: Path | None) -> None:
-    """Copy all data to a new directory. The server can run in the meantime."""
+    """Copy all data to a new directory. The server can keep running."""
     # A running server makes the backup, and has a different working directory.
     body = {"directory": os.path.abspath(directory)}
     if previous is not None:
@@ -45,22 +45,25 @@ def backup(operator: AdminClient, directory: Path, previous: Path | None) -> Non
         f"{directory} contains {pluralize(counts['messages'], 'message')},"
         f" {pluralize(counts['users'], 'user')} and {pluralize(counts['blobs'], 'file')}"
         f" ({format_size(counts['blob_bytes'])}).",
-        *(f"File {entry} is damaged or gone, and not in the backup." for entry in result["lost"]),
         *(
-            f"File {entry} is damaged or gone. The backup has its copy from {previous}."
+            f"File {entry} is damaged or missing, and is not in the backup."
+            for entry in result["lost"]
+        ),
+        *(
+            f"File {entry} is damaged or missing. The backup uses the copy from {previous}."
             for entry in result["replaced"]
         ),
         *(
-            f"Message {message} is damaged, also in the backup."
+            f"Message {message} is damaged, and so is its copy in the backup."
             for message in result["damaged_messages"]
         ),
         *(
-            f"Message {message} is damaged. The backup has its copy from {previous}."
+            f"Message {message} is damaged. The backup uses the copy from {previous}."
             for message in result["replaced_messages"]
         ),
     ]
     if result["bucket"]:
-        lines.insert(1, f"The files stay in {result['bucket']}. The backup has only their list.")
+        lines.insert(1, f"The files stay in {result['bucket']}. The backup only lists them.")
     operator.show(result, *lines)
 
 
@@ -119,8 +122,8 @@ def print_restore_result(
     ]
     if result.kept_deleted is None:
         lines.append(
-            "No newer data of this server were read, so accounts that were deleted after the backup"
-            " are back. Delete them again, or restore with --newer."
+            "No newer data was found for this server, so accounts deleted after the backup are"
+            " back. Delete them again, or restore with --newer."
         )
     elif result.kept_deleted:
         lines.append(
@@ -137,8 +140,8 @@ def _open_bucket(config: Config, url: str) -> "S3Bucket":
 
     if config.storage.files != url:
         raise StorageOpenError(
-            f"The files of this backup are in {url}, and the backup has only their list. Set files"
-            " in section [storage] to this bucket, and add its access key."
+            f"This backup only lists its files, which are in {url}. Set storage.files to that"
+            " bucket, and add its access key."
         )
     return S3Bucket(get_bucket_location(config.storage, url))
 
@@ -147,14 +150,16 @@ def _describe_file_location(config: Config, bucket: str) -> list[str]:
     """Describe where the restored files are, if a bucket is involved."""
     if bucket:
         return [
-            f"The files stay in {bucket}, where the sizes of all were compared. `hearth admin"
-            " check` compares their contents.",
+            f"The files stay in {bucket}, and their sizes were verified. Run `hearth admin check`"
+            " to verify their contents.",
             "The server that made the backup still owns this bucket, so the restored one deletes"
             " no files there. If it replaces the other, first run: hearth files copy --to"
             f" {bucket}",
         ]
     if config.storage.files != "disk":
-        return [f"The files are on the disk. Run: hearth files copy --to {config.storage.files}"]
+        return [
+            f"The files are on the local disk. Run: hearth files copy --to {config.storage.files}"
+        ]
     return []
 
 
@@ -178,7 +183,7 @@ def lock_empty_directory(data: Path) -> Generator[None]:
             yield
         except BaseException:
             if (data / RESTORE_DIR).exists():
-                click.echo("The fetched files are kept. Repeat the command to continue.", err=True)
+                click.echo("Downloaded files were kept. Run the command again to resume.", err=True)
             elif not existed:
                 shutil.rmtree(data)
             elif not locked:

@@ -36,7 +36,7 @@ def list_bans(operator: AdminClient, guild_name: str, after: int, limit: int) ->
     "seconds",
     type=int,
     default=0,
-    help="Also delete messages of the last N seconds, up to 604800.",
+    help="Also delete messages from the last N seconds, up to 604800.",
 )
 @admin_command
 def add_ban(

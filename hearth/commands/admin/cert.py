@@ -46,7 +46,7 @@ def cert(operator: AdminClient, names: tuple[str, ...]) -> None:
         f"Created {value['certificate']} for {', '.join(known)}.\n\n"
         "Settings that use it:\n"
         f'  [tls]\n  certificate = "{value["certificate"]}"\n  key = "{value["key"]}"\n\n'
-        f"{'A new authority' if is_new_ca else 'The authority from before'} signed it. Clients"
+        f"{'A new authority' if is_new_ca else 'The existing authority'} signed it. Clients"
         f" must trust {value['ca']}.\n"
         "  Debian:   copy it to /usr/local/share/ca-certificates/hearth.crt, then "
         "update-ca-certificates\n"

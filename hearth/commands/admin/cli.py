@@ -45,7 +45,7 @@ def why(operator: AdminClient, user_name: str, channel: str, permission: str) ->
 @click.option("--limit", type=int, default=50, help="Number of entries.")
 @admin_command
 def messages(operator: AdminClient, channel: int, limit: int) -> None:
-    """Print the newest messages of a channel. The operator log records it."""
+    """Print a channel's newest messages. The operator log records it."""
     value = operator.call("read_messages", {"channel": channel, "limit": limit})
     lines = [
         f"{m['id']} {m['timestamp']} {m['author']}: "
@@ -84,7 +84,7 @@ def rebuild_search(operator: AdminClient) -> None:
     """Rebuild the search index in the background."""
     value = operator.call("rebuild_search")
     count = pluralize(value["documents"], "message")
-    operator.show(value, f"The index of {count} was deleted. The server builds a new one.")
+    operator.show(value, f"Deleted the index of {count}. The server will rebuild it.")
 
 
 @admin.command()
@@ -126,15 +126,15 @@ def check(operator: AdminClient) -> None:
 @click.option(
     "--delete-snapshot",
     is_flag=True,
-    help="Also delete the snapshot of the last upgrade, which `hearth rollback` needs.",
+    help="Also delete the pre-upgrade snapshot, which `hearth rollback` needs.",
 )
 @admin_command
 def compact(operator: AdminClient, delete_snapshot: bool) -> None:
-    """Remove deleted text from the data files. The server can run in the meantime."""
+    """Remove deleted text from the data files. The server can keep running."""
     value = operator.call("compact_storage", {"delete_snapshot": delete_snapshot})
     sizes = f"{format_size(value['before_bytes'])} before, {format_size(value['after_bytes'])} now"
     failures = [f"Not compacted: {failure}" for failure in value["failures"]]
-    copies = [f"Deleted data can remain in {location}." for location in value["copies"]]
+    copies = [f"Deleted data may remain in {location}." for location in value["copies"]]
     operator.show(value, *(failures or [f"Compacted the data files: {sizes}."]), *copies)
     if failures:
         sys.exit(1)

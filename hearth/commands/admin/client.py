@@ -63,13 +63,13 @@ _ERROR_HINTS = {
     10007: "They are not a member of that guild; `hearth admin guild join` adds them.",
     10008: "There is no such message in this channel.",
     10011: "There is no such role in this guild; `hearth admin role list GUILD` lists its roles.",
-    10013: "There is no such user; `hearth admin user list` lists users, and `bot list` bots.",
+    10013: "There is no such user; `hearth admin user list` and `bot list` show all accounts.",
     10014: "There is no such emoji in this guild; `hearth admin emoji list GUILD` lists them.",
     10026: "They are not banned from that guild.",
     10060: "There is no such sticker; `hearth admin sticker list GUILD` lists a guild's stickers.",
     40011: "They, or their bots, own guilds. Use `guild transfer` or `guild delete` first.",
-    50002: "This command does not work for this kind of account: users and bots differ.",
-    50028: "@everyone and a bot's own role cannot be given or taken away.",
+    50002: "This command does not apply to this type of account (user or bot).",
+    50028: "@everyone and a bot's own role cannot be assigned or removed.",
 }
 """Advice for operators, by error code. The API's own texts are written for programs."""
 
@@ -106,7 +106,8 @@ class AdminClient:
         """Open the stores in this process. The imports are local because they take a second."""
         if self.config.cluster.address is not None:
             raise click.ClickException(
-                "No node of the cluster runs on this machine yet. Start Hearth, and wait for it."
+                "No cluster node is running on this machine yet. Start Hearth, and wait until it"
+                " is ready."
             )
         from hearth.net.admin_server import handle_admin_request
         from hearth.net.gateway import saved_sessions
@@ -181,7 +182,7 @@ def _format_error(error: dict[str, Any]) -> str:
                 walk(value, f"{path}.{key}".lstrip("."))
 
     walk(error.get("errors") or {}, "")
-    return "; ".join(messages) or str(error.get("message", "The call failed"))
+    return "; ".join(messages) or str(error.get("message", "The request failed"))
 
 
 def admin_command(work: Callable[Concatenate[AdminClient, P], None]) -> Callable[P, None]:

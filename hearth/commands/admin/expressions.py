@@ -28,7 +28,7 @@ def list_emojis(operator: AdminClient, guild_name: str) -> None:
 def delete_emoji(operator: AdminClient, guild_name: str, name: str) -> None:
     """Delete an emoji and its image. Messages keep its name."""
     value = operator.call("delete_emoji", {"guild": guild_name, "emoji": name})
-    operator.show(value, f"{name} is deleted.")
+    operator.show(value, f"Deleted {name}.")
 
 
 @click.group()
@@ -52,7 +52,7 @@ def list_stickers(operator: AdminClient, guild_name: str) -> None:
 def delete_sticker(operator: AdminClient, guild_name: str, name: str) -> None:
     """Delete a sticker and its image. Messages keep its name."""
     value = operator.call("delete_sticker", {"guild": guild_name, "sticker": name})
-    operator.show(value, f"{name} is deleted.")
+    operator.show(value, f"Deleted {name}.")
 
 
 def format_expression(expression: dict[str, Any]) -> str:

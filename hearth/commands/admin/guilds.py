@@ -141,7 +141,7 @@ def delete_guild(operator: AdminClient, name: str, yes: bool) -> None:
     """Delete a guild with its channels and messages, permanently."""
     confirm(f"Delete {name} with all its channels and messages permanently?", yes)
     value = operator.call("delete_guild_as_operator", {"guild": name})
-    operator.show(value, f"{name} is deleted.")
+    operator.show(value, f"Deleted {name}.")
 
 
 @guild.command("erase-deleted")
@@ -152,7 +152,7 @@ def erase_deleted(operator: AdminClient, name: str, yes: bool) -> None:
     """Erase what moderators have deleted in a guild, so that nobody can restore it."""
     confirm(f"Erase the deleted channels, roles and messages of {name} permanently?", yes)
     value = operator.call("erase_deleted_as_operator", {"guild": name})
-    operator.show(value, f"Everything that was deleted in {name} is erased.")
+    operator.show(value, f"Erased all deleted content in {name}.")
 
 
 @guild.command("transfer")
@@ -162,4 +162,4 @@ def erase_deleted(operator: AdminClient, name: str, yes: bool) -> None:
 def transfer_guild(operator: AdminClient, name: str, user_name: str) -> None:
     """Make a member the owner of a guild."""
     value = operator.call("transfer_guild", {"guild": name, "user": user_name})
-    operator.show(value, f"{user_name} owns {name} now.")
+    operator.show(value, f"{user_name} now owns {name}.")

@@ -19,7 +19,7 @@ _STATES = {
     "running": "is running.",
     "paused": "is paused. Continue with `hearth admin import resume {id}`.",
     "stopped": "has stopped. Continue with `hearth admin import resume {id}`.",
-    "following": "follows new messages. End it with `hearth admin import finish {id}`.",
+    "following": "is following new messages. End it with `hearth admin import finish {id}`.",
     "done": "is done.",
     "undoing": "is being undone.",
     "undone": "was undone. Its community is deleted.",
@@ -33,10 +33,10 @@ def format_bot(bot: dict[str, Any]) -> list[str]:
     for community in bot["communities"]:
         lacks = f" (it lacks {', '.join(community['lacks'])})" if community["lacks"] else ""
         lines.append(f"  {community['id']}  {community['name']}{lacks}")
-    lines += [f"Turn on its intent {name} before you import." for name in bot["missing_intents"]]
+    lines += [f"Enable its {name} intent before you import." for name in bot["missing_intents"]]
     return [
         *lines,
-        f"Add it with the least permissions: {bot['invite_url']}",
+        f"Add it with minimal permissions: {bot['invite_url']}",
         f"Or let it read private channels too: {bot['administrator_invite_url']}",
     ]
 
@@ -59,14 +59,14 @@ def format_check(run: dict[str, Any]) -> list[str]:
     about = "" if check["exact"] else "about "
     lines = [*format_status(run), f"The source has {about}{_format_counts(check['counts'])}."]
     if check["again"]:
-        lines.append("An earlier import created this community. Only new things are added.")
+        lines.append("An earlier import created this community. Only new content will be added.")
     needed, free = check["needed_bytes"], check["free_bytes"]
     lines.append(
-        f"The import takes about {_format_duration(check['duration_s'])} and {format_size(needed)}"
-        " of disk."
+        f"The import will take about {_format_duration(check['duration_s'])} and"
+        f" {format_size(needed)} of disk space."
     )
     if free is not None:
-        short = " That is too little: the import will stop halfway." if free < needed else ""
+        short = " That is not enough: the import will stop halfway." if free < needed else ""
         lines.append(f"The disk has room for {format_size(free)}.{short}")
     if closed := check["closed_channels"]:
         names = ", ".join(channel["name"] for channel in closed)
@@ -78,8 +78,8 @@ def format_check(run: dict[str, Any]) -> list[str]:
         *lines,
         *_format_losses(
             check["losses"],
-            "The import will leave out or change",
-            "The import will leave out nothing",
+            "The import will skip or change",
+            "The import will skip nothing",
         ),
         start,
     ]
@@ -87,11 +87,11 @@ def format_check(run: dict[str, Any]) -> list[str]:
 
 def format_report(run: dict[str, Any]) -> list[str]:
     """Return what an import has imported and skipped."""
-    imported = f"It has imported {_format_counts(run['done'])} to the community {run['guild_id']}."
+    imported = f"Imported {_format_counts(run['done'])} into community {run['guild_id']}."
     return [
         *format_status(run),
         imported,
-        *_format_losses(run["losses"], "It has left out or changed", "It has left out nothing"),
+        *_format_losses(run["losses"], "Skipped or changed", "Nothing was skipped"),
     ]
 
 

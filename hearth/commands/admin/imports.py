@@ -44,7 +44,7 @@ def imports() -> None:
 
 
 @imports.command("bot")
-@click.option("--address", help="The URL of a Hearth to ask instead of Discord.")
+@click.option("--address", help="URL of a Hearth server to query instead of Discord.")
 @admin_command
 def show_bot(operator: AdminClient, address: str | None) -> None:
     """Show a bot's communities and invite links. Its token comes from standard input."""
@@ -56,9 +56,13 @@ def show_bot(operator: AdminClient, address: str | None) -> None:
 
 @imports.command()
 @click.argument("path", required=False, type=click.Path(exists=True, path_type=Path))
-@click.option("--bot", is_flag=True, help="Read with a bot. Its token comes from standard input.")
+@click.option(
+    "--bot", is_flag=True, help="Import through a bot. Its token is read from standard input."
+)
 @click.option("--guild", type=int, help="ID of the community, if the source has several.")
-@click.option("--address", help="With --bot: the URL of a Hearth to read instead of Discord.")
+@click.option(
+    "--address", help="With --bot: the URL of a Hearth server to read instead of Discord."
+)
 @admin_command
 def check(
     operator: AdminClient, path: Path | None, bot: bool, guild: int | None, address: str | None
@@ -68,7 +72,7 @@ def check(
     PATH is a folder or zip file from DiscordChatExporter, Slack or Hearth.
     """
     if bot is (path is not None):
-        raise click.UsageError("Name a folder or zip file, or use --bot.")
+        raise click.UsageError("Specify a folder or zip file, or use --bot.")
     body: dict[str, Any] = {"guild_id": guild and str(guild)}
     if path is None:
         body |= {"kind": "discord", "token": _read_token(), "address": address}
@@ -83,7 +87,9 @@ def check(
 @_id_argument
 @click.option("--owner", help="Username or ID of the new community's owner.")
 @click.option("--follow", is_flag=True, help="Keep fetching new messages until `finish`.")
-@click.option("--open-channels", is_flag=True, help="Show channels with unknown access to all.")
+@click.option(
+    "--open-channels", is_flag=True, help="Make channels with unknown permissions visible to all."
+)
 @_detach_option
 @admin_command
 def start(
@@ -142,7 +148,7 @@ def undo(operator: AdminClient, import_id: int, yes: bool) -> None:
         )
         if not yes and not sys.stdin.isatty() and (since["members"] or since["messages"]):
             raise click.ClickException(f"{message} Add --yes to delete them too.")
-        confirm(f"{message} Delete {name} with all of it?", yes)
+        confirm(f"{message} Delete {name} and all its content?", yes)
         run = _watch(operator, operator.call("steer_import", {"id": import_id, "step": "undo"}))
     _print_result(operator, run)
 
@@ -189,10 +195,10 @@ def list_imports(operator: AdminClient) -> None:
 def _read_token() -> str:
     """Return a bot's token from the terminal or a pipe. A command line is visible to others."""
     if sys.stdin.isatty():
-        return click.prompt("Token of the bot", hide_input=True, err=True).strip()
+        return click.prompt("Bot token", hide_input=True, err=True).strip()
     if token := sys.stdin.readline().strip():
         return token
-    raise click.ClickException("Standard input has no token. Pipe the bot's token into it.")
+    raise click.ClickException("No token was provided. Pipe the bot's token to standard input.")
 
 
 def _run_step(operator: AdminClient, import_id: int, step: str, detach: bool, **extra: Any) -> None:
@@ -214,8 +220,8 @@ def _handle_interrupt(import_id: int, has_server: bool) -> Generator[None]:
     except KeyboardInterrupt:
         if has_server:
             message = (
-                f"The server continues the import. `hearth admin import pause {import_id}` pauses"
-                " it."
+                "The import continues on the server. Pause it with `hearth admin import pause"
+                f" {import_id}`."
             )
         else:
             message = (

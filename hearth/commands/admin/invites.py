@@ -44,4 +44,4 @@ def create_invite(operator: AdminClient, channel: int, max_age: int, max_uses: i
 def delete_invite(operator: AdminClient, code: str) -> None:
     """Revoke an invite."""
     value = operator.call("delete_invite", {"code": code})
-    operator.show(value, f"The invite {code} is revoked.")
+    operator.show(value, f"Revoked the invite {code}.")

@@ -36,7 +36,7 @@ def show_message(operator: AdminClient, channel: int, message_id: int) -> None:
 @click.argument("message_id", metavar="MESSAGE", type=int)
 @admin_command
 def delete_message(operator: AdminClient, channel: int, message_id: int) -> None:
-    """Delete a message of any user."""
+    """Delete any user's message."""
     body = {"channel": channel, "message": message_id}
     value = operator.call("delete_message_as_operator", body)
-    operator.show(value, f"Message {message_id} is deleted.")
+    operator.show(value, f"Deleted message {message_id}.")

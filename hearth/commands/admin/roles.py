@@ -29,7 +29,7 @@ def grant_role(operator: AdminClient, guild_name: str, user_name: str, role_name
     """Give a member a role."""
     body = {"guild": guild_name, "user": user_name, "role": role_name}
     value = operator.call("grant_role", body)
-    operator.show(value, f"{user_name} has {role_name} in {guild_name}.")
+    operator.show(value, f"{user_name} now has {role_name} in {guild_name}.")
 
 
 @role.command("revoke")
@@ -38,7 +38,7 @@ def grant_role(operator: AdminClient, guild_name: str, user_name: str, role_name
 @click.argument("role_name", metavar="ROLE")
 @admin_command
 def revoke_role(operator: AdminClient, guild_name: str, user_name: str, role_name: str) -> None:
-    """Take a role away from a member."""
+    """Remove a role from a member."""
     body = {"guild": guild_name, "user": user_name, "role": role_name}
     value = operator.call("revoke_role", body)
     operator.show(value, f"{user_name} no longer has {role_name} in {guild_name}.")

@@ -60,7 +60,7 @@ def list_settings(operator: AdminClient) -> None:
     lines: list[str] = []
     for name, setting in stored.items():
         if setting["fixed"]:
-            lines.append(f"{name} is not used: the config file or the environment decides it")
+            lines.append(f"{name} is not used: the config file or the environment overrides it")
         elif setting["fault"]:
             lines.append(f"{name} is not used: {setting['fault']}")
         else:
@@ -70,7 +70,9 @@ def list_settings(operator: AdminClient) -> None:
                 else json.dumps(setting["value"], ensure_ascii=False)
             )
             lines.append(f"{name} = {value}")
-    operator.show({"settings": stored}, *(lines or ["The console has changed no setting."]))
+    operator.show(
+        {"settings": stored}, *(lines or ["No settings have been changed in the console."])
+    )
 
 
 @stored_settings.command("reset")
@@ -80,7 +82,7 @@ def list_settings(operator: AdminClient) -> None:
 def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bool) -> None:
     """Reset settings to their defaults. NAME is a section, or SECTION.KEY."""
     if bool(names) == everything:
-        raise click.UsageError("Name the settings to reset, or give --all.")
+        raise click.UsageError("Specify the settings to reset, or pass --all.")
     known = operator.call("show_server_settings")["settings"]
     chosen: list[str] = [*known] if everything else []
     for name in names:
@@ -95,7 +97,7 @@ def reset_settings(operator: AdminClient, names: tuple[str, ...], everything: bo
         chosen += matches
     operator.call("change_server_settings", {"values": dict.fromkeys(chosen)})
     reset = [name for name in dict.fromkeys(chosen) if known[name]["stored"]]
-    lines = [f"{name} is reset." for name in reset]
+    lines = [f"Reset {name}." for name in reset]
     if any(known[name]["at_start"] for name in reset):
-        lines.append("Restart the server, to apply all changes.")
-    operator.show({"reset": reset}, *(lines or ["The console had no value for this."]))
+        lines.append("Restart the server to apply all changes.")
+    operator.show({"reset": reset}, *(lines or ["There was no stored value to reset."]))

@@ -58,7 +58,7 @@ def _validate_username(name: str) -> str:
         raise click.ClickException(f"{name}: {text}")
     raise click.ClickException(
         f"{name} is not a valid username. Use 2 to 32 letters from a to z, digits, underscores and"
-        " dots, but no two dots in a row."
+        " dots, without consecutive dots."
     )
 
 
@@ -88,7 +88,9 @@ def create_token(operator: AdminClient, name: str) -> None:
 @click.option("--remove-passkeys", is_flag=True, help="Delete the user's passkeys.")
 @click.option("--remove-sso", is_flag=True, help="Unlink the user's single sign-on accounts.")
 @click.option("--remove-second-factor", is_flag=True, help="Turn off two-factor login.")
-@click.option("--remove-all", is_flag=True, help="All three, the password and the email address.")
+@click.option(
+    "--remove-all", is_flag=True, help="All of the above, plus the password and email address."
+)
 @admin_command
 def reset_user(
     operator: AdminClient,
@@ -143,7 +145,7 @@ def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> Non
     messages = " and all their messages" if purge else ""
     confirm(f"Delete {name}{messages} permanently?", yes)
     operator.call("delete_user", {"user": name, "purge": purge})
-    operator.show({}, f"{name} is deleted.")
+    operator.show({}, f"Deleted {name}.")
 
 
 @user.command("export")
@@ -151,7 +153,7 @@ def delete_user(operator: AdminClient, name: str, purge: bool, yes: bool) -> Non
 @click.argument("file", type=click.Path(path_type=Path))
 @admin_command
 def export_user(operator: AdminClient, name: str, file: Path) -> None:
-    """Write all data of an account to a new zip file. The operator log records it."""
+    """Export an account's data to a new zip file. The operator log records it."""
     fetch_export(operator, "export_user", {"user": name}, file)
     operator.show({"file": str(file)}, f"{file} contains the data of {name}.")
 
@@ -225,4 +227,4 @@ def list_sessions(operator: AdminClient, name: str) -> None:
 def logout_user(operator: AdminClient, name: str, session: str | None) -> None:
     """End the sessions of an account and revoke their tokens."""
     value = operator.call("end_sessions", {"user": name, "session": session})
-    operator.show(value, f"Ended {pluralize(value['ended'], 'session')} of {name}.")
+    operator.show(value, f"Ended {pluralize(value['ended'], 'session')} for {name}.")

@@ -26,7 +26,7 @@ MAX_BACKUP_AGE_S = 1.5 * DAY_S
 """A latest backup older than this means that a nightly run was missed."""
 
 _SUBJECT = "backups"
-_RUN_HINT = "Run `hearth backups run`, which says what is wrong."
+_RUN_HINT = "Run `hearth backups run` to see what is wrong."
 
 
 def check_backups(config: Config) -> list[Finding]:
@@ -35,7 +35,7 @@ def check_backups(config: Config) -> list[Finding]:
     if (active := _get_active_destination(config)) != settings.place:
         return [_report_config_mismatch(active, settings.place)]
     if settings.place is None:
-        text = "Hearth makes no backups by itself."
+        text = "Automatic backups are not configured."
         remedy = "Run `hearth backups key FILE` and follow its steps. See docs/operate/backups.md."
         return [Finding(_SUBJECT, "warning", text, remedy, advice="backups")]
     try:
@@ -49,11 +49,15 @@ def check_backups(config: Config) -> list[Finding]:
     if versioned:
         findings.append(versioning_warning(_SUBJECT, settings.place))
     if faults := contents.faults():
-        remedy = "Check the disk there. To give up a backup, delete its file backups/NAME.json."
+        remedy = (
+            "Check the destination's disk. To discard a backup, delete its file backups/NAME.json."
+        )
         findings.append(Finding(_SUBJECT, "trouble", " ".join(faults), remedy))
     if settings.place.startswith("/") and is_same_disk(Path(settings.place), config.server.data):
-        text = f"{settings.place} is on the disk of the data. If this disk fails, both are lost."
-        remedy = "Name another disk, a bucket or an SFTP server in place in section [backups]."
+        text = (
+            f"{settings.place} is on the same disk as the data. If that disk fails, both are lost."
+        )
+        remedy = "Set backups.place to another disk, a bucket or an SFTP server."
         findings.append(Finding(_SUBJECT, "warning", text, remedy))
     return findings
 
@@ -77,16 +81,17 @@ def _get_active_destination(config: Config) -> str | None:
 def _report_config_mismatch(active: str | None, configured: str | None) -> Finding:
     """Report that the running server uses a different destination than this command."""
     if active is None:
-        text = f"The running server makes no backups, although these settings name {configured}."
+        text = (
+            "The running server is not making backups, although this configuration specifies"
+            f" {configured}."
+        )
         remedy = "Restart it with these settings: hearth serve --config FILE"
         return Finding(_SUBJECT, "trouble", text, remedy)
     text = (
-        f"The running server sends its backups to {active}. They were not checked, because the"
-        f" settings of this command name {configured or 'no destination'}."
+        f"The running server sends its backups to {active}. They were not checked, because this"
+        f" command's configuration specifies {configured or 'no destination'}."
     )
-    remedy = (
-        "Pass the server's config file with --config. If you have changed them, restart Hearth."
-    )
+    remedy = "Pass the server's config file with --config. If you have changed it, restart Hearth."
     return Finding(_SUBJECT, "warning", text, remedy)
 
 
@@ -105,7 +110,9 @@ def evaluate_backups(
         findings = [Finding(_SUBJECT, "ok", f"{text}.")]
     if newest.damaged:
         text = f"Files or messages were damaged on the server before the backup: {newest.damaged}."
-        findings.append(Finding(_SUBJECT, "warning", text, "`hearth admin check` names them."))
+        findings.append(
+            Finding(_SUBJECT, "warning", text, "Run `hearth admin check` to list them.")
+        )
     return [*findings, _evaluate_test_restores(settings, records, wall)]
 
 
@@ -115,10 +122,10 @@ def _evaluate_test_restores(
     remedy = "Run: hearth backups test"
     last = next((record for record in reversed(records) if record.tested_at is not None), None)
     if last is None:
-        return Finding(_SUBJECT, "warning", "No backup was restored for a test yet.", remedy)
+        return Finding(_SUBJECT, "warning", "No backup has been tested yet.", remedy)
     if last.faults:
         text = f"The test restore of {last.name} failed. {' '.join(last.faults)}"
-        return Finding(_SUBJECT, "trouble", text, f"Remove the cause. {remedy}")
+        return Finding(_SUBJECT, "trouble", text, f"Fix the cause. {remedy}")
     if 0 < settings.test_days < (wall - last.made_at.timestamp() - MAX_BACKUP_AGE_S) / DAY_S:
-        return Finding(_SUBJECT, "warning", f"No backup since {last.name} was tested.", remedy)
-    return Finding(_SUBJECT, "ok", f"{last.name} was restored for a test, without errors.")
+        return Finding(_SUBJECT, "warning", f"No backup has been tested since {last.name}.", remedy)
+    return Finding(_SUBJECT, "ok", f"{last.name} passed its test restore.")

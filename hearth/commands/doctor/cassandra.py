@@ -54,11 +54,10 @@ def _check_keyspace(connection: "CassandraConnection", known_id: str) -> list[Fi
     [(version,)] = connection.all(text)
     elapsed_ms = (time.perf_counter() - started_at) * 1000
     summary = (
-        f"Hearth reaches Cassandra {version} on {connection.location.hosts[0]} ({elapsed_ms:.1f}"
-        " ms)."
+        f"Connected to Cassandra {version} on {connection.location.hosts[0]} ({elapsed_ms:.1f} ms)."
     )
     remedy = (
-        "Use nodes near this machine: each message waits for them."
+        "Use nodes closer to this machine, because every message waits for them."
         if elapsed_ms > MAX_LATENCY_MS
         else ""
     )
@@ -75,7 +74,7 @@ def _check_keyspace(connection: "CassandraConnection", known_id: str) -> list[Fi
         text = "The keyspace belongs to this server." if id else "The keyspace is empty."
         return [*findings, Finding("owner", "ok", text)]
     text = "The keyspace does not belong to this data directory."
-    remedy = "Compare the address in messages in section [storage], and the data directory."
+    remedy = "Check storage.messages and the data directory."
     return [*findings, Finding("owner", "trouble", text, remedy)]
 
 
@@ -95,7 +94,9 @@ def _check_writes(connection: "CassandraConnection") -> list[Finding]:
             raise
         text = "The cluster refuses future timestamps, so writes fail after about 1,600 starts."
         return [Finding("writes", "warning", text, ANY_TIMESTAMP)]
-    return [Finding("writes", "ok", "The keyspace accepts conditional and numbered writes.")]
+    return [
+        Finding("writes", "ok", "The keyspace accepts conditional writes and custom timestamps.")
+    ]
 
 
 def _check_commit_log(connection: "CassandraConnection") -> Finding:
@@ -137,18 +138,18 @@ def _check_replication(connection: "CassandraConnection") -> Finding:
     replicas = int(factor) if str(factor).isdecimal() else len(str(factor).split(","))
     if not replicas:
         text = "The keyspace has no replica in the data center that Hearth uses."
-        remedy = "Add it to the keyspace's replication, or set ?datacenter=NAME in the address."
+        remedy = "Add it to the keyspace's replication, or set ?datacenter=NAME in the URL."
         return Finding("copies", "trouble", text, remedy)
     if replicas > nodes:
-        text = f"The keyspace asks for {replicas} replicas of each message, but Cassandra has only"
-        remedy = f"Add nodes, or set the replication of the keyspace to {nodes}."
+        text = f"The keyspace requires {replicas} replicas of each message, but Cassandra has only"
+        remedy = f"Add nodes, or set the keyspace's replication factor to {nodes}."
         state = "warning" if nodes > replicas // 2 else "trouble"
         return Finding("copies", state, f"{text} {pluralize(nodes, 'node')}.", remedy)
     if replicas > 2:
-        text = f"{replicas} nodes keep each message, so one of them can fail."
+        text = f"{replicas} nodes store each message, so one of them can fail."
         return Finding("copies", "ok", text)
     text = (
         f"Replicas of each message: {replicas}. If one of their nodes fails, messages are refused."
     )
-    remedy = "With three nodes or more, set the replication of the keyspace to 3."
+    remedy = "With three or more nodes, set the keyspace's replication factor to 3."
     return Finding("copies", "warning", text, remedy)

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from hearth.config import Config
     from hearth.core.voice.ports import MediaRoute
 
-_STATE_LABELS = {"ok": "ok", "warning": "look", "trouble": "TROUBLE"}
+_STATE_LABELS = {"ok": "ok", "warning": "warn", "trouble": "TROUBLE"}
 
 
 @click.group(invoke_without_command=True)
@@ -65,7 +65,7 @@ def doctor(
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def voice(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check voice connectivity to a running server. Exits with 1 if something is wrong."""
+    """Check voice connectivity to a running server. Exits with 1 on any problem."""
     settings = load_config(config, data)
     require_data(settings)
     findings, routes = _diagnose_voice(load_stored_settings(settings))
@@ -109,7 +109,7 @@ def network(config: Path | None, data: str | None, as_json: bool, router_address
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def push(user: str, config: Path | None, data: str | None, as_json: bool) -> None:
-    """Send a test notification to the devices of a user. Exits with 1 if something is wrong."""
+    """Send a test notification to a user's devices. Exits with 1 on any problem."""
     from hearth.commands.doctor import push
 
     settings = load_config(config, data)
@@ -151,7 +151,7 @@ def _report(
             if finding.todo:
                 click.echo(escape_and_indent(f"{'':8}→ {finding.todo}"))
         warnings = sum(finding.state == "warning" for finding in findings)
-        last = f' Check the {pluralize(warnings, "line")} marked "look".' if warnings else ""
+        last = f' Check the {pluralize(warnings, "line")} marked "warn".' if warnings else ""
         summaries = {0: "No problems found from here.", 1: "1 problem found."}
         click.echo(summaries.get(problems, f"{problems} problems found.") + last)
     if problems:
@@ -163,7 +163,7 @@ def _report(
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def database(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the PostgreSQL database of the server. Exits with 1 if something is wrong."""
+    """Check the server's PostgreSQL database. Exits with 1 on any problem."""
     from hearth.commands.doctor.postgres import check_database
 
     settings = load_config(config, data)
@@ -177,7 +177,7 @@ def database(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--data", help="Data directory of this node. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def cluster_command(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the cluster that this machine belongs to. Exits with 1 if something is wrong."""
+    """Check the cluster that this machine belongs to. Exits with 1 on any problem."""
     from hearth.commands.doctor.cluster import check_cluster
 
     settings = load_config(config, data)
@@ -191,7 +191,7 @@ def cluster_command(config: Path | None, data: str | None, as_json: bool) -> Non
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def messages_command(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the Cassandra keyspace of the server. Exits with 1 if something is wrong."""
+    """Check the server's Cassandra keyspace. Exits with 1 on any problem."""
     from hearth.commands.doctor.cassandra import check_messages
     from hearth.store.messages.backend import read_keyspace_id
 
@@ -208,7 +208,7 @@ def messages_command(config: Path | None, data: str | None, as_json: bool) -> No
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def counters(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the Valkey or Redis servers. Exits with 1 if something is wrong."""
+    """Check the Valkey or Redis servers. Exits with 1 on any problem."""
     import asyncio
 
     from hearth.commands.doctor.valkey import check_counters
@@ -237,7 +237,7 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
     settings = load_stored_settings(settings)
     server = create_smtp_client(settings)
     if server is None:
-        raise click.ClickException("Email is off. Set server and sender in section [mail].")
+        raise click.ClickException("Email is off. Set mail.server and mail.sender.")
     logging.disable()  # The command prints the reason itself.
     name = truncate_line(settings.server.name)
     text = f"This is a test email from {name}. This server can now send email."
@@ -246,7 +246,7 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
         raise click.ClickException(sent.reason)
     click.echo(f"{server.endpoint} accepted the email. Check the inbox and the spam folder.")
     if settings.http.public_url is None:
-        click.echo("Set public_url in [http], so that links in emails open on other machines.")
+        click.echo("Set http.public_url, so that links in emails open on other machines.")
 
 
 @doctor.command()
@@ -254,12 +254,14 @@ def mail(address: str, config: Path | None, data: str | None) -> None:
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def sso(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the providers for single sign-on. Exits with 1 if something is wrong."""
+    """Check the single sign-on providers. Exits with 1 on any problem."""
     from hearth.commands.doctor.sso import check_sso
 
     settings = load_config(config, data)
     if not settings.sso:
-        raise click.ClickException("There is no provider. Add a section [sso.ID] to the settings.")
+        raise click.ClickException(
+            "No provider is configured. Add an [sso.ID] section to the config file."
+        )
     _report(check_sso(settings), as_json)
 
 
@@ -268,7 +270,7 @@ def sso(config: Path | None, data: str | None, as_json: bool) -> None:
 @click.option("--data", help="Data directory of the server. Default: ./data.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, for scripts.")
 def files_command(config: Path | None, data: str | None, as_json: bool) -> None:
-    """Check the bucket that has the files. Exits with 1 if something is wrong."""
+    """Check the file storage bucket. Exits with 1 on any problem."""
     # Only this command needs these modules.
     import logging
 
@@ -303,7 +305,7 @@ def _diagnose_voice(config: "Config") -> "tuple[Sequence[Finding], Sequence[Medi
         clock = check_clock(None, int(now_s * 1000), is_clock_synchronized())
         return [Finding("server", "trouble", text, remedy), *clock, *local], []
     if "error" in response:
-        raise click.ClickException(str(response["error"].get("message", "The call failed.")))
+        raise click.ClickException(str(response["error"].get("message", "The request failed.")))
     report = response["value"]
     clock = check_clock(report["newest_ms"], report["wall_ms"], is_clock_synchronized())
     routes = [MediaRoute(**route) for route in report["routes"]]

@@ -25,13 +25,13 @@ def check_clock(newest_ms: int | None, now_ms: int, synchronized: bool | None) -
             Finding(
                 "clock",
                 "warning",
-                "The system does not synchronize its clock.",
-                "Certificates and the codes of authenticator apps need the right time."
-                " Run `timedatectl set-ntp true`.",
+                "The system clock is not synchronized.",
+                "Certificates and authenticator codes need an accurate clock. Run `timedatectl"
+                " set-ntp true`.",
             )
         ]
     text = (
-        "The system synchronizes its clock."
+        "The system clock is synchronized."
         if synchronized
         else "The clock matches the stored data."
     )

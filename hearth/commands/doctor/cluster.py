@@ -30,14 +30,14 @@ _MISSING_ROLE_EFFECTS = {
 """The effect if no node has a role."""
 
 _MISMATCH_EFFECTS = (
-    ("link previews", "[outside], [previews] and file types in [media]"),
-    ("notifications", "[outside] and [push]"),
+    ("link previews", "[outside], [previews] and [media] file type settings"),
+    ("notifications", "[outside] and [push] settings"),
 )
 """The feature affected if a part of `NodeLoad.rules` differs, and the settings behind it."""
 
 _TAKEOVER = (
-    "Another node takes over within 5 seconds. If none does, look at the logs of the nodes with the"
-    " role jobs."
+    "Another node should take over within 5 seconds. If none does, check the logs on the nodes"
+    " with the jobs role."
 )
 
 STATUS_TIMEOUT_S = 40.0
@@ -79,12 +79,12 @@ def format_node(status: ClusterStatus, node: NodeStatus) -> str:
 def check_cluster(config: Config) -> list[Finding]:
     """Check the cluster of this machine."""
     if config.cluster.address is None:
-        text = "This server is not part of a cluster: address in section [cluster] is not set."
+        text = "This server is not part of a cluster: cluster.address is not set."
         return [Finding("node", "ok", text)]
     status = fetch_cluster_status(config.server.data)
     if status is None:
-        text = f"No node runs with the data in {config.server.data}."
-        remedy = "Start Hearth. If it cannot join the cluster, it says what to change."
+        text = f"No node is running with the data in {config.server.data}."
+        remedy = "Start Hearth. If it cannot join the cluster, its error message explains why."
         return [Finding("node", "trouble", text, remedy)]
     return evaluate_cluster(status, config.cluster.nodes)
 
@@ -93,11 +93,11 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
     """Evaluate a cluster's status. `expected` are the configured node addresses."""
     names = {node.address: node.name for node in status.nodes}
     findings = [
-        Finding("node", "ok", f"{status.name} at {status.address} is a node of the cluster.")
+        Finding("node", "ok", f"{status.name} at {status.address} is a member of the cluster.")
     ]
     if status.owner is None:
         findings.append(
-            Finding("owner", "trouble", "The cluster has no coordinator now.", _TAKEOVER)
+            Finding("owner", "trouble", "The cluster currently has no coordinator.", _TAKEOVER)
         )
     else:
         name = names.get(status.owner, "The node")
@@ -106,8 +106,8 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
         Finding(
             "nodes",
             "warning",
-            f"This node gets no answer from {item}.",
-            "Start Hearth there, and allow UDP and TCP with this port between all nodes.",
+            f"This node gets no response from {item}.",
+            "Start Hearth there, and allow UDP and TCP on this port between all nodes.",
         )
         for item in status.missing_nodes(expected)
     ]
@@ -118,10 +118,14 @@ def evaluate_cluster(status: ClusterStatus, expected: tuple[str, ...]) -> list[F
     elif abs(status.ahead_s) > MAX_CLOCK_SKEW_S:
         side = "ahead of" if status.ahead_s > 0 else "behind"
         text = f"This machine's clock is {abs(status.ahead_s):.0f} s {side} the database's."
-        remedy = "Set both clocks, for example with `timedatectl set-ntp true`."
+        remedy = "Synchronize both clocks, for example with `timedatectl set-ntp true`."
         findings.append(Finding("clock", "warning", text, remedy))
     else:
-        findings.append(Finding("database", "ok", "PostgreSQL answers, and has the same time."))
+        findings.append(
+            Finding(
+                "database", "ok", "PostgreSQL is reachable, and its clock matches this machine's."
+            )
+        )
     checks = (
         _check_eligibility,
         _check_connections,
@@ -143,8 +147,8 @@ def _check_jobs(status: ClusterStatus) -> list[Finding]:
         Finding(
             "jobs",
             "warning",
-            f"{node.name} has other settings for {effect} than {leader.name}.",
-            f"Set the same {settings} on all nodes with the role jobs, and restart them.",
+            f"{node.name} has different settings for {effect} than {leader.name}.",
+            f"Set the same {settings} on all nodes with the jobs role, and restart them.",
         )
         for node, node_rules in rules.items()
         for (effect, settings), actual, other in zip(
@@ -160,11 +164,14 @@ def _check_counters(status: ClusterStatus) -> list[Finding]:
     missing = [name for name, work in works.items() if not work.counters]
     if not missing:
         return []
-    remedy = "Set counters in section [storage] on all nodes, and restart them."
+    remedy = "Set storage.counters on all nodes, and restart them."
     if len(missing) == len(works):
-        text = "Without Valkey, one node leads all partitions, and its crash ends sessions."
+        text = "Without Valkey, one node leads all partitions, and sessions are lost if it crashes."
     else:
-        text = f"Valkey is not set on {', '.join(missing)}, so only some of the nodes can serve."
+        text = (
+            f"Valkey is not configured on {', '.join(missing)}, so only some of the nodes can"
+            " serve."
+        )
     return [Finding("counters", "warning", text, remedy)]
 
 
@@ -175,7 +182,7 @@ def _check_load(status: ClusterStatus) -> list[Finding]:
             "load",
             "warning",
             f"The leader on {node.name} uses {node.work.leader_cpu:.0%} of a core.",
-            "If this lasts, add a node with the role jobs.",
+            "If this persists, add a node with the jobs role.",
         )
         for node in status.nodes
         if node.partitions and node.work is not None and node.work.leader_cpu > MAX_LEADER_CPU
@@ -193,20 +200,22 @@ def _check_connections(status: ClusterStatus) -> list[Finding]:
             if node.address != status.address:
                 remedy += " If this persists, open that TCP port to all nodes, and update Hearth."
         elif node.work.lag_s is None and status.owner is not None:
-            text = f"{node.name} does not reach the leaders, so it serves nobody."
+            text = f"{node.name} cannot reach the leaders, so it cannot serve clients."
             remedy = (
                 "If it has just started, wait a few seconds. Otherwise, update the leaders if"
                 f" they are older, and allow TCP from there to {status.owner}."
             )
         elif (lag_s := node.work.lag_s or 0.0) > MAX_LAG_S:
-            text = f"{node.name} gets events {lag_s:.1f} s late."
-            remedy = "If all nodes are late, add nodes with the role jobs. Otherwise, add workers."
+            text = f"{node.name} receives events {lag_s:.1f} s late."
+            remedy = (
+                "If all nodes are lagging, add nodes with the jobs role. Otherwise, add workers."
+            )
         else:
             continue
         findings.append(Finding("links", "warning" if is_served else "trouble", text, remedy))
     if findings or not is_served:
         return findings
-    return [Finding("links", "ok", "All running nodes reach the leaders.")]
+    return [Finding("links", "ok", "All running nodes can reach the leaders.")]
 
 
 def _check_roles(status: ClusterStatus) -> list[Finding]:
@@ -215,14 +224,14 @@ def _check_roles(status: ClusterStatus) -> list[Finding]:
     findings: list[Finding] = []
     for role, effect in _MISSING_ROLE_EFFECTS.items() if len(works) == len(status.nodes) else ():
         count = sum(role in work.roles for work in works)
-        remedy = f"Add {role} to roles in section [cluster] on another node."
+        remedy = f"Add {role} to cluster.roles on another node."
         if count == 0:
             state = "warning" if role == "voice" else "trouble"
             findings.append(
-                Finding("roles", state, f"No node has the role {role}: {effect}.", remedy)
+                Finding("roles", state, f"No node has the {role} role: {effect}.", remedy)
             )
         elif count == 1 < len(works):
-            text = f"Only one node has the role {role}. If it fails, {effect}."
+            text = f"Only one node has the {role} role. If it fails, {effect}."
             findings.append(Finding("roles", "warning", text, remedy))
     return findings
 
@@ -233,9 +242,9 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
     if status.fault and not status.database:
         serves = any(node.partitions for node in status.nodes if node.address == status.address)
         text = f"This node cannot {'store messages' if serves else 'take over'}: {status.fault}."
-        remedy = "Free space on its disk." if "full" in status.fault else "Look at its log."
+        remedy = "Free up space on its disk." if "full" in status.fault else "Check its log."
         if status.fault == OUTDATED.reason:
-            remedy = "Install the version of the other nodes on this machine."
+            remedy = "Install the same version as on the other nodes."
         findings.append(Finding("health", "trouble" if serves else "warning", text, remedy))
     for node in status.nodes:
         should = node.work is None or "jobs" in node.work.roles
@@ -248,11 +257,11 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
 def _check_partitions(status: ClusterStatus) -> Finding:
     """Report whether every partition has a leader, and a node that could replace it."""
     if status.leaderless:
-        text = f"{status.leaderless} of {PARTITIONS} partitions have no leader now."
+        text = f"{status.leaderless} of {PARTITIONS} partitions currently have no leader."
         return Finding("partitions", "trouble", text, _TAKEOVER)
     leaders = sum(node.has_lease for node in status.nodes)
     if leaders < 2:
-        text = "Only one node can lead. If it fails, nobody takes over."
-        return Finding("partitions", "warning", text, "Run another node with the role jobs.")
+        text = "Only one node can lead. If it fails, there is no failover."
+        return Finding("partitions", "warning", text, "Run another node with the jobs role.")
     text = f"All {PARTITIONS} partitions have a leader, and {leaders} nodes can lead."
     return Finding("partitions", "ok", text)

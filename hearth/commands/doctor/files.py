@@ -54,9 +54,14 @@ def _check_transfer(config: Config) -> list[Finding]:
     move = get_active_transfer(config.server.data)
     if move is None:
         return []
-    text = f"The move of files from {move.source} to {move.target} is not finished."
+    text = f"Files are still being moved from {move.source} to {move.target}."
     return [
-        Finding("move", "warning", text, "Let the server run, and keep both backends until then.")
+        Finding(
+            "move",
+            "warning",
+            text,
+            "Keep the server running and both backends available until the move is complete.",
+        )
     ]
 
 
@@ -77,7 +82,9 @@ async def _probe_bucket(location: BucketLocation, config: Config) -> list[Findin
 
     async def read(bucket: S3Bucket) -> None:
         if await bucket.read(key, 0, len(_PROBE_CONTENT)) != _PROBE_CONTENT:
-            raise StorageUnavailableError("Other bytes came back.", "", 0.0)
+            raise StorageUnavailableError(
+                "The data read back differs from what was written.", "", 0.0
+            )
 
     async def delete(bucket: S3Bucket) -> None:
         await bucket.delete(key)
@@ -110,7 +117,7 @@ async def _probe_bucket(location: BucketLocation, config: Config) -> list[Findin
 def versioning_warning(subject: str, name: str) -> Finding:
     """Return the warning about a bucket with versioning."""
     text = f"{name} keeps old versions, so deleted objects stay there and are billed."
-    remedy = "Make sure that a lifecycle rule of the bucket expires noncurrent versions."
+    remedy = "Make sure that a bucket lifecycle rule expires noncurrent versions."
     return Finding(subject, "warning", text, remedy)
 
 
@@ -120,11 +127,11 @@ def _explain_failure(
     fault = bucket.fault
     if fault is None:
         text = f"{location.name} could not {step.verb}: {error}"
-        return Finding(step.subject, "trouble", text, "Check the settings of the S3 server.")
+        return Finding(step.subject, "trouble", text, "Check the S3 server's configuration.")
     if fault.cause == "denied":
         text = f"{location.endpoint} does not let the key {location.key_id} {step.verb}."
-        text += f" It says: {fault.reason}."
-        remedy = f"Allow {step.right} for this bucket, or change s3_key_id in section [storage]."
+        text += f" Reason: {fault.reason}."
+        remedy = f"Allow {step.right} for this bucket, or change storage.s3_key_id."
         return Finding(step.subject, "trouble", text, remedy)
     return Finding(step.subject, "trouble", fault.text, fault.todo)
 
@@ -133,10 +140,13 @@ def _check_clock(location: BucketLocation, started_at: float, written_at: float)
     """Compare the clocks. The server's time has whole seconds only."""
     skew_s = max(int(started_at) - written_at, written_at - time.time(), 0.0)
     if skew_s > MAX_CLOCK_SKEW_S:
-        text = f"The clocks of this machine and of {location.endpoint} differ by {skew_s:.0f} s."
-        remedy = "Synchronize the clock: timedatectl set-ntp true. From 15 minutes on, S3 refuses."
+        text = f"The clocks on this machine and {location.endpoint} differ by {skew_s:.0f} s."
+        remedy = (
+            "Synchronize the clock: timedatectl set-ntp true. S3 rejects requests if the skew"
+            " reaches 15 minutes."
+        )
         return Finding("clock", "warning", text, remedy)
-    return Finding("clock", "ok", f"The clocks of this machine and of {location.endpoint} agree.")
+    return Finding("clock", "ok", f"The clocks on this machine and {location.endpoint} agree.")
 
 
 async def _check_claim(location: BucketLocation, config: Config) -> list[Finding]:
@@ -154,6 +164,7 @@ async def _check_claim(location: BucketLocation, config: Config) -> list[Finding
         pass
     text = f"Another server owns {location.name}, so this one never deletes unused files."
     remedy = (
-        f"If the other is gone, stop this server and run: hearth files copy --to {location.name}"
+        "If the other server is gone, stop this server and run: hearth files copy --to"
+        f" {location.name}"
     )
     return [Finding("owner", "warning", text, remedy)]

@@ -34,20 +34,20 @@ def check_free(address: str, kind: socket.SocketKind = socket.SOCK_STREAM) -> li
     """Check that Hearth could open an address of the settings."""
     if address == "inherited" or address.startswith("unix:"):
         return []
-    protocol, flag, setting = "TCP", "t", "listen in [http]"
+    protocol, flag, setting = "TCP", "t", "http.listen"
     if kind == socket.SOCK_DGRAM:
-        protocol, flag, setting = "UDP", "u", "udp in [voice]"
+        protocol, flag, setting = "UDP", "u", "voice.udp"
     host, port = split_host_port(address)
     try:
         _bind(host, port, kind)
     except OSError as error:
         if error.errno == errno.EACCES:
-            text = f"This user may not open {protocol} {address}."
+            text = f"This user is not allowed to listen on {protocol} {address}."
             remedy = f"Unless Hearth runs as a service, change {setting}, or run: {ALLOW_LOW_PORTS}"
             return [Finding("ports", "warning", text, remedy)]
         if error.errno == errno.EADDRINUSE:
             program = _program_at(host, port) if kind == socket.SOCK_STREAM else ""
-            text = f"{program or 'Another program'} uses {protocol} {address}."
+            text = f"{program or 'Another program'} is using {protocol} {address}."
             remedy = f"Stop it (`ss -{flag}lpn sport = :{port}` shows it), or change {setting}."
         else:
             text = f"{protocol} {address} cannot be opened: {error.strerror}."
@@ -91,10 +91,10 @@ def _check_connection(address: str) -> Finding:
             host, port = split_host_port(address)
             socket.create_connection((_LOOPBACK_FOR_WILDCARD.get(host, host), port)).close()
     except OSError as error:
-        text = f"{address} accepts no connection from this machine: {error.strerror}."
+        text = f"Cannot connect to {address} from this machine: {error.strerror}."
         remedy = (
-            "Check that listen in [http] is the address of the server, and the firewall of this"
-            " machine (nft list ruleset, ufw status)."
+            "Check that http.listen is the server's address, and check this machine's firewall"
+            " (nft list ruleset, ufw status)."
         )
         return Finding("ports", "trouble", text, remedy)
-    return Finding("ports", "ok", f"Hearth listens on {address}.")
+    return Finding("ports", "ok", f"Hearth is listening on {address}.")

@@ -24,7 +24,7 @@ _EXPLANATIONS: dict[Diagnosis, tuple[str, str]] = {
     "closed_port": (
         "Your connection has a public address, but port {port} of {host} seems closed.",
         "Allow TCP port {port} and the UDP media port in your firewall. Behind a router, forward"
-        " them to {local}, or set port_mapping = true in [network]. " + _TEST_OUTSIDE,
+        " them to {local}, or set network.port_mapping = true. " + _TEST_OUTSIDE,
     ),
     "cgnat": (
         "Your provider shares one public address among customers (CGNAT), so port forwarding"
@@ -39,12 +39,12 @@ _EXPLANATIONS: dict[Diagnosis, tuple[str, str]] = {
     "upstream_nat": (
         "Your router reports no public address, or not the one that the internet sees. It's"
         " offline, wrong, or behind CGNAT or another router.",
-        _FIND_WAN_ADDRESS + " If this result remains, use a tunnel (docs/install/tunnels.md).",
+        _FIND_WAN_ADDRESS + " If this persists, use a tunnel (docs/install/tunnels.md).",
     ),
     "wrong_dns": (
-        "From this machine, {host} doesn't lead to your public address.",
-        "Correct its DNS record, or public_url in [http]. If your address changes, use dynamic DNS."
-        " If you use a tunnel, start it.",
+        "From this machine, {host} doesn't resolve to your public address.",
+        "Correct its DNS record, or http.public_url. If your address changes, use dynamic DNS. If"
+        " you use a tunnel, start it.",
     ),
     "unknown": (
         "Hearth doesn't respond at {host}, port {port}. The cause may be a closed port or CGNAT.",
@@ -73,10 +73,10 @@ def explain(facts: NetworkFacts) -> Finding:
     )
     if diagnosis == "tunnel" and not facts.host:
         text = "The tunnel wasn't tested, because the public URL is unset or local."
-        remedy = "Set public_url in [http] to the tunnel's public address."
+        remedy = "Set http.public_url to the tunnel's public address."
     elif diagnosis == "tunnel" and not facts.responds:
         text = "The server is set up for a tunnel, but doesn't respond at its public URL."
-        remedy = "Start the tunnel, and check its target and public_url in [http]."
+        remedy = "Start the tunnel, and check its target and http.public_url."
     if diagnosis == "wrong_dns":
         sources = {
             "DNS": ", ".join(facts.resolved),
@@ -85,14 +85,14 @@ def explain(facts: NetworkFacts) -> Finding:
         }
         text += "".join(f" {name} reports {value}." for name, value in sources.items() if value)
         if facts.router_address and not facts.stun_address:
-            remedy += " If the router is wrong, set stun in [voice]."
+            remedy += " If the router is wrong, set voice.stun."
     return Finding(diagnosis, "warning" if remedy else "ok", text, remedy)
 
 
 def _check_mappings(status: NetworkStatus) -> list[Finding]:
     remedy = (
         "Allow UPnP for this machine in your router, or forward the ports there yourself and set"
-        " port_mapping = false in [network]."
+        " network.port_mapping = false."
     )
     findings = [Finding("router", "warning", problem, remedy) for problem in status.problems]
     if status.mapped:

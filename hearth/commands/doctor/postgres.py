@@ -30,7 +30,7 @@ ORDER BY relname LIMIT 5
 def check_database(address: str | None) -> list[Finding]:
     """Check the PostgreSQL database of the `metadata` setting."""
     if address is None:
-        text = "The metadata are in a file of the data directory. No database server is used."
+        text = "Metadata is stored in the data directory. No database server is used."
         return [Finding("database", "ok", text)]
     try:
         import_postgres()
@@ -56,23 +56,21 @@ def check_database(address: str | None) -> list[Finding]:
         connection = connect(parameters)
     except psycopg.Error as error:
         text = f"Hearth cannot connect to {database}: {describe_error(error)}."
-        remedy = "Check that the server runs, and compare the address in metadata in [storage]."
+        remedy = "Check that PostgreSQL is running and that storage.metadata is correct."
         return [Finding("connection", "trouble", text, remedy)]
     with connection:
         started_at = time.time()
         row = connection.execute(b"SELECT extract(epoch FROM clock_timestamp())::float8").fetchone()
         elapsed_s = time.time() - started_at
-        text = f"Hearth reaches {database} ({elapsed_s * 1000:.1f} ms)."
+        text = f"Connected to {database} ({elapsed_s * 1000:.1f} ms)."
         findings = [Finding("connection", "ok", text)]
         problems = [
             Finding("database", "trouble", *problem)
             for problem in find_database_problems(connection, parameters)
         ]
         if denied := ", ".join(name for (name,) in connection.execute(_DENIED_TABLES_SQL)):
-            text = f"The user may not read and write some tables, such as {denied}."
-            remedy = (
-                "If Hearth created them, give their ownership and all privileges back to its user."
-            )
+            text = f"The user lacks read or write access to some tables, such as {denied}."
+            remedy = "If Hearth created them, restore its user's ownership and privileges."
             problems.append(Finding("privileges", "warning", text, remedy))
         version = connection.info.server_version // 10_000
         text = f"PostgreSQL {version}, the encoding and the user's privileges are correct."
@@ -87,10 +85,10 @@ def check_database(address: str | None) -> list[Finding]:
 
 def _check_clock(ahead_s: float) -> Finding:
     if abs(ahead_s) < MAX_CLOCK_SKEW_S:
-        return Finding("clock", "ok", "The clocks of both machines agree.")
+        return Finding("clock", "ok", "The clocks on both machines agree.")
     side = "ahead of" if ahead_s > 0 else "behind"
-    text = f"The clock of the database's machine is {abs(ahead_s):.0f} s {side} this one."
-    remedy = "Synchronize the clocks of both machines: timedatectl set-ntp true."
+    text = f"The database server's clock is {abs(ahead_s):.0f} s {side} this machine's."
+    remedy = "Synchronize the clocks on both machines: timedatectl set-ntp true."
     return Finding("clock", "warning", text, remedy)
 
 
@@ -98,5 +96,5 @@ def _check_connections(free: int, limit: int) -> Finding:
     text = f"{max(free, 0)} of {limit} connections are free."
     if free >= MIN_FREE_CONNECTIONS:
         return Finding("connections", "ok", text)
-    remedy = "Raise max_connections in postgresql.conf, or end programs that use the server."
+    remedy = "Raise max_connections in postgresql.conf, or disconnect other clients."
     return Finding("connections", "warning", text, remedy)

@@ -35,7 +35,7 @@ async def check_presigned(location: BucketLocation, config: Config) -> list[Find
     try:
         probe = probe_presigned_urls(signer, folder)
         if await bucket.get(f"{folder}/stored") != PROBE_CONTENT:
-            raise OSError("it has another bucket than s3_endpoint")
+            raise OSError("it serves a different bucket than storage.s3_endpoint")
         findings.append(_check_private(location, origin + signer.path(f"{folder}/stored")))
         if storage.direct_downloads:
             findings.append(_report_probe("downloads", origin, probe.downloads))
@@ -46,8 +46,8 @@ async def check_presigned(location: BucketLocation, config: Config) -> list[Find
                 findings.append(_check_cors(location, url, page))
     except (OSError, StorageUnavailableError) as error:
         remedy = (
-            "Check s3_public_endpoint and s3_region in section [storage]. A proxy in front of the"
-            " S3 server must pass on the Host header and the path unchanged."
+            "Check storage.s3_public_endpoint and storage.s3_region. A proxy in front of the S3"
+            " server must pass on the Host header and the path unchanged."
         )
         findings.append(
             Finding("address", "trouble", f"Signed URLs fail at {origin}: {error}.", remedy)
@@ -61,20 +61,24 @@ async def check_presigned(location: BucketLocation, config: Config) -> list[Find
 
 def _check_origin(bucket: str, page: str | None) -> list[Finding]:
     """Check that browsers on the web client's origin may contact the bucket."""
-    remedy = "Set s3_public_endpoint in section [storage] to an address that all clients reach."
+    remedy = "Set storage.s3_public_endpoint to an address that all clients can reach."
     if "[" in bucket:
-        text = f"Browsers cannot use {bucket}: the policy of a page cannot name an IPv6 address."
+        text = (
+            f"Browsers cannot use {bucket}: a Content Security Policy cannot list an IPv6 address."
+        )
         return [Finding("address", "trouble", text, remedy)]
     if page is None:
         return []
     if page == bucket:
-        text = f"The web client shares {page} with the S3 server, where uploaders write objects."
-        return [Finding("address", "trouble", text, "Give the S3 server a host name of its own.")]
+        text = (
+            f"The web client shares the origin {page} with the S3 server, which hosts user uploads."
+        )
+        return [Finding("address", "trouble", text, "Give the S3 server its own host name.")]
     if page.startswith("https:") and bucket.startswith("http:"):
         text = f"Browsers do not let {page} use {bucket}, which has no HTTPS."
         return [Finding("address", "trouble", text, remedy)]
     if _is_local(bucket) and not _is_local(page):
-        text = f"Clients are sent to {bucket}, which they reach only in its own network."
+        text = f"Clients are redirected to {bucket}, which is reachable only from its own network."
         return [Finding("address", "warning", text, remedy)]
     return []
 
@@ -89,15 +93,15 @@ def _is_local(origin: str) -> bool:
 
 def _check_private(location: BucketLocation, unsigned: str) -> Finding:
     if send_request("GET", unsigned).body == PROBE_CONTENT:
-        text = f"Everybody can read the files in {location.name}, without a signature."
+        text = f"Anyone can read the files in {location.name} without a signature."
         return Finding("private", "trouble", text, "Turn off public access to the bucket.")
-    return Finding("private", "ok", f"{location.name} refuses readers without a signature.")
+    return Finding("private", "ok", f"{location.name} rejects unsigned reads.")
 
 
 def _report_probe(what: str, origin: str, fault: str) -> Finding:
     if fault:
         text = f"{origin} {fault}, so {what} pass through Hearth."
-        remedy = f"Use another S3 server, or turn off direct_{what} in section [storage]."
+        remedy = f"Use another S3 server, or turn off storage.direct_{what}."
         return Finding(what, "trouble", text, remedy)
     return Finding(what, "ok", f"Signed {what} work at {origin}.")
 
@@ -127,14 +131,17 @@ def _check_cors(location: BucketLocation, url: str, page: str | None) -> Finding
         and lists("Methods", "put")
         and lists("Headers", "content-type")
     ):
-        return Finding("cors", "ok", f"{location.name} takes uploads from browsers at {pages}.")
+        return Finding("cors", "ok", f"{location.name} accepts uploads from browsers at {pages}.")
     rule = {
         "AllowedOrigins": [page or "*"],
         "AllowedMethods": ["PUT"],
         "AllowedHeaders": ["content-type"],
         "MaxAgeSeconds": 3600,
     }
-    text = f"{location.name} takes no uploads from browsers at {pages}. They send files to Hearth."
+    text = (
+        f"{location.name} rejects uploads from browsers at {pages}. They upload through Hearth"
+        " instead."
+    )
     remedy = (
         "Add this CORS rule to the bucket. The command replaces all of its rules:"
         f" aws s3api put-bucket-cors --endpoint-url {location.endpoints[0]} --bucket"

@@ -13,22 +13,21 @@ def check_https(config: Config) -> list[Finding]:
     url = config.http.public_url
     if config.tls.certificate is not None or (url is not None and url.startswith("https://")):
         return []
-    text = "There is no HTTPS. Browsers offer notifications only on localhost."
-    remedy = "Set names in [tls], or use a proxy with HTTPS. See docs/install/https.md."
+    text = "HTTPS is not configured. Browsers offer notifications only on localhost."
+    remedy = "Set tls.names, or use a proxy with HTTPS. See docs/install/https.md."
     return [Finding("https", "warning", text, remedy)]
 
 
 def check_contact(contact: str | None) -> list[Finding]:
     """Check that push services get a contact."""
     if contact is not None:
-        return [Finding("contact", "ok", f"Push services get {contact} as your contact.")]
+        return [Finding("contact", "ok", f"Your contact address for push services is {contact}.")]
     return [
         Finding(
             "contact",
             "warning",
-            "Push services get no address to contact you, so Apple refuses notifications"
-            " to iPhones and Safari.",
-            "Set contact in [push] to your email address, then restart Hearth.",
+            "No contact address is set, so Apple refuses notifications to iPhones and Safari.",
+            "Set push.contact to your email address, then restart Hearth.",
             advice="contact",
         )
     ]
@@ -47,15 +46,16 @@ def check_account(config: Config) -> list[Finding]:
         reason = error.strerror if isinstance(error, OSError) else "it is not a service account"
         remedy = "Download a new key in the Firebase console: Project settings → Service accounts."
         return [Finding("firebase", "trouble", f"{file} cannot be used: {reason}.", remedy)]
-    return [Finding("firebase", "ok", f"Apps of the project {account.project_id} can register.")]
+    return [Finding("firebase", "ok", f"Apps in project {account.project_id} can register.")]
 
 
 def check_devices(user: str, devices: list[dict[str, Any]]) -> list[Finding]:
     """Report the test notification to each device of a user."""
     if not devices:
-        text = f"{user} has no device that gets notifications from a push service."
+        text = f"{user} has no device registered for push notifications."
         remedy = (
-            "Turn them on under Settings → Notifications. If they are on, it says what is missing."
+            "Turn them on under Settings → Notifications. If they are on, that page shows what is"
+            " missing."
         )
         return [Finding("devices", "trouble", text, remedy)]
     findings: list[Finding] = []
@@ -65,10 +65,10 @@ def check_devices(user: str, devices: list[dict[str, Any]]) -> list[Finding]:
             text = f"{name}: the push service accepted the notification."
             findings.append(Finding("device", "ok", text))
             continue
-        remedy = "Try again later, and check that this machine can reach other servers by HTTPS."
+        remedy = "Try again later, and check that this machine can reach other servers over HTTPS."
         if device["result"] == "gone":
-            remedy = "Turn notifications on again on this device. Hearth has forgotten it."
+            remedy = "Hearth has unregistered this device. Turn its notifications on again."
         elif device["result"] == "refused":
-            remedy = "See docs/operate/push.md. The log of the server has the details."
+            remedy = "See the server log for details, and docs/operate/push.md."
         findings.append(Finding("device", "trouble", f"{name}: {device['reason']}", remedy))
     return findings

@@ -42,9 +42,12 @@ def evaluate_disk(data: Path, disk: os.statvfs_result, reserve_bytes: int) -> li
     """Evaluate the space that is left on a disk."""
     free, total = disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize
     text = f"{format_size(free)} of {format_size(total)} are free for {data}."
-    remedy = "Free space or enlarge the disk. `hearth admin stats` shows what uses the space."
+    remedy = "Free up space or enlarge the disk. `hearth admin stats` shows what uses the space."
     if free < reserve_bytes:
-        text += f" Below {format_size(reserve_bytes)} (reserve_bytes), new messages are refused."
+        text += (
+            f" Below {format_size(reserve_bytes)} (storage.reserve_bytes), new messages"
+            " are refused."
+        )
         findings = [Finding("space", "trouble", text, remedy)]
     elif free < low_space_threshold(total, reserve_bytes):
         findings = [Finding("space", "warning", f"{text} The disk is nearly full.", remedy)]
@@ -55,7 +58,7 @@ def evaluate_disk(data: Path, disk: os.statvfs_result, reserve_bytes: int) -> li
         remedy = "Delete small files that you do not need. `du --inodes` finds them."
         findings.append(Finding("inodes", "trouble", text, remedy))
     if disk.f_flag & os.ST_RDONLY:
-        remedy = "Look for errors of the disk with `dmesg`, then mount it for writing."
+        remedy = "Check `dmesg` for disk errors, then remount the disk read-write."
         findings.append(Finding("mount", "trouble", "The disk is mounted read-only.", remedy))
     return findings
 
@@ -65,9 +68,7 @@ def evaluate_log(used_bytes: int, max_bytes: int) -> list[Finding]:
     if used_bytes < LOG_WARNING_FRACTION * max_bytes:
         return []
     text = f"The message log uses {format_size(used_bytes)} of at most {format_size(max_bytes)}."
-    remedy = (
-        "Raise map_size_bytes in [storage] and restart Hearth, or new messages will be refused."
-    )
+    remedy = "Raise storage.map_size_bytes and restart Hearth, or new messages will be refused."
     return [Finding("log", "warning", text, remedy)]
 
 
@@ -83,7 +84,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
         text = "This system does not report how much memory is available."
         return [Finding("memory", "warning", text, "Mount /proc for Hearth.")]
     free, total = machine["MemAvailable"] * 1024, machine["MemTotal"] * 1024
-    remedy = "Stop other programs, add memory, or lower workers in [server]."
+    remedy = "Stop other programs, add memory, or lower server.workers."
     groups = _find_cgroups(root, pid)
     for group in groups:
         limit = _read_text(group / "memory.max").strip()
@@ -99,7 +100,7 @@ def evaluate_memory(root: Path, pid: int) -> list[Finding]:
         state = "trouble" if free < CRITICAL_MEMORY_BYTES else "warning"
         findings = [Finding("memory", state, f"{text} The system may kill Hearth.", remedy)]
     if groups and (kills := _read_counters(groups[0] / "memory.events").get("oom_kill")):
-        text = f"Processes that the system killed here for lack of memory: {kills}."
+        text = f"Processes killed by the out-of-memory killer: {kills}."
         findings.append(Finding("kills", "warning", text, remedy))
     return findings
 

@@ -64,14 +64,14 @@ def _collect_findings(name: str, check: Check, config: Config) -> list[Finding]:
     try:
         return check(config)
     except ServerQueryError as error:
-        text = f"The server did not answer this check: {error}"
-        return [Finding(name, "warning", text, f"Look at the log of the server. {_RETRY_HINT}")]
+        text = f"The server did not respond to this check: {error}"
+        return [Finding(name, "warning", text, f"Check the server log. {_RETRY_HINT}")]
     except (StorageOpenError, StorageFullError, click.ClickException) as error:
         return [Finding(name, "trouble", str(error))]
     except OSError as error:
         where = f"{error.filename}: " if error.filename else ""
         text = f"The check failed: {where}{error.strerror or type(error).__name__}."
-        remedy = "Run the command as the user of the server, or as root."
+        remedy = "Run the command as the server's user, or as root."
         return [
             Finding(name, "trouble", text, remedy if isinstance(error, PermissionError) else "")
         ]
@@ -83,23 +83,23 @@ def _with_remedy(finding: Finding) -> Finding:
     """Add a generic remedy where the text already contains one, as storage errors do."""
     if finding.state == "ok" or finding.todo:
         return finding
-    return finding._replace(todo=f"Correct this, or the setting that leads to it. {_RETRY_HINT}")
+    return finding._replace(todo=f"Fix the problem, or the setting that causes it. {_RETRY_HINT}")
 
 
 def _read(name: str, reader: Connection, deadline: float, timeout_s: float) -> list[Finding]:
     if not reader.poll(max(0.0, deadline - time.monotonic())):
-        text = f"The check got no answer within {timeout_s:g} s."
+        text = f"The check timed out after {timeout_s:g} s."
         remedy = (
-            "Check that the server or service runs and that no firewall blocks it. If it is only"
-            " slow, use --timeout."
+            "Check that the server or service is running and that no firewall blocks it. If it is"
+            " just slow, increase --timeout."
         )
         return [Finding(name, "trouble", text, remedy)]
     try:
         return reader.recv()
     except EOFError:
-        return [_report_crash(name, "its process ended")]
+        return [_report_crash(name, "its process exited")]
 
 
 def _report_crash(name: str, reason: str) -> Finding:
-    remedy = "Run `hearth doctor` again. If the check fails again, report this as a bug of Hearth."
+    remedy = "Run `hearth doctor` again. If the check fails again, report it as a bug."
     return Finding(name, "trouble", f"The check itself failed ({reason}).", remedy)

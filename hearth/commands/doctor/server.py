@@ -34,7 +34,7 @@ def query_server(config: Config, operation: str) -> dict[str, Any] | None:
     except (FileNotFoundError, ConnectionRefusedError):
         return None
     if "error" in response:
-        raise ServerQueryError(response["error"].get("message", "The call failed."))
+        raise ServerQueryError(response["error"].get("message", "The request failed."))
     return response["value"]
 
 
@@ -52,13 +52,11 @@ def _check_state(config: Config) -> list[Finding]:
     try:
         report = query_server(config, "report_health")
     except ServerQueryError as error:
-        text = f"The server does not answer the questions of this command: {error}"
-        remedy = (
-            "If you have installed another version, restart Hearth. Otherwise, look at its log."
-        )
+        text = f"Cannot query the server: {error}"
+        remedy = "If you have installed another version, restart Hearth. Otherwise, check its log."
         return [Finding("server", "trouble", text, remedy)]
     if report is not None:
-        text = f"Hearth {report['version']} runs on {data}."
+        text = f"Hearth {report['version']} is running on {data}."
         if config.source.file is not None:
             text += f" These checks use the settings in {config.source.file.absolute()}."
         return [Finding("server", "ok", text)]

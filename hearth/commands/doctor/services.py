@@ -10,8 +10,8 @@ from hearth.config import Config
 def check_mail(config: Config) -> list[Finding]:
     """Connect and log in to the SMTP server, without sending anything."""
     if config.mail.server is None:
-        text = "Email is off, so nobody gets alerts or password reset links by email."
-        remedy = "Set server and sender in section [mail]."
+        text = "Email is off, so alerts and password reset links are not emailed."
+        remedy = "Set mail.server and mail.sender."
         return [Finding("mail", "warning", text, remedy, advice="mail")]
     from hearth.server.notifications.email import create_smtp_client
 
@@ -24,7 +24,7 @@ def check_mail(config: Config) -> list[Finding]:
     findings = [Finding("mail", "ok", f"{server.endpoint} accepts {what}. {test}")]
     if config.http.public_url is None:
         text = "Links in emails may not open on other machines."
-        findings.append(Finding("links", "warning", text, "Set public_url in [http]."))
+        findings.append(Finding("links", "warning", text, "Set http.public_url."))
     return findings
 
 

@@ -21,8 +21,8 @@ def check_sso(config: Config) -> list[Finding]:
     origin = build_runtime_settings(config, b"").origin
     findings: list[Finding] = []
     if providers and config.http.public_url is None:
-        text = f"public_url is not set, so providers redirect users to {origin}."
-        remedy = "Set public_url in [http] to the URL that users open."
+        text = f"http.public_url is not set, so providers redirect users to {origin}."
+        remedy = "Set http.public_url to the URL that users open."
         findings.append(Finding("sso", "warning", text, remedy))
     for id, provider in providers.items():
         findings += asyncio.run(_check_provider(id, provider, redirect_uri(origin, id)))
@@ -30,7 +30,7 @@ def check_sso(config: Config) -> list[Finding]:
 
 
 async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> list[Finding]:
-    subject, section = f"sso {id}", f"[sso.{id}]"
+    subject, section = f"sso {id}", f"sso.{id}"
     random = secrets.token_urlsafe(48)
     visit = SsoAuthRequest(
         redirect_uri=callback_url, state="", nonce="", verifier=random, began_s=0
@@ -41,24 +41,26 @@ async def _check_provider(id: str, provider: OidcClient, callback_url: str) -> l
         # Providers check the client before the code, so a made-up code tests the secret.
         status, response = await provider.request_tokens(visit, random)
     except SsoProviderError as error:
-        remedy = f"Check issuer in {section}, and that this machine can reach the provider."
+        remedy = f"Check {section}.issuer, and that this machine can reach the provider."
         return [Finding(subject, "trouble", str(error), remedy)]
-    findings = [Finding(subject, "ok", f"{provider.issuer} answers.")]
+    findings = [Finding(subject, "ok", f"{provider.issuer} is reachable.")]
     algorithms = discovery.id_token_signing_alg_values_supported or ALGORITHMS
     if not keys or not {*algorithms} & {*ALGORITHMS}:
         text = "The provider has no key for RS256, ES256 or a related algorithm."
         findings.append(Finding(subject, "trouble", text, "Choose such a key for this client."))
     if "S256" not in (discovery.code_challenge_methods_supported or ()):
-        text = "The provider does not say that it checks PKCE. Logins can work without it."
-        remedy = "Turn on PKCE with S256 for this client, if the provider has it."
+        text = "The provider does not advertise PKCE support. Logins can work without it."
+        remedy = "Turn on PKCE with S256 for this client, if the provider supports it."
         findings.append(Finding(subject, "warning", text, remedy))
     problem = describe_token_error(status, response)
-    remedy = f"Compare client_id and client_secret in {section} with the provider's."
+    remedy = (
+        f"Check that {section}.client_id and {section}.client_secret match the provider's values."
+    )
     if classify_token_error(status, response) is FailureKind.OPERATOR:
-        text = f"The provider refuses this client. It answers: {problem}."
+        text = f"The provider rejected this client: {problem}."
         findings.append(Finding(subject, "trouble", text, remedy))
     elif problem != "invalid_grant":
-        text = f"The client could not be tested. The provider answers: {problem}."
+        text = f"The client could not be tested. The provider responded: {problem}."
         findings.append(Finding(subject, "warning", text, remedy))
     text = f"The provider must allow this redirect URL: {callback_url}"
     return [*findings, Finding(subject, "ok", text)]

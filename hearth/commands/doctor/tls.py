@@ -41,10 +41,10 @@ def _https_hint(config: Config) -> str:
     port = config.setup.https_port
     obstacle = check_port(config.setup.host or wildcard_host(), port)
     if obstacle is None or obstacle.reason != "taken":
-        return "Set names in [tls] to your domain or IP address. See docs/install/https.md."
+        return "Set tls.names to your domain or IP address. See docs/install/https.md."
     program = identify_proxy(obstacle.program) or obstacle.program or "Another program"
     return (
-        f"{program} has port {port}. Put Hearth behind it: `hearth proxy DOMAIN` prints the"
+        f"{program} is using port {port}. Put Hearth behind it: `hearth proxy DOMAIN` prints the"
         " configuration."
     )
 
@@ -60,12 +60,12 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
     except (OSError, ValueError):
         certificate = None
     failure = read_failure(data)
-    remedy = "Start the server: it gets a new certificate by itself."
+    remedy = "Start the server, which obtains a new certificate automatically."
     reason = ""
     if failure is not None:
         reason = f" The attempt at {_format_time(failure.wall)} failed: {failure.text}"
         then = _format_time(failure.wall + failure.pause_s)
-        remedy = f"{failure.remedy} Hearth tries again at {then}, or after a restart."
+        remedy = f"{failure.remedy} Hearth will retry at {then}, or after a restart."
     if certificate is None or not {*config.tls.names} <= {*certificate_hosts(certificate)}:
         return [
             Finding(_SUBJECT, "trouble", f"There is no certificate for {names}.{reason}", remedy)
@@ -73,14 +73,14 @@ def _check_issued(config: Config, wall: float) -> list[Finding]:
     ends = certificate.not_valid_after_utc
     if certificate.not_valid_before_utc.timestamp() > wall:
         text = "The certificate is not valid yet, or the clock is behind."
-        return [Finding(_SUBJECT, "trouble", text, "Compare the clock: date -u.")]
+        return [Finding(_SUBJECT, "trouble", text, "Check the clock: date -u.")]
     soon = expiry_text(ends, wall)
     if ends.timestamp() <= wall or (soon and failure):
         return [Finding(_SUBJECT, "trouble", f"{soon}{reason}", remedy)]
     text = f"The certificate is valid for {names} until {ends.date()}."
     if failure is not None:
         return [Finding(_SUBJECT, "warning", text + reason, remedy)]
-    return [Finding(_SUBJECT, "ok", f"{text} Hearth renews it by itself.")]
+    return [Finding(_SUBJECT, "ok", f"{text} Hearth renews it automatically.")]
 
 
 def check_certificate(config: Config, now_s: float) -> list[Finding]:
@@ -95,9 +95,9 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
             Finding(
                 "certificate",
                 "warning" if local else "trouble",
-                "There is no HTTPS. Browsers need it for microphones and notifications, except on"
-                " localhost, and bots need it for voice.",
-                "Set a certificate in [tls], or use a proxy with HTTPS. See docs/install/https.md.",
+                "HTTPS is not configured. Browsers need it for microphones and notifications,"
+                " except on localhost, and bots need it for voice.",
+                "Set tls.certificate, or use a proxy with HTTPS. See docs/install/https.md.",
             )
         ]
     try:
@@ -105,27 +105,27 @@ def check_certificate(config: Config, now_s: float) -> list[Finding]:
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else "it is not a certificate"
         text = f"{config.tls.certificate} cannot be read: {reason}."
-        return [Finding("certificate", "trouble", text, "Set certificate in [tls] to a PEM file.")]
+        return [Finding("certificate", "trouble", text, "Set tls.certificate to a PEM file.")]
     first = chain[0]
     findings: list[Finding] = []
     begins, ends = first.not_valid_before_utc.timestamp(), first.not_valid_after_utc.timestamp()
     if begins > now_s:
         text = "The certificate is not valid yet, or the clock is behind."
-        findings.append(Finding("certificate", "trouble", text, "Compare the clock: date -u."))
+        findings.append(Finding("certificate", "trouble", text, "Check the clock: date -u."))
     elif ends < now_s:
         text = f"The certificate expired on {_format_date(ends)}. Nobody can connect."
         findings.append(Finding("certificate", "trouble", text, "Renew the certificate."))
     elif ends < now_s + EXPIRY_WARNING_DAYS * _DAY_S:
         text = f"The certificate expires on {_format_date(ends)}."
-        findings.append(Finding("certificate", "warning", text, "Renew it before that day."))
+        findings.append(Finding("certificate", "warning", text, "Renew it before then."))
     names = certificate_hosts(first)
     host = url_host(public)
     if host is not None and not _covers(names, host):
         text = f"The certificate is valid for {', '.join(names) or 'no host'}, but not for {host}."
         findings.append(Finding("certificate", "trouble", text, f"Get a certificate for {host}."))
     if not _is_trusted(chain):
-        text = "This system does not trust the issuer of the certificate."
-        remedy = "Install the issuer on the machines of bots and people: see `hearth admin cert`."
+        text = "This system does not trust the certificate's issuer."
+        remedy = "Install the CA certificate on every client machine. See `hearth admin cert`."
         findings.append(Finding("certificate", "warning", text, remedy))
     if not findings:
         text = f"The certificate is valid for {', '.join(names)} until {_format_date(ends)}."

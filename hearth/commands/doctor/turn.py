@@ -51,7 +51,7 @@ def check_relays(
         findings.append(_evaluate(check, routes, own))
         private = [host for host in check.trial.elsewhere if not ip_address(host).is_global]
         if check.trial.elsewhere:
-            text = f"{check.url} also leads to other addresses, such as"
+            text = f"{check.url} also relays to other addresses, such as"
             findings.append(
                 Finding(
                     "relay",
@@ -69,7 +69,7 @@ def _evaluate(check: RelayCheck, routes: Sequence[MediaRoute], own: Collection[s
     endpoint, trial = parse_turn_url(check.url), check.trial
     hosts = ", ".join(dict.fromkeys(route.host for route in routes if route.protocol == "udp"))
     if endpoint.tls and endpoint.protocol == "udp":
-        text = f"{check.url}: browsers use TLS to relays only by TCP."
+        text = f"{check.url}: browsers support TLS to relays only over TCP."
         return Finding("relay", "trouble", text, "Use ?transport=tcp, or leave it out.")
     if trial.state == "ok":
         text = f"{check.url} forwards media to Hearth and back ({trial.ms:.0f} ms)."
@@ -86,9 +86,9 @@ def _evaluate(check: RelayCheck, routes: Sequence[MediaRoute], own: Collection[s
         )
         remedy = "Compare the clocks (date -u), and synchronize both: timedatectl set-ntp true."
     elif trial.state == "refused":
-        text = f"{check.url} rejects the password: it has another secret ({trial.why})."
+        text = f"{check.url} rejects the password: its secret is different ({trial.why})."
         remedy = (
-            "Set turn_secret in [voice] to the value of static-auth-secret in turnserver.conf, set"
+            "Set voice.turn_secret to the value of static-auth-secret in turnserver.conf, set"
             " use-auth-secret there, and restart both."
         )
     elif trial.state == "shut":
@@ -97,14 +97,14 @@ def _evaluate(check: RelayCheck, routes: Sequence[MediaRoute], own: Collection[s
     elif trial.state == "lost":
         text = f"{check.url} works, but no packet comes back from Hearth's media at {hosts}."
         remedy = (
-            "Allow UDP between the relay (ports min-port to max-port) and Hearth in both firewalls,"
-            " and look at the findings about `way` above."
+            "Allow UDP between the relay (ports min-port to max-port) and Hearth in both"
+            " firewalls, and see the `way` findings above."
         )
     else:
         text = f"{check.url} returned an error: {trial.why}."
         remedy = (
             "Errors 486 and 508 mean that the relay is full: see user-quota, total-quota, min-port"
-            " and max-port in turnserver.conf. The relay's log says more."
+            " and max-port in turnserver.conf. The relay's log has details."
         )
     return Finding("relay", "trouble", text, remedy)
 
@@ -112,11 +112,11 @@ def _evaluate(check: RelayCheck, routes: Sequence[MediaRoute], own: Collection[s
 def _report_unreachable(
     url: str, endpoint: TurnAddress, reason: str, own: Collection[str]
 ) -> Finding:
-    text = f"{url} does not answer from here: {reason}."
+    text = f"{url} is unreachable from here: {reason}."
     port = f"{endpoint.protocol.upper()} port {endpoint.port}"
-    remedy = f"Check that coturn runs (systemctl status coturn) and that {port} is open."
+    remedy = f"Check that coturn is running (systemctl status coturn) and that {port} is open."
     if reason == "no answer came" and endpoint.host not in own:
         # Some routers do not support hairpin NAT.
-        remedy += " Also open /voice-check of this server in another network."
+        remedy += " Also open /voice-check on this server from another network."
         return Finding("relay", "warning", text, remedy)
     return Finding("relay", "trouble", text, remedy)

@@ -28,7 +28,9 @@ def check_versions(config: Config) -> list[Finding]:
 def _check_release(config: Config) -> Finding:
     url = config.updates.url
     if url is None:
-        text = f"This is Hearth {__version__}. Without url in [updates], it looks for no newer one."
+        text = (
+            f"This is Hearth {__version__}. Update checks are off, because updates.url is not set."
+        )
         return Finding(_SUBJECT, "ok", text)
     try:
         newest = asyncio.run(fetch_latest_version(url, get_release_route(config)))
@@ -42,7 +44,7 @@ def _check_release(config: Config) -> Finding:
 def _check_data(config: Config) -> list[Finding]:
     data = config.server.data
     if (data / snapshot.ROLLBACK_DIR).exists():
-        text = "A rollback was interrupted, so no server can start."
+        text = "A rollback was interrupted, so the server cannot start."
         return [Finding(_SUBJECT, "trouble", text, "Complete it with: hearth rollback")]
     try:
         schema = StoredMetadata(data, config.storage.metadata).schema()
@@ -51,17 +53,17 @@ def _check_data(config: Config) -> list[Finding]:
         return [Finding(_SUBJECT, "trouble", str(error), "Do this before you restart Hearth.")]
     except (StorageOpenError, OSError) as error:
         text = f"The version of the data is unknown. {error}"
-        return [Finding(_SUBJECT, "warning", text, "Solve this, and run the command again.")]
+        return [Finding(_SUBJECT, "warning", text, "Fix the problem, and run the command again.")]
     if not schema <= known_schema():
-        text = "A newer version has changed the data, so this one cannot open them."
+        text = "A newer version has changed the data, so this one cannot open it."
         remedy = "Start the newer version, or run `hearth rollback`."
         return [Finding(_SUBJECT, "trouble", text, remedy)]
     if schema and schema != known_schema():
-        text = "The data are from an earlier version. The next start migrates them."
+        text = "The data is from an earlier version. The next start migrates it."
         if config.updates.snapshot:
-            return [Finding(_SUBJECT, "ok", f"{text} It makes a snapshot first.")]
+            return [Finding(_SUBJECT, "ok", f"{text} A snapshot is taken first.")]
         remedy = "Run `hearth admin backup` with the earlier version first."
-        return [Finding(_SUBJECT, "warning", f"{text} It makes no snapshot.", remedy)]
+        return [Finding(_SUBJECT, "warning", f"{text} No snapshot will be taken.", remedy)]
     previous = None if (path := get_executable()) is None else Executable(path).previous()
     if previous is not None and schema <= previous.schema:
         text = f"`hearth rollback` can return to version {previous.version}, and keeps all data."
@@ -70,7 +72,9 @@ def _check_data(config: Config) -> list[Finding]:
     if upgrade is None or upgrade.after != schema:
         return []
     end = format_time(upgrade.wall + config.updates.snapshot_days * DAY_S)
-    text = f"`hearth rollback` can return to the data of {format_time(upgrade.wall)}, until {end}."
+    text = (
+        f"`hearth rollback` can return to the data as of {format_time(upgrade.wall)}, until {end}."
+    )
     return [Finding(_SUBJECT, "ok", text)]
 
 
@@ -79,7 +83,8 @@ def _check_leftovers(config: Config) -> list[Finding]:
         Finding(
             _SUBJECT,
             "warning",
-            f"{path} has data from before a rollback, also what people have deleted since.",
+            f"{path} contains data from before a rollback, including content that users have since"
+            " deleted.",
             "Delete this folder when you no longer need it.",
         )
         for path in sorted(

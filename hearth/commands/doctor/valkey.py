@@ -48,7 +48,7 @@ async def _check_host(servers: ValkeyOptions, host: ValkeyHost) -> Finding:
         await connection.close()
     info = connection.info
     engine = "valkey" if "valkey_version" in info else "redis"
-    text = f"Hearth reaches {engine.title()} {info[f'{engine}_version']} on {host}."
+    text = f"Connected to {engine.title()} {info[f'{engine}_version']} on {host}."
     if info.get("master_link_status") == "down":
         return Finding("replica", "warning", text, "Connect this replica to its primary.")
     if connection.is_cluster and connection.is_primary:

@@ -30,9 +30,7 @@ def check_voice(config: Config) -> list[Finding]:
 def check_connectivity(config: Config, report: dict[str, Any]) -> list[Finding]:
     """Probe the routes from `report_voice`, both directly and through the relays."""
     if report["fault"]:
-        remedy = (
-            "Stop the program that uses the port, or set udp in [voice] to a free one and open it."
-        )
+        remedy = "Stop the program that uses the port, or set voice.udp to a free one and open it."
         return [Finding("ports", "trouble", report["fault"], remedy)]
     routes = [MediaRoute(**route) for route in report["routes"]]
     local_addresses = get_local_addresses()
@@ -59,10 +57,10 @@ def check_ports(config: Config, routes: Sequence[MediaRoute]) -> list[Finding]:
             Finding(
                 "ports",
                 "trouble",
-                f"Another program uses UDP port {port}. Media uses port {other}, which changes with"
-                " each start.",
-                f"Stop the other program (ss -ulpn | grep :{port}), or set udp in [voice]. Then"
-                " restart Hearth.",
+                f"Another program is using UDP port {port}. Media uses port {other} instead, which"
+                " changes on every start.",
+                f"Stop the other program (ss -ulpn | grep :{port}), or set voice.udp. Then restart"
+                " Hearth.",
             )
         ]
     listed = ", ".join(f"UDP {port}" for port in sorted(udp))
@@ -87,29 +85,29 @@ def check_addresses(config: Config, routes: Sequence[MediaRoute]) -> list[Findin
                 "addresses",
                 "trouble" if behind else "warning",
                 f"Clients connect to {listed}, which only this machine can reach.",
-                'Set udp = "0.0.0.0:PORT" in [voice], and addresses to the public address of this'
+                'Set voice.udp = "0.0.0.0:PORT", and voice.addresses to the public address of this'
                 " machine."
                 if behind
-                else "To let others connect, set listen in [http], or --listen, to 0.0.0.0:PORT.",
+                else "To let others connect, set http.listen, or --listen, to 0.0.0.0:PORT.",
                 advice="" if behind else "listen",
             )
         ]
     if config.voice.stun is not None and not any(ip.is_global for ip in known):
         text = f"Clients connect to {listed}: {config.voice.stun} returned no public address."
-        remedy = "Check that UDP reaches this STUN server, or set addresses in [voice]."
+        remedy = "Check that UDP reaches this STUN server, or set voice.addresses."
         return [Finding("addresses", "trouble", text, remedy)]
     if not any(ip.is_global for ip in known):
         if _is_lan_host(public):
-            text = f"Clients connect to {listed}. Like {public}, this works in this network only."
+            text = f"Clients connect to {listed}. Like {public}, this works only on this network."
             return [Finding("addresses", "ok", text)]
         local = public is not None and not is_local_host(public)
         return [
             Finding(
                 "addresses",
                 "trouble" if local else "warning",
-                f"Clients connect to {listed}, which people outside of this network cannot reach.",
-                "Set addresses in [voice] to the public address and then the local one, and forward"
-                " the ports in your router.",
+                f"Clients connect to {listed}, which users outside this network cannot reach.",
+                "Set voice.addresses to the public address and then the local one, and forward the"
+                " ports in your router.",
             )
         ]
     return [Finding("addresses", "ok", f"Clients connect to {listed}.")]
@@ -129,7 +127,7 @@ def check_endpoint(config: Config) -> list[Finding]:
             "warning",
             f"Bots connect to voice at {host}. JDA rejects IP addresses, so bots built with it"
             " cannot use voice.",
-            "Set public_url in [http] to a URL with a host name.",
+            "Set http.public_url to a URL with a host name.",
         )
     ]
 
@@ -159,16 +157,16 @@ def check_routes(
     for route, result in results:
         if not isinstance(result, str):
             findings.append(
-                Finding("way", "ok", f"{format_route(route)} answers ({result:.0f} ms).")
+                Finding("way", "ok", f"{format_route(route)} is reachable ({result:.0f} ms).")
             )
         elif route.host in own:
             findings.append(
                 Finding(
                     "way",
                     "trouble",
-                    f"{format_route(route)} does not answer from here: {result}.",
-                    "Check the firewall of this machine (nft list ruleset, ufw status), and the"
-                    " address that the server listens on.",
+                    f"{format_route(route)} is unreachable from here: {result}.",
+                    "Check this machine's firewall (nft list ruleset, ufw status), and the address"
+                    " that the server listens on.",
                 )
             )
         elif tunnel:
@@ -178,15 +176,15 @@ def check_routes(
                 Finding(
                     "way",
                     "warning",
-                    f"{format_route(route)} does not answer from here: {result}.",
-                    "Many routers block this route from inside the network. Open /voice-check of"
-                    " this server in another network, for example on a phone without Wi-Fi.",
+                    f"{format_route(route)} is unreachable from here: {result}.",
+                    "Many routers block this route from inside the network. Open /voice-check on"
+                    " this server from another network, for example on a phone without Wi-Fi.",
                 )
             )
     if closed:
-        text = f"No answer from {', '.join(closed)}. Browsers can still call through the tunnel."
+        text = f"No response from {', '.join(closed)}. Browsers can still call through the tunnel."
         remedy = (
-            "If the media port isn't forwarded, remove addresses and stun from [voice], so that"
+            "If the media port isn't forwarded, remove voice.addresses and voice.stun, so that"
             " bots in your network get a local address."
         )
         findings.append(Finding("way", "warning", text, remedy))

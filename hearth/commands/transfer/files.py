@@ -56,8 +56,8 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
         current = DISK if known is None else known.place
         if transfer is not None and ((current := transfer.other(to)) is None or not is_stopped):
             raise click.ClickException(
-                f"The files are moving from {transfer.source} to {transfer.target}. The running"
-                " server finishes this by itself, and then logs: files moved."
+                f"Files are being moved from {transfer.source} to {transfer.target}. The running"
+                " server finishes this automatically, and then logs: files moved."
             )
         if to != current:
             stack.callback(os.close, descriptor := lock_backend(folder, current))
@@ -72,7 +72,7 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
     if settings.storage.files == to:
         click.echo("Start the server.")
     else:
-        click.echo(f'Set files = "{to}" in section [storage], and start the server.')
+        click.echo(f'Set storage.files = "{to}", and start the server.')
 
 
 def _validate_backend(to: str) -> None:
@@ -81,9 +81,7 @@ def _validate_backend(to: str) -> None:
     try:
         load(None, {}, {"storage.files": to, **keys})
     except ConfigError as error:
-        raise click.ClickException(
-            str(error).replace("files in section [storage]", "--to")
-        ) from None
+        raise click.ClickException(str(error).replace("storage.files", "--to")) from None
 
 
 async def _copy(config: Config, current: str, to: str) -> "FileCopyResult":
@@ -104,13 +102,13 @@ async def _copy(config: Config, current: str, to: str) -> "FileCopyResult":
 def _print_result(result: "FileCopyResult", current: str, to: str, without_damaged: bool) -> None:
     """Print what was copied. Exit if a file is damaged."""
     click.echo(
-        f"{pluralize(result.files, 'file')} ({format_size(result.bytes)}) in {to} compared with the"
-        f" hashes. Copied now: {result.new}."
+        f"{pluralize(result.files, 'file')} ({format_size(result.bytes)}) in {to} verified by"
+        f" hash. Newly copied: {result.new}."
     )
     for name in result.damaged:
         click.echo(f"File {name} is damaged in {current} and was not copied.")
     if result.damaged and not without_damaged:
-        raise click.ClickException("--without-damaged continues without these files.")
+        raise click.ClickException("Use --without-damaged to continue without these files.")
 
 
 async def _prepare(config: Config, current: str, to: str) -> str:
@@ -124,7 +122,7 @@ async def _prepare(config: Config, current: str, to: str) -> str:
     )
     from hearth.store.transfer.file_state import FileTransfer, prepare_transfer
 
-    data, stop = config.server.data, "Stop it and run the command again, to finish."
+    data, stop = config.server.data, "Stop it and run the command again to finish."
     if config.cluster.address is not None:
         return f"The server is running as part of a cluster. {stop}"
     if to != DISK:
@@ -136,11 +134,11 @@ async def _prepare(config: Config, current: str, to: str) -> str:
         if not await claim_bucket(S3Bucket(get_bucket_location(config.storage, to)), claim.owner):
             return f"Another server has used {to}, and this server is running. {stop}"
     if to == current:
-        return f"The files are in {to}. Nothing is left to do."
+        return f"The files are in {to}. There is nothing left to do."
     prepare_transfer(data, FileTransfer(current, to))
     return (
-        f'Set files = "{to}" in section [storage], keep the key of the bucket there, and restart'
-        " the server. With several workers, SIGHUP is enough. The server then copies the rest."
+        f'Set storage.files = "{to}", keep the bucket\'s access key configured, and restart the'
+        " server. With several workers, SIGHUP is enough. The server then copies the rest."
     )
 
 

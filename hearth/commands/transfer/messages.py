@@ -24,7 +24,7 @@ def messages() -> None:
     "--to",
     required=True,
     metavar="PLACE",
-    help="disk, cassandra for the address in the settings, or an address.",
+    help="disk, a Cassandra URL, or cassandra for the configured URL.",
 )
 @click.option("--config", type=click.Path(path_type=Path), help="Config file (TOML).")
 @click.option("--data", help="Data directory of the server. Default: ./data.")
@@ -46,8 +46,8 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
     if to == CASSANDRA:
         if settings.storage.messages is None:
             raise click.ClickException(
-                "Set messages in section [storage] to the address of the keyspace, and name the"
-                " settings with --config."
+                "Set storage.messages to the keyspace's URL, and pass the config file with"
+                " --config."
             )
         to = settings.storage.messages
     elif to != DISK:
@@ -62,18 +62,18 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
         try:
             if bool(read_keyspace_id(folder)) is (to != DISK):
                 where = "on this disk" if to == DISK else "in Cassandra"
-                click.echo(f"The messages are {where} already.")
+                click.echo(f"The messages are already {where}.")
                 return
             if to == DISK and settings.cluster.address is not None:
                 raise click.ClickException(
                     "Other machines use the messages in Cassandra. Stop Hearth on all machines,"
-                    " remove section [cluster] from the settings, and repeat the command."
+                    " remove the [cluster] section from the settings, and run the command again."
                 )
             address = settings.storage.messages if to == DISK else to
             if address is None:
                 raise click.ClickException(
-                    "Name the settings of the server with --config. Their messages in section"
-                    " [storage] has the address of the keyspace."
+                    "Pass the server's config file with --config. It must set storage.messages to"
+                    " the keyspace's URL."
                 )
             require_intact(folder, uses_postgres=settings.storage.metadata is not None)
             keyspace = keyspace_at(folder, address, map_size_bytes)
@@ -84,15 +84,13 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
                     result = keyspace.move_from_disk(sql, on_progress)
         finally:
             os.close(descriptor)
-    click.echo(
-        f"{pluralize(result.messages, 'message')} copied. Hash of the content: {result.after}"
-    )
+    click.echo(f"{pluralize(result.messages, 'message')} copied. Content hash: {result.after}")
     if to == DISK:
-        click.echo("Remove messages from section [storage], and start the server.")
+        click.echo("Remove storage.messages, and start the server.")
     elif settings.storage.messages == to:
         click.echo("Start the server.")
     else:
-        click.echo("Set messages in section [storage] to this address, and start the server.")
+        click.echo("Set storage.messages to this URL, and start the server.")
 
 
 def _validate_backend(to: str) -> None:
@@ -100,5 +98,5 @@ def _validate_backend(to: str) -> None:
     try:
         load(None, {}, {"storage.messages": to})
     except ConfigError as error:
-        text = str(error).replace("messages in section [storage]", "--to")
+        text = str(error).replace("storage.messages", "--to")
         raise click.ClickException(text) from None

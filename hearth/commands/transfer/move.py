@@ -25,7 +25,7 @@ _STORAGE_ENV_VARS = "HEARTH_STORAGE_METADATA", "HEARTH_STORAGE_MESSAGES", "HEART
 @click.option(
     "--to", "later", required=True, type=click.Path(path_type=Path), help="New config file."
 )
-@click.option("--data", help="Data directory of the server, if the files do not name it.")
+@click.option("--data", help="Data directory, if the config files do not set it.")
 @click.option("--without-damaged", is_flag=True, help="Skip damaged files, and list them.")
 def move(config: Path | None, later: Path, data: str | None, without_damaged: bool) -> None:
     """Move metadata, messages and files to the backends of another config file.
@@ -84,14 +84,14 @@ def move(config: Path | None, later: Path, data: str | None, without_damaged: bo
                 steps.copy()
                 comparisons = None
         except (StorageUnavailableError, StorageUnreachableError) as error:
-            raise click.ClickException(f"{error} Run the command again: it continues.") from None
+            raise click.ClickException(f"{error} Run the command again to resume.") from None
         progress.clear()
         for name in steps.damaged:
             click.echo(f"File {name} is damaged and was not copied.")
         if comparisons is None:
             click.echo(
-                "Messages and files are copied as far as the server has written them. Now stop the"
-                " server, and run the same command again. It copies the rest and compares."
+                "All messages and files written so far have been copied. Now stop the server, and"
+                " run the same command again to copy the rest and verify the result."
             )
             if "messages" in parts and current.storage.messages is not None:
                 click.echo("That run reads all messages from Cassandra, so allow time for it.")
@@ -107,19 +107,19 @@ def _validate(
     if current.server.data.resolve() != later.server.data.resolve():
         raise click.ClickException(
             f"The data directory is {current.server.data} before the move and {later.server.data}"
-            " afterwards. Set the same directory in data in section [server], or name it with"
-            " --data. To use another directory later, stop Hearth and rename it."
+            " afterwards. Use the same server.data in both files, or pass --data. To use another"
+            " directory later, stop Hearth and rename it."
         )
     if before != after:
         return
     given = [name for name in _STORAGE_ENV_VARS if name in os.environ]
     if given:
         raise click.ClickException(
-            f"The environment variable {given[0]} replaces the value in both config files. Unset"
+            f"The environment variable {given[0]} overrides the value in both config files. Unset"
             " it for this command."
         )
     raise click.ClickException(
-        "Both config files name the same backends for metadata, messages and files, so there is"
+        "Both config files specify the same backends for metadata, messages and files, so there is"
         " nothing to move."
     )
 
@@ -132,7 +132,8 @@ def _print_comparison(comparisons: "list[TransferComparison]") -> None:
         click.echo(f"{row.name:<{width}}  {row.count:>9}  {row.before[:16]}  {row.after[:16]}")
         if row.before != row.after:
             raise click.ClickException(
-                f"Both sides differ in {row.name}. Nothing was switched. Run the command again."
+                f"The source and target differ in {row.name}. Nothing was switched. Run the"
+                " command again."
             )
 
 
@@ -143,6 +144,6 @@ def _switch(folder: Path) -> None:
     moved = switch_stores(folder, time.strftime("%Y-%m-%d"))
     click.echo(f"The server has moved. Start it with the settings in {moved.later}.")
     click.echo(
-        f"The earlier data are in {folder / PRE_TRANSFER_DIR}. Delete them once you have checked"
-        " the result."
+        f"The old data is in {folder / PRE_TRANSFER_DIR}. Delete it once you have checked the"
+        " result."
     )

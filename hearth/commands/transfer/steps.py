@@ -143,12 +143,12 @@ class StorageTransfer:
             where = "on this disk" if now.messages else "in Cassandra"
             raise StorageOpenError(
                 f"The messages of {self._data} are {where}, but the current settings say"
-                " otherwise. Name the settings of the running server with --config."
+                " otherwise. Pass the running server's config file with --config."
             )
         if now.files != (backend := self._get_file_backend()):
             raise StorageOpenError(
-                f"The files of {self._data} are in {backend}, but the current settings name"
-                f" {now.files}. Name the settings of the running server with --config."
+                f"The files of {self._data} are in {backend}, but the current settings specify"
+                f" {now.files}. Pass the running server's config file with --config."
             )
         if "metadata" in self._parts and self._target.metadata is not None:
             from hearth.store.transfer.metadata import claim_target
@@ -245,9 +245,9 @@ class StorageTransfer:
             owner = None if stored is None else msgspec.json.decode(stored, type=BucketClaim).owner
             if owner is not None and owner not in own_claims:
                 raise StorageOpenError(
-                    f"The files of another server are in {self._target.files}. Name another bucket"
-                    " or prefix in files in section [storage] of the new settings. If that server"
-                    f" is gone, delete the object {CLAIM_KEY} there."
+                    f"The files of another server are in {self._target.files}. Set storage.files"
+                    " to another bucket or prefix in the new config file. If that server is gone,"
+                    f" delete the object {CLAIM_KEY} there."
                 )
             # Keep our existing claim, because this transfer may never be completed.
             claim = (
@@ -295,8 +295,9 @@ class StorageTransfer:
         self.damaged = sorted(result.damaged)
         if self.damaged and not self._without_damaged:
             raise StorageOpenError(
-                f"{len(self.damaged)} damaged files were not copied: {', '.join(self.damaged[:5])}."
-                " Repair them from a backup, or leave them out with --without-damaged."
+                f"{len(self.damaged)} damaged files were not copied:"
+                f" {', '.join(self.damaged[:5])}. Repair them from a backup, or skip them with"
+                " --without-damaged."
             )
 
     async def _compare_files(self) -> TransferComparison:

@@ -41,17 +41,19 @@ def restart_server(data: Path, program: Path) -> None:
     parent = _parent_pid(old.pid)
     # Workers are forks of the supervisor, which is the process that keeps its PID.
     main = parent if _read_proc(parent, "cmdline") == _read_proc(old.pid, "cmdline") else old.pid
-    click.echo("The server restarts. If its data need a migration, it makes a snapshot first.")
+    click.echo(
+        "The server is restarting. If its data needs a migration, it takes a snapshot first."
+    )
     os.kill(old.pid, RESTART_SIGNAL)
     deadline = time.monotonic() + SHUTDOWN_TIMEOUT_S
     while (current := _inspect_admin_socket(data)) in (old, None):
         if not _parent_pid(main):
             raise click.ClickException(
-                "The new version did not start. Its log has the reason. To go back, run"
-                " `hearth rollback`."
+                "The new version did not start. See its log for details. To go back, run `hearth"
+                " rollback`."
             )
         if current == old and time.monotonic() > deadline:
-            raise click.ClickException("The old version still runs. Its log has the reason.")
+            raise click.ClickException("The old version is still running. See its log for details.")
         time.sleep(POLL_INTERVAL_S)
     click.echo("The new version is running.")
 

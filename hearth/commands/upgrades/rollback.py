@@ -28,7 +28,7 @@ _SECURITY_SUBJECTS = (
     "roles",
     "members",
     "webhooks",
-    "limits of commands",
+    "command permissions",
 )
 """Undoing changes to these can restore access that was revoked."""
 
@@ -77,11 +77,11 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
     if plan is None:
         nodes, keyspace = stores.nodes, stores.keyspace
         if follows := nodes is not None and keyspace is not None and nodes.follow(keyspace):
-            click.echo("Another node has rolled the data back. This one will load them again.")
+            click.echo("Another node has rolled the data back. This one will reload it.")
         if program is not None and previous is not None and metadata.schema() <= previous.schema:
             if not follows:
-                confirm(f"Return to version {previous.version}? All data stay as they are.", yes)
-                click.echo("The data were not migrated, so they stay as they are.")
+                confirm(f"Return to version {previous.version}? No data will change.", yes)
+                click.echo("The data was not migrated, so it is unchanged.")
             program.roll_back()
             click.echo(f"{program.path} is version {previous.version} again. Start the server.")
             return
@@ -90,7 +90,8 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
             return
         upgrade = find_revertible_upgrade(stores)
         confirm(
-            f"Return to the data of {format_time(upgrade.wall)}? Newer data are set aside.", yes
+            f"Return to the data as of {format_time(upgrade.wall)}? Newer data will be set aside.",
+            yes,
         )
         plan = prepare(stores, upgrade, config.storage.reserve_bytes)
     switch(stores, plan)
@@ -102,7 +103,7 @@ def _roll_back(config: Config, program: "Executable | None", yes: bool) -> None:
             f"version {plan.upgrade.version}" if plan.upgrade.version else "the earlier version"
         )
         last = f"Now start {version}. A later version would upgrade the data again."
-    others = [] if stores.nodes is None else ["Run `hearth rollback` on each other node too."]
+    others = [] if stores.nodes is None else ["Run `hearth rollback` on every other node too."]
     for line in (*_format_report(data, plan), *others, last):
         click.echo(escape_and_indent(line))
     finish(data)
@@ -136,13 +137,13 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
     from hearth.store.upgrades.changes import EXPORT_FILE
 
     backup_dir = data / plan.kept
-    lines = [f"The data are as they were on {format_time(plan.upgrade.wall)}, before the upgrade."]
+    lines = [f"The data is as it was on {format_time(plan.upgrade.wall)}, before the upgrade."]
     if plan.changes is None:
-        lines.append("The newer data are damaged, so it is unknown what was written since.")
+        lines.append("The newer data is damaged, so later changes cannot be listed.")
     elif not plan.changes:
         lines.append("No messages, accounts or communities have changed since.")
     else:
-        lines.append("These changes were made since, and are undone:")
+        lines.append("These later changes were undone:")
     for change in plan.changes or ():
         counts = {"new": change.new, "changed": change.changed, "deleted": change.deleted}
         summary = ", ".join(f"{count} {name}" for name, count in counts.items() if count)
@@ -156,16 +157,16 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
             "Old passwords, logins and permissions are valid again. Repeat bans and removals."
         )
     if plan.objections_lost:
-        lines.append("Newer objections to imports are lost, because of damage. Enter them again.")
+        lines.append("Newer import objections were damaged and are lost. Enter them again.")
         lines.append("Deleted accounts may be back. Delete them again.")
     elif any(change.subject == "accounts" and change.changed for change in plan.changes or ()):
         lines.append("Accounts that were deleted since stay deleted.")
-    lines.append(f"The newer data are kept as a backup in {backup_dir}, until you delete it.")
+    lines.append(f"The newer data is kept as a backup in {backup_dir}, until you delete it.")
     if any(
         change.subject == "messages" and (change.new or change.changed)
         for change in plan.changes or ()
     ):
-        lines.append(f"Its file {EXPORT_FILE} has the new and edited messages as text.")
+        lines.append(f"Its file {EXPORT_FILE} contains the new and edited messages as text.")
     if plan.upgrade.bucket:
         lines.append(
             f"Newer files are only in {plan.upgrade.bucket}, where Hearth will delete them."

@@ -33,7 +33,7 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
     require_data(settings)
     if not file.is_file():
         raise click.ClickException(
-            f"{file} is not a file. Name the executable that you downloaded."
+            f"{file} is not a file. Specify the executable that you downloaded."
         )
     with report_errors(settings):
         path = get_executable()
@@ -53,7 +53,7 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
                 click.echo(f"Version {version} is installed as {program.path}.")
                 click.echo(f"Version {__version__} is kept for `hearth rollback`.")
             else:
-                click.echo(f"Version {version} is installed already.")
+                click.echo(f"Version {version} is already installed.")
         restart_server(settings.server.data, program.path)
 
 
@@ -65,8 +65,8 @@ def _verify(config: Config, file: Path, content: Path) -> None:
     key, signature = config.updates.public_key or release_key(), Path(f"{file}.minisig")
     if key is None:
         raise click.ClickException(
-            "This Hearth was built without a key, so it cannot verify signatures. Set"
-            " public_key in section [updates] to the key that signs your releases."
+            "Hearth was built without a key, so it cannot verify signatures. Set"
+            " updates.public_key to the key that signs your releases."
         )
     if not signature.is_file():
         raise click.ClickException(f"{signature} is missing. Download it into the same folder.")

@@ -71,8 +71,10 @@ REASONS: dict[str, str] = {
     " its Bot page in the Developer Portal, then try again.",
     "bot_not_in_community": "The bot is not in this community. Add it with its invite link.",
     "community_not_chosen": "The bot is in several communities. Choose one of them.",
-    "address_refused": "Hearth sends no token to this address. Use a public address with https://,"
-    " or add the host to allowed_hosts in [outside].",
+    "address_refused": (
+        "Hearth sends no token to this address. Use a public address with https://, or add the"
+        " host to outside.allowed_hosts."
+    ),
     "source_unreachable": "The source does not answer. Check the server's connection to the"
     " internet, and try again later.",
     "source_blocked": "Discord blocks this server or this bot. Try again later. If the block"
@@ -169,8 +171,10 @@ REASONS: dict[str, str] = {
     " links have expired.",
     "slack_links_expired": "The export's links to files no longer work. To get the files, export"
     " and import again.",
-    "slack_unreachable": "Slack's file host does not answer. Try again later. To import without"
-    " these files, set slack_files = false in [imports].",
+    "slack_unreachable": (
+        "Slack's file host is not responding. Try again later. To import without these files, set"
+        " imports.slack_files = false."
+    ),
     "file_not_plain": "Links, special files and paths that lead out of the export were skipped.",
     "file_unreadable": "Files of the export could not be read. Check their permissions.",
     "file_damaged": "Files in the zip file are damaged or cut short.",

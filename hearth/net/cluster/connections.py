@@ -98,7 +98,7 @@ class NodeListener:
         except (BlockingIOError, ConnectionAbortedError):
             pass
         except OSError as error:  # Usually too many open files.
-            logger.warning("node connection not accepted reason=%s", error)
+            logger.warning("could not accept node connection reason=%s", error)
             self._loop.remove_reader(self._socket.fileno())
             self._loop.call_later(RETRY_DELAY_S, self._start_accepting)
 

@@ -144,7 +144,7 @@ class Leadership:
             except StorageFullError:
                 continue  # The stores log their own outages.
             except Exception:
-                logger.exception("leadership failed")
+                logger.exception("leadership update failed")
                 return self._on_lost("the state of its partitions is unknown")
 
     async def _sleep(self) -> None:

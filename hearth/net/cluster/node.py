@@ -53,10 +53,10 @@ def describe_conflict(me: Node, other: Node) -> str:
             " this one. Upgrade all nodes to a version between the two first."
         )
     if me.address == other.address:
-        text = f"The node {other.name} uses the address {address} already."
-        return f"{text} Set another address in section [cluster]."
-    text = f"The node at {address} has the name {other.name} already."
-    return f"{text} Set another name in section [cluster]."
+        text = f"The node {other.name} already uses the address {address}."
+        return f"{text} Set a different cluster.address."
+    text = f"The node at {address} already has the name {other.name}."
+    return f"{text} Set a different cluster.name."
 
 
 class LocalNode(asyncio.DatagramProtocol):
@@ -176,9 +176,9 @@ class LocalNode(asyncio.DatagramProtocol):
         except ClockSkewError as skewed:
             if now() - self._warned_at > WARNING_INTERVAL_S:
                 self._warned_at = now()
-                logger.warning("clocks differ node=%s ahead_s=%.0f", addr[0], skewed.ahead_s)
+                logger.warning("clock skew detected node=%s ahead_s=%.0f", addr[0], skewed.ahead_s)
         except msgspec.DecodeError as error:
-            logger.debug("datagram not understood node=%s reason=%s", addr[0], error)
+            logger.debug("invalid datagram node=%s reason=%s", addr[0], error)
 
     def _receive(self, source: NodeAddress, content: GossipPacket) -> None:
         if self.gossip is None or self._transport is None:

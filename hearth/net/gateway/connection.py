@@ -382,7 +382,7 @@ class GatewayConnection(WebSocketConnection):
             if unsent_bytes < self._unsent_bytes:
                 self._unsent_bytes, self._progress_at = unsent_bytes, now
             elif now - self._progress_at > STALL_TIMEOUT_S:
-                logger.info("stalled unsent_bytes=%d", unsent_bytes)
+                logger.info("connection stalled unsent_bytes=%d", unsent_bytes)
                 self.abort()
                 return
         if closing:
@@ -392,7 +392,7 @@ class GatewayConnection(WebSocketConnection):
         if output is not None:
             self._handle_output(output)
         elif session is not None and not session.trim():
-            logger.info("overrun session=%s unsent=%d", session.id, session.unsent)
+            logger.info("send buffer overrun session=%s unsent=%d", session.id, session.unsent)
             self.abort()
 
     def _end(self, frame: bytes, *, ended: bool) -> None:

@@ -303,7 +303,7 @@ class OidcClient:
                     if len(body) > MAX_RESPONSE_BYTES:
                         raise SsoProviderError(f"The response from {url} is too long.")
         except BlockedHostError as error:
-            raise SsoProviderError(f"{error} Add the host to allowed_hosts in [outside].") from None
+            raise SsoProviderError(f"{error} Add the host to outside.allowed_hosts.") from None
         except ClientConnectorCertificateError:
             raise SsoProviderError(
                 f"This machine does not trust the certificate of {url}."

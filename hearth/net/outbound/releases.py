@@ -50,7 +50,7 @@ async def fetch_latest_version(url: str, route: PolicyOrProxy) -> str:
     newest = find_latest_release(text)
     if newest is None:
         raise ReleaseFetchError(
-            "The page at url in [updates] names no file hearth-VERSION-linux-…."
+            "The page at updates.url lists no file named hearth-VERSION-linux-…."
         )
     return newest
 
@@ -83,19 +83,15 @@ async def _read_page(url: str, route: PolicyOrProxy) -> tuple[str, str]:
     try:
         async with _create_session(route, TIMEOUT_S) as session, session.get(url) as response:
             if response.status != 200:
-                raise ReleaseFetchError(f"url in [updates] responds with status {response.status}.")
+                raise ReleaseFetchError(f"updates.url returned status {response.status}.")
             while len(text) < MAX_PAGE_BYTES and (
                 chunk := await response.content.read(MAX_PAGE_BYTES)
             ):
                 text += chunk
     except BlockedHostError as error:
-        raise ReleaseFetchError(
-            "url in [updates] is not a public URL on port 80 or 443."
-        ) from error
+        raise ReleaseFetchError("updates.url is not a public URL on port 80 or 443.") from error
     except (ClientError, TimeoutError, ValueError) as error:
-        raise ReleaseFetchError(
-            f"url in [updates] cannot be read ({type(error).__name__})."
-        ) from error
+        raise ReleaseFetchError(f"updates.url cannot be read ({type(error).__name__}).") from error
     return str(response.url), text.decode("utf-8", "replace")
 
 

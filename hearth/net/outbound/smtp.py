@@ -258,8 +258,8 @@ class SmtpMailer:
                     " Hearth does not support OAuth."
                 )
             return (
-                f"{endpoint} rejects user and password: {_format_reply(error.message)}"
-                " Check both in [mail]. Some providers require an app password."
+                f"{endpoint} rejected the username or password: {_format_reply(error.message)}"
+                " Check mail.user and mail.password. Some providers require an app password."
             )
         if isinstance(error, SMTPSenderRefused):
             rejection = classify_smtp_reply(error.code, error.message, at_recipient=False)
@@ -267,37 +267,38 @@ class SmtpMailer:
             if rejection in (QUOTA, LOGIN):
                 return f"{endpoint} does not accept mail: {reply} {rejection.remedy}"
             return (
-                f"{endpoint} does not accept mail from {settings.sender}: {reply}"
-                " Set sender in [mail] to the address of the user."
+                f"{endpoint} does not accept mail from {settings.sender}: {reply} Set mail.sender"
+                " to the account's address."
             )
         for cause in causes:
             if isinstance(cause, ssl.SSLCertVerificationError):
                 return (
                     f"The certificate of {endpoint} is not valid:"
-                    f" {_format_reply(cause.verify_message)}"
-                    " Set server in [mail] to the name in the certificate."
+                    f" {_format_reply(cause.verify_message)} Set mail.server to the name in the"
+                    " certificate."
                 )
         if any(isinstance(cause, ssl.SSLError) for cause in causes):
-            return f'{endpoint} does not begin with TLS. Set tls in [mail] to "starttls".'
+            return f'{endpoint} does not use implicit TLS. Set mail.tls to "starttls".'
         if any(isinstance(cause, socket.gaierror) for cause in causes):
-            return f"There is no host {settings.server}. Check server in [mail]."
+            return f"Cannot resolve {settings.server}. Check mail.server."
         if any(isinstance(cause, TimeoutError) for cause in causes):
             return (
-                f"{endpoint} does not answer. Check server, port and tls in [mail], and whether a"
-                " firewall blocks the port."
+                f"{endpoint} is not responding. Check mail.server, mail.port and mail.tls, and"
+                " whether a firewall blocks the port."
             )
         if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
-            return f"No mail server listens on {endpoint}. Check server and port in [mail]."
+            return f"No mail server is listening on {endpoint}. Check mail.server and mail.port."
         if isinstance(error, SMTPResponseException):
             return f"{endpoint} refuses the connection: {_format_reply(error.message)}"
         if "STARTTLS" in str(error):
             return (
-                f'{endpoint} offers no encryption. Set tls in [mail] to "tls", or to "none"'
-                " for a mail server on this machine."
+                f'{endpoint} offers no encryption. Set mail.tls to "tls", or to "none" for a mail'
+                " server on this machine."
             )
         if isinstance(error, SMTPNotSupported) or "AUTH" in str(error):
             return (
-                f"{endpoint} offers no login. Remove user and password from [mail], or check port."
+                f"{endpoint} offers no login. Remove mail.user and mail.password,"
+                " or check mail.port."
             )
         return f"The connection to {endpoint} failed: {_format_reply(str(error))}"
 

@@ -24,12 +24,13 @@ QUOTA = SmtpRejection(
 )
 LOGIN = SmtpRejection(
     FailureKind.OPERATOR,
-    "Check user, password and tls in [mail], and that the mail server relays for this machine.",
+    "Check mail.user, mail.password and mail.tls, and that the mail server relays for this"
+    " machine.",
 )
 SENDER = SmtpRejection(
     FailureKind.OPERATOR,
-    "Set sender in [mail] to an address that your provider has verified. Check SPF and DKIM of its"
-    " domain, and that the account is not blocked.",
+    "Set mail.sender to an address that your provider has verified. Check its domain's SPF and"
+    " DKIM records, and that the account is not blocked.",
 )
 POLICY = SmtpRejection(FailureKind.OPERATOR)
 

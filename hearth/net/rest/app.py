@@ -256,7 +256,7 @@ class HttpApp:
             request.content.feed_eof()
             return replace(error_response(ApiError(INVALID_JSON), wall()), closes_connection=True)
         route = _redact_path(request.path)
-        logger.error("call failed method=%s route=%s", request.method, route, exc_info=error)
+        logger.error("request failed method=%s route=%s", request.method, route, exc_info=error)
         return error_response(ApiError(INTERNAL), wall())
 
     def page(self, path: str, request: web.BaseRequest) -> web.Response | None:

@@ -207,7 +207,7 @@ class HttpServer(web.Server):
             # One line per connection would let clients fill the disk.
             self.slow += aborted.total()
             summary = " ".join(f"{reason}={count}" for reason, count in sorted(aborted.items()))
-            logger.info("slow connections cut %s", summary)
+            logger.info("slow connections closed %s", summary)
 
 
 class _ProtocolSniffer(asyncio.Protocol):

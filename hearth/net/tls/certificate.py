@@ -72,9 +72,9 @@ class ServerCertificate:
         try:
             self._load()
         except (CertificateError, OSError) as error:
-            logger.error("certificate not taken reason=%s", error)
+            logger.error("could not reload certificate reason=%s", error)
         else:
-            logger.info("certificate taken")
+            logger.info("certificate reloaded")
             self.warn_if_expiring(datetime.now(UTC))
         self._loaded_versions = versions
 
@@ -133,10 +133,7 @@ class ServerCertificate:
     def _describe_error(self, error: ssl.SSLError) -> str:
         """Return which file is wrong, and why."""
         if error.reason == "KEY_VALUES_MISMATCH":
-            return (
-                f"The key {self.key} cannot be used: it belongs to another certificate than"
-                f" {self.certificate}."
-            )
+            return f"The key {self.key} cannot be used: it does not match {self.certificate}."
         reason = (error.reason or "not valid PEM").replace("_", " ").lower()
         try:
             _create_context().load_verify_locations(self.certificate)

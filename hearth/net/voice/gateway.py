@@ -262,7 +262,7 @@ class VoiceGateway:
 
     def _on_media_lost(self, participant: Participant, reason: str) -> None:
         """End the voice state of a user whose media has failed. They must join again."""
-        logger.info("media lost user=%d why=%s", participant.user_id, reason)
+        logger.info("media lost user=%d reason=%s", participant.user_id, reason)
         self._leave(participant.aggregate_id, participant.user_id, participant.session_id)
 
     def reconnect(self, participant: Participant) -> None:

@@ -66,7 +66,7 @@ class RoomPlacer:
             sorted(node.name for node in self._nodes.live_nodes()),
         )
         if before != self._live_names:
-            logger.info("voice nodes changed working=%s", ",".join(self._live_names))
+            logger.info("voice nodes changed live=%s", ",".join(self._live_names))
 
     def _on_session_ended(self, user_id: int, session_id: str) -> None:
         for aggregate_id in self._nodes.aggregates_of(user_id):

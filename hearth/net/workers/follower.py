@@ -152,7 +152,7 @@ class LeaderClient:
                 self._connection.abort()
                 if self._resync is None:  # Startup fails, which the supervisor notices.
                     raise
-                logger.exception("leader not reached worker=%d", self.number)
+                logger.exception("could not connect to leader worker=%d", self.number)
                 delay_s = ERROR_DELAY_S
             await asyncio.sleep(delay_s)
 

@@ -607,7 +607,7 @@ class Leader:
         ]:
             self._bus.unfollow(aggregate_id, connection)
         if self._server is not None and self._server.is_serving():
-            logger.info("worker gone worker=%d", connection.worker)
+            logger.info("worker disconnected worker=%d", connection.worker)
             self._runtime.tasks.start(self._expire_sessions(connection), name="forget-sessions")
 
     async def _expire_sessions(self, connection: RpcConnection) -> None:

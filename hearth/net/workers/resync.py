@@ -112,7 +112,7 @@ class ReplicaSync:
         ]
         self._finishing = runtime.tasks.start(self._finish(later), name="copies")
         logger.info(
-            "new leader homes=%d differing=%d missed=%d sessions=%d seconds=%.2f",
+            "new leader aggregates=%d differing=%d missed=%d sessions=%d seconds=%.2f",
             len(aggregates),
             [*versions.values()].count(None),
             len(gap.missed),
@@ -203,7 +203,7 @@ class ReplicaSync:
             adopt_thread_state(aggregate.snapshot, loaded.counts, {})
             self._keep_or_drop(aggregate, loaded.n)
         else:
-            logger.info("replica differs home=%d", aggregate.id)
+            logger.info("replica out of sync aggregate=%d", aggregate.id)
             self._keep_or_drop(aggregate, None)
 
     def _handle_unknown_types(self, commit: Commit) -> None:
@@ -264,7 +264,9 @@ class ReplicaSync:
         ):
             await retry_until_available(partial(self._confirm, dms))
         logger.info(
-            "copies confirmed homes=%d seconds=%.2f", len(aggregates), time.monotonic() - started_at
+            "replicas confirmed aggregates=%d seconds=%.2f",
+            len(aggregates),
+            time.monotonic() - started_at,
         )
 
 

@@ -375,7 +375,7 @@ class SessionTransfers:
         hub, session = self._gateway.hub, incoming.session
         if sorted(incoming.guilds) != saved.guilds:
             # The user joined or left a guild mid-transfer, so the events are incomplete.
-            logger.info("session not moved session=%s", session.id)
+            logger.info("session transfer failed session=%s", session.id)
             self._gateway.drop(session)
             return
         session.base, session.sent = saved.base, saved.sent

@@ -98,7 +98,7 @@ class ReadStateBuffer:
                 self._has_failed = True
                 self._requeue(states, rewind)
             except StorageFullError:
-                logger.warning("disk full, read marks lost=%d", len(states))
+                logger.warning("disk full, read states lost=%d", len(states))
             finally:
                 self._in_flight = {}
 

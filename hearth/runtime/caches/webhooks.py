@@ -58,7 +58,7 @@ class WebhookCache:
         try:
             await self._metadata.commit([use], [])
         except StorageFullError:
-            logger.debug("use not stored webhook=%d", use.webhook_id)
+            logger.debug("could not record webhook use webhook=%d", use.webhook_id)
 
     async def last_uses(self, guild_id: int, webhook_ids: list[int]) -> dict[int, int]:
         """Return when each of a guild's webhooks was last used, omitting unused ones."""

@@ -122,7 +122,7 @@ def _carry_over(data: Path, plan: RecoveryPlan) -> RecoveryPlan:
         try:
             (data / BACKUP_STATE_FILE).unlink(missing_ok=True)
         except OSError as error:
-            logger.error("backups not paused reason=%s", error)
+            logger.error("could not pause backups reason=%s", error)
     if not _has_objections(data):
         plan = replace(plan, returned=replace(plan.returned, authors=True))
     return replace(plan, log_lost=not has_log, settings_lost=not has_settings)
@@ -134,7 +134,7 @@ def _has_objections(data: Path) -> bool:
         report = swap.list_rolled_back(data)[-1].with_name(REPORT_FILE).read_bytes()
         return msgspec.json.decode(report, type=dict[str, object]).get("objections_lost") is False
     except (IndexError, OSError, msgspec.DecodeError) as error:
-        logger.warning("report of the rollback not read reason=%s", error)
+        logger.warning("could not read rollback report reason=%s", error)
         return False
 
 
@@ -156,4 +156,4 @@ def _save_result(data: Path, plan: RecoveryPlan) -> None:
     try:
         swap.save_plan(data / LAST_RESULT_FILE, plan)
     except OSError as error:
-        logger.warning("result not saved reason=%s", error)
+        logger.warning("could not save recovery result reason=%s", error)

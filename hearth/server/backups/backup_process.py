@@ -64,7 +64,7 @@ async def run_backup(
             report.backup_trouble = describe_backup_error(error)
         else:
             problem = describe_backup_error(error)
-            text = f"Older backups were not verified and pruned. {problem.text}"
+            text = f"Older backups were not verified or pruned. {problem.text}"
             report.place_trouble = BackupProblem(text, problem.remedy)
     return report
 
@@ -76,7 +76,7 @@ def _require_outside_data_dir(request: BackupRequest) -> None:
     ):
         raise RepositoryError(
             f"{destination} is in the data directory.",
-            "Name a folder on another disk in place in section [backups].",
+            "Set backups.place to a directory on another disk.",
         )
 
 
@@ -138,7 +138,8 @@ class _BackupRun:
             report.place_trouble = BackupProblem(
                 f"Backups in {repository.destination.name} are damaged."
                 f" {' '.join(_truncate(faults))}",
-                "Check the disk there. To give up a backup, delete its file backups/NAME.json.",
+                "Check the destination's disk. To discard a backup, delete its file"
+                " backups/NAME.json.",
             )
 
     def _create_uploader(self) -> BackupUploader:
@@ -178,11 +179,11 @@ class _BackupRun:
             await uploader.reupload(result.damaged_files)
         except BACKUP_ERRORS as error:
             problem = describe_backup_error(error)
-            text = f"The test restore of {record.name} was not finished. {problem.text}"
+            text = f"The test restore of {record.name} did not finish. {problem.text}"
             report.test_trouble = BackupProblem(text, problem.remedy)
             return
         if record.faults:
-            note = "The damaged files were sent again. " if result.damaged_files else ""
+            note = "The damaged files were uploaded again. " if result.damaged_files else ""
             report.test_trouble = BackupProblem(
                 f"The test restore of {record.name} failed. {' '.join(record.faults)}",
                 f"{note}Check the disk of {self._repository.destination.name}, and the server's"
@@ -212,7 +213,7 @@ class _BackupRun:
 
 def _truncate(faults: Sequence[str]) -> tuple[str, ...]:
     more = len(faults) - MAX_REPORTED_FAULTS
-    return (*faults[:MAX_REPORTED_FAULTS], *([f"More faults: {more}."] if more > 0 else []))
+    return (*faults[:MAX_REPORTED_FAULTS], *([f"Additional problems: {more}."] if more > 0 else []))
 
 
 def _request_snapshot() -> None:

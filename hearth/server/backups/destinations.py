@@ -58,7 +58,7 @@ def _bucket_location(settings: BackupsConfig, destination: str) -> BucketLocatio
     if settings.s3_key_id is None or settings.s3_secret is None:
         raise RepositoryError(
             f"{destination} needs an access key.",
-            "Set s3_key_id and s3_secret in section [backups], or HEARTH_BACKUPS_S3_KEY_ID and"
+            "Set backups.s3_key_id and backups.s3_secret, or HEARTH_BACKUPS_S3_KEY_ID and"
             " HEARTH_BACKUPS_S3_SECRET in the environment.",
         )
     bucket, _, prefix = destination.removeprefix("s3://").partition("/")

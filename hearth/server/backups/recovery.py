@@ -204,7 +204,7 @@ class RecoveryManager:
     async def _cancel(self, preparation: str) -> None:
         """End the running step. Discard the fetched backup if it is named, or if no step runs."""
         if preparation and (self._prepared is None or self._prepared.id != preparation):
-            raise StorageOpenError("This backup is discarded already.")
+            raise StorageOpenError("This backup has already been discarded.")
         spared = self._prepared if self._lock.locked() and not preparation else None
         self._canceled.set()
         async with self._lock:
@@ -260,11 +260,11 @@ class RecoveryManager:
         if not process_task.cancelled():
             return process_task.result()
         if self._canceled.is_set():
-            return RestoreResponse([error_finding("An operator has canceled this.", _UNCHANGED)])
+            return RestoreResponse([error_finding("An operator canceled this task.", _UNCHANGED)])
         return RestoreResponse(
             [
                 error_finding(
-                    "The destination does not respond.", "Check its address, and try again."
+                    "The destination is not responding.", "Check its address, and try again."
                 )
             ]
         )
@@ -288,7 +288,7 @@ class RecoveryManager:
             raise StorageOpenError("This backup is not ready. Fetch it again.")
         if _preserved_settings(config) != self._preserved:
             raise StorageOpenError(
-                "The settings of backups or certificates have changed. Fetch it again."
+                "The backup or certificate settings have changed. Fetch it again."
             )
         await asyncio.to_thread(_require_restorable, config)
         replaced_name = await asyncio.to_thread(swap.unused_name, data, entry.at_ms / 1000)
@@ -306,7 +306,7 @@ class RecoveryManager:
             await asyncio.to_thread(snapshot.read_last_upgrade, self._data) if with_data else None
         )
         if version != (upgrade or previous).version:  # The version that the updates page showed.
-            raise StorageOpenError("The earlier version is another one now. Confirm it again.")
+            raise StorageOpenError("The version to roll back to has changed. Confirm it again.")
         plan = RecoveryPlan(entry=entry, version=previous.version)
         if with_data:
             await asyncio.to_thread(_require_space, config)
@@ -333,16 +333,16 @@ class RecoveryManager:
         error = await asyncio.to_thread(dry_run_error, os.environ, lambda: False, program)
         if error is not None:
             raise StorageOpenError(
-                f"The server could not start again, so it keeps running. {error}"
+                f"The server would fail to restart, so it was left running. {error}"
             )
         upgrade = self._runtime.operator.tasks.get("upgrade")
         if upgrade is not None and upgrade.ended_at is None:
-            raise StorageOpenError("A new version is being installed. Wait for it.")
+            raise StorageOpenError("A new version is being installed. Wait for it to finish.")
         plan = replace(plan, earlier=(await self._read_last_result())[1])
         await asyncio.to_thread(swap.save_plan, self._data / STAGING_DIR / PLAN_FILE, plan)
         os.kill(os.getpid(), restart.RECOVERY_SIGNAL)
         await asyncio.sleep(5 * DRY_RUN_TIMEOUT_S)
-        raise StorageOpenError("The server has not stopped. Its log says why.")
+        raise StorageOpenError("The server did not stop. See its log for details.")
 
 
 async def _run_process(request: RestoreRequest) -> RestoreResponse:
@@ -353,8 +353,10 @@ async def _run_process(request: RestoreRequest) -> RestoreResponse:
     finally:
         await child_process.stop(process)
     if process.returncode:
-        text = f"The process ended with status {process.returncode}. {_UNCHANGED}"
-        return RestoreResponse([error_finding(text, "Memory may be short, or the log says why.")])
+        text = f"The process exited with status {process.returncode}. {_UNCHANGED}"
+        return RestoreResponse(
+            [error_finding(text, "It may have run out of memory. See the log for details.")]
+        )
     return msgspec.json.decode(output, type=RestoreResponse)
 
 
@@ -396,7 +398,9 @@ def _resolve_destination(config: Config, given: dict[str, Any]) -> BackupsConfig
             )
         return config.backups
     if "backups.place" in get_locked_settings(config):
-        raise StorageOpenError("The config file or the environment decides the backup destination.")
+        raise StorageOpenError(
+            "The backup destination is set by the config file or the environment."
+        )
     if not given.keys() <= set(DESTINATION_SETTINGS) - {"backups.public_keys"} or not given.get(
         "backups.place"
     ):
@@ -419,9 +423,9 @@ def find_restore_blocker(config: Config) -> str | None:
     if config.cluster.address is not None:
         return "The console cannot restore a cluster."
     if _uses_external_storage(config):
-        return "The console cannot restore a server that has data on storage servers."
+        return "The console cannot restore a server that uses external storage servers."
     if (path := swap.find_unmovable(config.server.data)) is not None:
-        return f"The console cannot replace {path}, because it is a link or a mount."
+        return f"The console cannot replace {path}, because it is a symbolic link or a mount point."
     return None
 
 
@@ -434,11 +438,11 @@ def find_rollback_target(config: Config) -> tuple[Executable, PreviousVersion]:
     """Return this executable and the version to roll back to. Raises `StorageOpenError`."""
     path = get_executable()
     if config.cluster.address is not None:
-        raise StorageOpenError("The console cannot roll a cluster back.")
+        raise StorageOpenError("The console cannot roll back a cluster.")
     if path is None or not os.access(path.resolve().parent, os.W_OK):
         raise StorageOpenError("This server cannot replace its own executable.")
     if (previous := Executable(path).previous()) is None:
-        raise StorageOpenError("The earlier executable is not there.")
+        raise StorageOpenError("The earlier executable is missing.")
     if not known_schema() <= previous.schema:
         upgrade = snapshot.read_last_upgrade(config.server.data)
         if upgrade is None or upgrade.after != known_schema() or upgrade.before - previous.schema:

@@ -90,8 +90,8 @@ async def _fetch(
         )
     matching = sorted(set(record.public_keys) & set(map(age.derive_public_key, keys)))
     if not matching:
-        needed = f"It needs the private key of {' or '.join(record.public_keys)}."
-        return RestoreResponse([error_finding(f"This key does not open {record.name}.", needed)])
+        needed = f"It needs the private key for {' or '.join(record.public_keys)}."
+        return RestoreResponse([error_finding(f"This key cannot decrypt {record.name}.", needed)])
     keep, operators = request.step == "prepare", list[str]()
     # The archive is on the disk twice for a moment. Its unpacked size is checked on the way.
     needed_bytes = (
@@ -116,7 +116,7 @@ async def _fetch(
     if result.counts is None or len(result.faults) > accepted:
         faults = " ".join(result.faults[-MAX_REPORTED_FAULTS:])
         return RestoreResponse(
-            [error_finding(f"{record.name} cannot be restored whole. {faults}", "Try another.")]
+            [error_finding(f"{record.name} cannot be fully restored. {faults}", "Try another.")]
         )
     counts = result.counts
     if not keep:

@@ -66,7 +66,7 @@ STALL_TIMEOUT_S = 86_400.0
 """A backup that takes longer raises an alert. A lost network share can block forever."""
 
 _MAX_REPORT_BYTES = 64 << 20
-_RETRY_HINT = "Remove the cause, then run: hearth backups run"
+_RETRY_HINT = "Fix the cause, then run: hearth backups run"
 
 
 class BackupRequest(Struct, frozen=True, kw_only=True):
@@ -169,8 +169,8 @@ async def _disable(runtime: Runtime, data: Path) -> None:
     if await asyncio.to_thread(os.path.exists, data / BACKUP_STATE_FILE):
         text = "Backups have stopped: the server was started without a backup destination."
         remedy = (
-            "Start it with the settings that have section [backups]: hearth serve --config FILE."
-            f" If you want no more backups, run: hearth admin alert clear {DISABLED_ALERT}"
+            "Start it with a config file that sets backups.place: hearth serve --config FILE. If"
+            f" you no longer want backups, run: hearth admin alert clear {DISABLED_ALERT}"
         )
         await raise_alert(runtime, DISABLED_ALERT, text, remedy)
         alerts = runtime.alerts
@@ -278,7 +278,7 @@ class BackupScheduler:
         due_at: float | None = None,
         quiet: bool = False,
     ) -> BackupReport:
-        text = "The server is stopping, or the settings for backups have changed."
+        text = "The server is stopping, or the backup settings have changed."
         stopping = BackupReport(backup_trouble=BackupProblem(text, "Try again later."))
         async with self._lock:
             if self._closed or self._reconfiguring:
@@ -307,7 +307,7 @@ class BackupScheduler:
             except Exception:  # The schedule must continue, and the operators must know.
                 logger.exception("backup failed")
                 report = BackupReport(
-                    backup_trouble=BackupProblem("The log has the reason.", _RETRY_HINT)
+                    backup_trouble=BackupProblem("See the log for details.", _RETRY_HINT)
                 )
             finally:
                 watch.cancel()
@@ -344,7 +344,8 @@ class BackupScheduler:
             await child_process.stop(process)
         if not line.endswith(b"\n"):
             raise BackupError(
-                f"Its process ended with status {code}. Memory may be short, or the log says why."
+                f"Its process exited with status {code}. It may have run out of memory. See the"
+                " log for details."
             )
         return msgspec.json.decode(line, type=BackupReport)
 
@@ -365,8 +366,10 @@ class BackupScheduler:
 
     async def _alert_if_stalled(self) -> None:
         await asyncio.sleep(STALL_TIMEOUT_S)
-        text = f"The backup to {self._config.backups.place} has not ended after a day."
-        remedy = "A first backup of many files can take so long. Otherwise, check the destination."
+        text = f"The backup to {self._config.backups.place} is still running after a day."
+        remedy = (
+            "A first backup of many files can take this long. Otherwise, check the destination."
+        )
         await raise_alert(self._runtime, BACKUP_ALERT, text, remedy)
 
     async def _record(self, report: BackupReport) -> None:
@@ -382,7 +385,7 @@ class BackupScheduler:
             )
             if record.is_verified:
                 logger.info(
-                    "backup restored and compared name=%s files=%d", record.name, record.files
+                    "backup restored and verified name=%s files=%d", record.name, record.files
                 )
         if report.kept:
             passed = [record.made_at.timestamp() for record in report.kept if record.is_verified]
@@ -404,7 +407,7 @@ class BackupScheduler:
             steps.append((DESTINATION_ALERT, report.place_trouble, ""))
             gap = BackupProblem(
                 f"Files or messages that are damaged or missing on the server: {record.damaged}.",
-                "`hearth admin check` names them. Restore them, or delete their messages.",
+                "`hearth admin check` lists them. Restore them, or delete their messages.",
             )
             steps.append(
                 (GAP_ALERT, gap if record.damaged else None, "The newest backup is incomplete. ")

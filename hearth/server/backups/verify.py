@@ -116,4 +116,4 @@ async def _find_missing_files(runtime: Runtime, listed: set[str]) -> list[str]:
     while held := await runtime.metadata.referenced_blobs(after, 500):
         after = held[-1]
         missing += [hash for hash in map(bytes.hex, held) if hash not in listed]
-    return [f"File {entry} is not in the backup, and something refers to it." for entry in missing]
+    return [f"File {entry} is referenced, but is not in the backup." for entry in missing]

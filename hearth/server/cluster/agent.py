@@ -155,7 +155,7 @@ class NodeAgent:
     async def acquire_lease(self) -> None:
         """Wait until this process may open the stores. Raises `StorageOpenError`."""
         self.lease = await self._call(self._membership.acquire_lease())
-        logger.info("this node is a leader now holder=%d", self.holder.id)
+        logger.info("this node is now a leader holder=%d", self.holder.id)
 
     @property
     def holder(self) -> LeaseHolder:

@@ -28,8 +28,7 @@ class SharedIdentity:
         plaintext = self._key.unseal(await self._store.shared(self._key.seal(b"")))
         if plaintext is None:
             raise StorageOpenError(
-                "key in section [cluster] differs from the key of the other nodes. Set the same key"
-                " on all machines."
+                "cluster.key differs from the other nodes' key. Set the same key on all machines."
             )
         return msgspec.msgpack.decode(plaintext, type=ServerIdentity) if plaintext else None
 
@@ -46,10 +45,10 @@ class SharedIdentity:
             return
         if not await self._store.had_leader():
             raise StorageOpenError(
-                "The database has a server that is no cluster yet. Start Hearth first on the"
-                " machine whose data directory belongs to it, with the same section [cluster]."
+                "The database belongs to a server that is not a cluster yet. First start Hearth on"
+                " the machine that has its data directory, with the same cluster settings."
             )
-        logger.info("no data here, waiting for the node that has the server's data directory")
+        logger.info("no local data, waiting for the node that has the server's data directory")
 
     async def can_open_stores(self) -> bool:
         """Return False if another node has begun to create the server. Only it can finish."""

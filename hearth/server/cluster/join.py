@@ -60,8 +60,8 @@ def check_version(newer: Sequence[str]) -> None:
     """Raise `StorageOpenError` if the database has migrations that this version lacks."""
     if newer:
         raise StorageOpenError(
-            f"The database was changed by a newer version of Hearth ({', '.join(newer)})."
-            " Install the version of the other nodes on this machine."
+            f"The database was changed by a newer version of Hearth ({', '.join(newer)}). Install"
+            " the same version as on the other nodes."
         )
 
 
@@ -70,6 +70,6 @@ def check_clock(ahead_s: float) -> None:
     if abs(ahead_s) > MAX_DATABASE_SKEW_S:
         side = "ahead of" if ahead_s > 0 else "behind"
         raise StorageOpenError(
-            f"The clock of this machine is {abs(ahead_s):.0f} s {side} the clock of the database."
-            " Set both clocks, for example with `timedatectl set-ntp true`."
+            f"This machine's clock is {abs(ahead_s):.0f} s {side} the database's. Synchronize both"
+            " clocks, for example with `timedatectl set-ntp true`."
         )

@@ -163,7 +163,7 @@ class _Leader:
         self._agent.admin.local_handler = self._services.admin_calls
         self._runtime.tasks.start(self._start_https(), name="https")
         self._runtime.tasks.start(self._announce_claim_link(), name="claim-link")
-        logger.info("this node is the coordinator now")
+        logger.info("this node is now the coordinator")
 
     async def _start_https(self) -> None:
         runtime, services, tls = self._runtime, self._services, self._agent.tls

@@ -132,7 +132,7 @@ class Membership:
         own = self.leadership.generation
         for lease in self.leadership.table.leases.values():
             if lease.state is not LeaseState.REVOKED and lease.generation != own:
-                return f"{lease.holder.name} has another version, or another setting for counters"
+                return f"{lease.holder.name} has a different version or storage.counters setting"
         return ""
 
     async def _may_have_elected_leader(self) -> bool:

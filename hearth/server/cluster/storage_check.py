@@ -25,7 +25,7 @@ from hearth.store.sql import postgres_claim, postgres_connection
 MAX_ATTEMPTS = 3
 """Attempts to reach a storage server, for a new node or a changed address."""
 
-_SAME = "in section [storage] as on the other nodes."
+_SAME = "to the same value as on the other nodes."
 
 
 async def check_storage(config: Config, identity: ServerIdentity | None) -> None:
@@ -71,7 +71,7 @@ async def _check_bucket(config: Config, identity: ServerIdentity | None) -> None
     # `hearth files copy` changes the backend on one node first.
     if identity is not None and files not in (identity.files.place, known and known.place):
         raise StorageOpenError(
-            f"The cluster has its files in {identity.files.place}. Set files {_SAME}"
+            f"The cluster's files are in {identity.files.place}. Set storage.files {_SAME}"
         )
     bucket = S3Bucket(get_bucket_location(config.storage, files))
     try:
@@ -88,7 +88,7 @@ async def _check_bucket(config: Config, identity: ServerIdentity | None) -> None
     if identity is not None and known is None and mark is None:
         where = bucket.location.endpoint
         raise StorageOpenError(
-            f"The files of the cluster are not on {where}. Set s3_endpoint {_SAME}"
+            f"The cluster's files are not on {where}. Set storage.s3_endpoint {_SAME}"
         )
 
 
@@ -109,8 +109,8 @@ def _check_keyspace(config: Config, identity: ServerIdentity | None) -> None:
                 identity is not None
                 and get_keyspace_id(connection) != identity.messages.decode().strip()
             ):
-                text = f"The messages of the cluster are not in {connection.location.name}."
-                raise StorageOpenError(f"{text} Set messages {_SAME}")
+                text = f"The cluster's messages are not in {connection.location.name}."
+                raise StorageOpenError(f"{text} Set storage.messages {_SAME}")
     except StorageUnavailableError as error:
         if error.failure is FailureKind.OPERATOR:
             raise StorageOpenError(str(error)) from error

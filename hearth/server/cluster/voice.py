@@ -175,7 +175,7 @@ async def _warm_up(voice_gateway: VoiceGateway) -> None:
         try:
             await voice_gateway.probe_routes()
         except OSError as error:
-            logger.warning("no voice on this node; check udp in [voice] reason=%s", error)
+            logger.warning("voice disabled on this node; check voice.udp reason=%s", error)
             await asyncio.sleep(BIND_RETRY_DELAY_S)
         else:
             return

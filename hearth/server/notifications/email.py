@@ -48,7 +48,7 @@ def configure_email(config: Config, runtime: Runtime) -> None:
     else:
         server.health.connect(report)
     if runtime.email.is_enabled and config.http.public_url is None:
-        logger.warning("public_url is not set, so links in emails open on this machine only")
+        logger.warning("http.public_url is not set, so links in emails open on this machine only")
     runtime.email.name = truncate_line(config.server.name)
     runtime.email.text_allowed = config.mail.text
 

@@ -30,7 +30,7 @@ def configure_push(config: Config, runtime: Runtime) -> PushSender:
     if config.push.fcm_account is not None and "gcm" not in names:
         problem = AlertText(
             f"{config.push.fcm_account} is not a readable Firebase service account file.",
-            "Check fcm_account in section [push], and restart the server.",
+            "Check push.fcm_account, and restart the server.",
         )
     alert_reporter(runtime, "push-firebase")(problem)
     return sender
@@ -43,7 +43,7 @@ def _open_sender(config: Config, runtime: Runtime) -> tuple[PushSender, list[str
         try:
             account = read_service_account(push.fcm_account)
         except (OSError, ValueError) as error:
-            logger.error("no service account for Firebase file=%s reason=%s",
+            logger.error("could not load Firebase service account file=%s reason=%s",
                          push.fcm_account, error)  # fmt: skip
 
     def begin() -> PushSenderConfig:

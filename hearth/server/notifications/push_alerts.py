@@ -17,7 +17,7 @@ MAX_REJECTED_USERS = 3
 
 _OUTAGES = ("unreachable", "no_answer", "service_limit", "google_limit")
 _DEFAULT_REMEDY = (
-    "Check the firewall, the clock and section [outside]. Then run: hearth doctor push NAME"
+    "Check the firewall, the clock and the [outside] section. Then run: hearth doctor push NAME"
 )
 
 
@@ -56,7 +56,7 @@ class AlertingTransport:
             rejected.clear()
             health.record_success(now)
             return
-        text = f"Push notifications through {name} fail. {sent.reason}"
+        text = f"Push notifications through {name} are failing. {sent.reason}"
         problem = AlertText(text, sent.remedy or _DEFAULT_REMEDY)
         if sent.result == "refused":
             rejected.add(device.user_id)

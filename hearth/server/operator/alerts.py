@@ -74,6 +74,8 @@ async def check_disk_space(runtime: Runtime) -> None:
         state = (
             "is full, so new messages are refused" if key == DISK_FULL_ALERT else "is nearly full"
         )
-        text = f"The disk of {data.absolute()} {state}."
-        remedy = "Free space or enlarge the disk. `hearth admin stats` shows what uses the space."
+        text = f"The disk containing {data.absolute()} {state}."
+        remedy = (
+            "Free up space or enlarge the disk. `hearth admin stats` shows what uses the space."
+        )
         await raise_alert(runtime, key, text, remedy)

@@ -186,7 +186,9 @@ class MaintenanceService:
             and not self._live.config.tls.uses_local_ca
         ):
             text = "The certificate is less than a day old, so it was not renewed."
-            return TaskFinding("certificate", "warning", text, "Authorities limit renewals.")
+            return TaskFinding(
+                "certificate", "warning", text, "Certificate authorities rate-limit renewals."
+            )
         if (failure := await renewer.renew_now()) is not None:
             return TaskFinding("certificate", "trouble", failure.text, failure.remedy)
         return TaskFinding("certificate", "ok", "The server has a new certificate.")
@@ -195,15 +197,15 @@ class MaintenanceService:
         """Restart the server. This returns only if that fails."""
         if self._live.config.cluster.address is not None:
             text = "The console cannot restart a cluster."
-            return TaskFinding("server", "trouble", text, "Restart one node after the other.")
+            return TaskFinding("server", "trouble", text, "Restart the nodes one at a time.")
         # The restart does its own dry run, but reports errors only in the log.
         if (error := await asyncio.to_thread(dry_run_error, os.environ, lambda: False)) is not None:
-            text = f"The server could not start again, so it keeps running. {error}"
+            text = f"The server would fail to restart, so it was left running. {error}"
             return TaskFinding("server", "trouble", text)
         os.kill(os.getpid(), restart.RESTART_SIGNAL)
         await asyncio.sleep(2 * DRY_RUN_TIMEOUT_S)
         return TaskFinding(
-            "server", "trouble", "The server has not restarted.", "Its log says why."
+            "server", "trouble", "The server did not restart.", "See its log for details."
         )
 
 

@@ -140,7 +140,7 @@ class LiveSettings:
         for name in submitted - set(EDITABLE_SETTINGS):
             errors[name] = "The console cannot change this setting."
         for name in submitted & get_locked_settings(self._base):
-            errors[name] = "The config file or the environment decides this setting."
+            errors[name] = "This setting is controlled by the config file or the environment."
         if not errors:
             for name in find_redirected_secrets(self.config, after, values):
                 errors[name] = "Enter this again, because the server that receives it has changed."
@@ -195,14 +195,14 @@ def _validate_folder(folder: Path, data: Path) -> str | None:
     try:
         folder = folder.resolve()
         if folder.is_relative_to(data.resolve()):
-            return "Choose a folder outside of the data directory, best on another disk."
+            return "Choose a folder outside the data directory, preferably on another disk."
         if not folder.exists():
             if folder.parent.is_dir():
                 return None
-            return "The folder above this one does not exist. Check that the disk is mounted."
+            return "The parent folder does not exist. Check that the disk is mounted."
         names = {entry.name for entry in folder.iterdir()} - {"lost+found"}
         if not names or (names <= _REPOSITORY_ENTRIES and (folder / "backups/owner.json").exists()):
             return None
     except (OSError, RuntimeError, ValueError):
-        return "Hearth cannot open this folder. Choose one that its user may write to."
-    return "This folder has other files. Choose an empty folder or a new one."
+        return "Hearth cannot open this folder. Choose one that its user can write to."
+    return "This folder contains other files. Choose an empty folder or a new one."

@@ -63,8 +63,8 @@ def require_driver() -> None:
     """Raise `StorageOpenError` if the driver is not installed."""
     if find_spec("redis") is None:
         raise StorageOpenError(
-            "counters in section [storage] needs the package redis, which is not installed."
-            f" Install it: {sys.executable} -m pip install 'redis>=8.2'"
+            "storage.counters needs the redis package, which is not installed. Install it:"
+            f" {sys.executable} -m pip install 'redis>=8.2'"
         )
 
 

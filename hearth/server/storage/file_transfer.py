@@ -55,8 +55,8 @@ async def finish_file_transfer(runtime: "Runtime", config: Config, previous: str
                 await _finish(runtime, config, previous)
             break
         except (StorageFullError, OSError) as error:
-            logger.warning("files not moved retry_s=%.0f reason=%s", delay_s, error)
-            text = f"The move of files from {previous} to {files} cannot be finished."
+            logger.warning("could not move files retry_s=%.0f reason=%s", delay_s, error)
+            text = f"Cannot finish moving files from {previous} to {files}."
             remedy = "Keep both backends, and see the log for the reason. Hearth keeps trying."
             await raise_alert(runtime, ALERT_KEY, text, remedy)
         await asyncio.sleep(delay_s)
@@ -97,7 +97,7 @@ async def _ingest_uploads(runtime: "Runtime", previous: S3Bucket) -> None:
                 await ingest_upload(runtime, item.key.removeprefix(f"{UPLOADS_PREFIX}/"))
             except ApiError as exc:
                 if exc.error.status == 429 or exc.error.status >= 500:
-                    raise OSError(f"An upload was not taken in: {exc}") from exc
+                    raise OSError(f"Could not store an upload: {exc}") from exc
 
 
 def open_endpoint(

@@ -102,9 +102,10 @@ async def open_files(
     previous = None if transfer is None else transfer.other(storage.files)
     if transfer is not None and (previous is None or _lacks_key(storage)):
         raise StorageOpenError(
-            f"The files of this server are moving from {transfer.source} to {transfer.target}."
-            " Pass the server's config file with --config. Until the move is finished, section"
-            " [storage] needs one of these backends in files, and the key of the bucket."
+            f"This server's files are being moved from {transfer.source} to {transfer.target}."
+            " Pass the server's config file with --config. Until the move is finished,"
+            " storage.files must be one of these backends, and the bucket's access key must be"
+            " set."
         )
     if storage.files == DISK:
         if transfer is None:
@@ -224,7 +225,7 @@ def get_bucket_location(storage: StorageConfig, files: str) -> "BucketLocation":
     from hearth.store.files.bucket_location import BucketLocation
 
     if storage.s3_key_id is None or storage.s3_secret is None:
-        raise StorageOpenError(f"{files} needs s3_key_id and s3_secret in section [storage].")
+        raise StorageOpenError(f"{files} needs storage.s3_key_id and storage.s3_secret.")
     bucket, _, prefix = files.removeprefix("s3://").partition("/")
     endpoint = storage.s3_endpoint or f"https://s3.{storage.s3_region}.amazonaws.com"
     return BucketLocation(
@@ -271,7 +272,7 @@ async def _open_bucket(
         addresses.require_unchanged(
             StorageUnreachableError(f"{fault.text} {fault.todo}", "s3_endpoint")
         )
-        logger.warning("files cannot be opened until the bucket answers place=%s", storage.files)
+        logger.warning("files unavailable until the bucket responds bucket=%s", storage.files)
     else:
         await asyncio.to_thread(addresses.record, "s3_endpoint")
     if is_new:
@@ -305,7 +306,7 @@ async def _open_bucket(
 
 def _wrong_backend_error(known: str, configured: str) -> StorageOpenError:
     where = "on the disk" if known == DISK else f"in {known}"
-    text = f"The files of this server are {where}, but files in section [storage] is {configured}."
+    text = f"This server's files are {where}, but storage.files is {configured}."
     if configured == DISK:
         # This is the default, so the command may lack the server's settings.
         text += " Pass the server's config file with --config."

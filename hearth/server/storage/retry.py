@@ -64,7 +64,7 @@ async def enter_with_retry(
             delay_s = min(2 * delay_s, MAX_RETRY_DELAY_S)
         else:
             if reason:
-                logger.info("storage servers are back")
+                logger.info("storage servers available again")
             return value
     return None
 

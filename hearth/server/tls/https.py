@@ -123,6 +123,6 @@ async def _watch_expiry(runtime: Runtime, certificate: ServerCertificate) -> Non
         if text is None:
             await clear_alert(runtime, CERTIFICATE_ALERT)
         else:
-            remedy = f"Renew {certificate.certificate}. Hearth loads the new file by itself."
+            remedy = f"Renew {certificate.certificate}. Hearth loads the new file automatically."
             await raise_alert(runtime, CERTIFICATE_ALERT, text, remedy)
         await asyncio.sleep(POLL_INTERVAL_S)

@@ -86,8 +86,8 @@ class AcmeIssuer:
         details = "; ".join(dict.fromkeys(map(str, errors.values())))
         raise IssuanceError(
             f"The certificate authority {self._host} could not verify this server: {details}.",
-            f"Check that {', '.join(hosts)} leads to this machine, also by IPv6 if it has such an"
-            " address. Open TCP port 443 or 80 in the firewall and the router.",
+            f"Check that {', '.join(hosts)} resolves to this machine, including any IPv6 address."
+            " Open TCP port 443 or 80 in the firewall and the router.",
             validation=True,
         )
 
@@ -112,21 +112,22 @@ class AcmeIssuer:
             ):
                 yield AcmeClient(http, self.name, key)
         except AcmeError as error:
-            remedy = "Check names and acme_directory in section [tls]."
+            remedy = "Check tls.names and tls.acme_directory."
             if error.kind in ("rateLimited", "serverInternal") or error.wait_s:
-                remedy = "Wait: Hearth tries again when the authority allows it."
+                remedy = "Hearth will retry as soon as the certificate authority allows it."
             text = f"The certificate authority {self._host} refused: {str(error).rstrip('.')}."
             raise IssuanceError(text, remedy, wait_s=error.wait_s) from None
         except (aiohttp.ClientHttpProxyError, aiohttp.ClientProxyConnectionError):
             raise IssuanceError(
                 f"The certificate authority {self._host} cannot be reached through the proxy.",
-                "Check proxy in section [outside], and let the proxy connect to this host.",
+                "Check outside.proxy, and let the proxy connect to this host.",
             ) from None
         except (aiohttp.ClientError, TimeoutError) as error:
             raise IssuanceError(
                 f"The certificate authority {self._host} cannot be reached:"
                 f" {_describe_error(error)}.",
-                "Check that this machine can connect to the internet, and that its clock is right.",
+                "Check that this machine can connect to the internet, and that its clock is"
+                " correct.",
             ) from None
 
     def _load_credentials(self) -> tuple[x509_util.PrivateKey, ssl.SSLContext]:
@@ -136,7 +137,7 @@ class AcmeIssuer:
             trust = ssl.create_default_context(cafile=root)
         except OSError:
             text = f"{root} cannot be read as a certificate."
-            raise IssuanceError(text, "Check acme_root in section [tls].") from None
+            raise IssuanceError(text, "Check tls.acme_root.") from None
         try:
             return x509_util.read_key(file.read_bytes()), trust
         except (FileNotFoundError, ValueError):
@@ -151,7 +152,7 @@ def _describe_error(error: Exception) -> str:
     if isinstance(error, aiohttp.ClientSSLError):
         return "its certificate is not trusted"
     if isinstance(error, aiohttp.ClientConnectorDNSError):
-        return "its name was not found"
+        return "its host name did not resolve"
     if isinstance(error, OSError) and error.errno:
         return os.strerror(error.errno).lower()
-    return "no answer in time" if isinstance(error, TimeoutError) else "the connection broke"
+    return "no answer in time" if isinstance(error, TimeoutError) else "the connection was lost"

@@ -31,7 +31,9 @@ class PlainHttpListeners:
             for listener in opened:
                 await listener.open()
         except OSError as error:
-            logger.warning("no plain HTTP address=%s reason=%s", address, error.strerror)
+            logger.warning(
+                "could not listen for plain HTTP address=%s reason=%s", address, error.strerror
+            )
             return False
         self.listeners += opened
         if self._sweeps is None:

@@ -192,10 +192,12 @@ class CertificateRenewer:
             await self._fail(error)
         except OSError as error:
             text = f"The certificate cannot be stored in {self._data}: {error.strerror}."
-            await self._fail(IssuanceError(text, "Free some space, and check the permissions."))
+            await self._fail(IssuanceError(text, "Free up some space, and check the permissions."))
         except Exception:
-            logger.exception("renewal failed")
-            await self._fail(IssuanceError("An unexpected error occurred.", "The log has details."))
+            logger.exception("certificate renewal failed")
+            await self._fail(
+                IssuanceError("An unexpected error occurred.", "See the log for details.")
+            )
         else:
             self._reload()
             certificate = self._certificate = x509.load_pem_x509_certificate(chain)

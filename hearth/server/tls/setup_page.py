@@ -208,7 +208,7 @@ class SetupPage:
             except InvalidChoiceError as invalid:
                 return _json_response(400, {"problem": str(invalid)})
             except OSError as error:
-                logger.error("choice not stored reason=%s", error)
+                logger.error("could not save setup choice reason=%s", error)
                 return _json_response(507, {"problem": "disk"})
         state = await self._state()
         if form.check:
@@ -237,7 +237,7 @@ class SetupPage:
         # A new choice need not wait for the pause after a failure.
         (self._config.server.data / FAILURE_FILE).unlink(missing_ok=True)
         self._next = SetupChoice(mode, host, "waiting")
-        logger.info("setup chosen way=%s", mode)
+        logger.info("setup chosen mode=%s", mode)
         self._reopen()
 
     async def _state(self) -> SetupState:

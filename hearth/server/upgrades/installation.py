@@ -35,12 +35,12 @@ def upgrade_instructions() -> str:
     if get_executable() is not None:
         return "Download the executable and its .minisig file, and run: hearth upgrade FILE"
     if (_PACKAGE_DIR.parent / "pyproject.toml").exists():
-        return "This Hearth runs from a clone: run `git pull` and `make setup`, and restart it."
+        return "Hearth is running from a clone: run `git pull` and `make setup`, and restart it."
     if _is_packaged():
-        return "This Hearth is a Debian package: run `apt install ./FILE.deb`."
+        return "Hearth is installed as a Debian package: run `apt install ./FILE.deb`."
     if in_container():
         return (
-            "This Hearth runs in a container: start one from the new image, with the same volume."
+            "Hearth is running in a container: start one from the new image, with the same volume."
         )
     return "Install the new version in the same way as this one, and restart Hearth."
 

@@ -30,9 +30,9 @@ def require_expected_data(config: Config) -> None:
     data = config.server.data
     if config.server.expect_data and config.cluster.address is None and not has_data(data):
         raise StorageOpenError(
-            f"There is no data in {data.absolute()}, but expect_data in section [server] is set."
-            " Mount the disk or volume with the data, or restore a backup. To create a new server,"
-            " remove this setting."
+            f"There is no data in {data.absolute()}, but server.expect_data is set. Mount the disk"
+            " or volume with the data, or restore a backup. To create a new server, remove this"
+            " setting."
         )
 
 

@@ -76,9 +76,7 @@ async def offer_checks(runtime: Runtime, url: str | None) -> None:
         await clear_alert(runtime, OPT_IN_ALERT)
     elif runtime.alerts.loaded and OPT_IN_ALERT not in runtime.alerts.by_key:
         text = "Update checks are off, so you will not hear about security fixes."
-        await raise_alert(
-            runtime, OPT_IN_ALERT, text, f"Turn them on, or set url in [updates] to {url}"
-        )
+        await raise_alert(runtime, OPT_IN_ALERT, text, f"Turn them on, or set updates.url to {url}")
 
 
 class UpdateChecker:
@@ -119,7 +117,7 @@ class UpdateChecker:
                     else await fetch_latest_version(url, get_release_route(config))
                 )
             except ReleaseFetchError as error:
-                logger.warning("newest version unknown reason=%s", error)
+                logger.warning("update check failed reason=%s", error)
                 self._failure = str(error)
                 return [TaskFinding("versions", "trouble", str(error), "Correct the URL.")]
             self._failure, self._newer = (
@@ -172,7 +170,11 @@ class UpdateChecker:
         if self._newer is None or config.updates.url is None:
             return [_error_finding("No newer version is known.", "Check for updates first.")]
         if free_bytes(self._data) < config.storage.reserve_bytes + MIN_FREE_BYTES:
-            return [_error_finding("The disk has no room for the download.", "Free some space.")]
+            return [
+                _error_finding(
+                    "There is not enough disk space for the download.", "Free up some space."
+                )
+            ]
         machine = os.uname().machine
         file = folder / f"hearth-{self._newer}-linux-{_ARCHITECTURES.get(machine, machine)}"
         try:

@@ -25,7 +25,7 @@ def wait_for_orphans(config: Config) -> None:
     """
     if not os.path.exists(config.server.data / "admin.sock") or not _is_in_use(config):
         return
-    logger.debug("waiting for the processes of an earlier server to end")
+    logger.debug("waiting for the previous server's processes to exit")
     deadline = time.monotonic() + EXIT_TIMEOUT_S
     while _is_in_use(config) and time.monotonic() < deadline:
         time.sleep(POLL_INTERVAL_S)

@@ -338,7 +338,7 @@ class Supervisor:
         uptime_s = time.monotonic() - child.started_at
         logger.log(
             logging.ERROR if status else logging.INFO,
-            "worker ended worker=%d code=%d lived_s=%.0f",
+            "worker exited worker=%d code=%d uptime_s=%.0f",
             child.number,
             os.waitstatus_to_exitcode(status),
             uptime_s,

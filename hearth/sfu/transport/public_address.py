@@ -79,10 +79,10 @@ class StunClient:
                     if self._responded.is_set():
                         break
             except OSError as error:
-                logger.debug("stun server not found: %s", error)
+                logger.debug("STUN server not found: %s", error)
             if self._responded.is_set() == silent:
                 silent = not silent
                 if silent:
-                    logger.warning("stun server does not answer host=%s port=%d", *self._server)
+                    logger.warning("STUN server not responding host=%s port=%d", *self._server)
             self._transactions.clear()
             await asyncio.sleep(REFRESH_INTERVAL_S)

@@ -147,5 +147,5 @@ class UdpSocket:
                 self.browsers(data, address)
         except Exception:
             logger.exception(
-                "datagram failed bytes=%d first=%d", len(data), data[0] if data else -1
+                "could not process datagram bytes=%d first=%d", len(data), data[0] if data else -1
             )

@@ -47,7 +47,7 @@ def require_public_keys(public_keys: Iterable[str]) -> None:
         except _rage.RecipientError:
             raise RepositoryError(
                 f"The public key {key} has a typo.",
-                "Copy it again into public_keys in section [backups].",
+                "Copy it again into backups.public_keys.",
             ) from None
 
 
@@ -59,7 +59,7 @@ def read_private_keys(file: BinaryIO, name: str) -> list[str]:
     words = file.read(_MAX_KEY_FILE_BYTES).decode("utf-8-sig", "replace").split()
     keys = [word for word in words if word.startswith(PRIVATE_KEY_PREFIX)]
     remedy = (
-        "Name the file of `hearth backups key`, with a line that begins with"
+        "Use the file created by `hearth backups key`, which has a line that begins with"
         f" {PRIVATE_KEY_PREFIX}1."
     )
     try:

@@ -49,7 +49,7 @@ def unpack(archive: Path, folder: Path, copier: FileCopier) -> dict[str, FileDig
                 name = member.name
                 if not member.isreg() or not _SAFE_PATH.fullmatch(name) or name in digests:
                     raise CorruptBackupError(
-                        f"The archive has a file that no backup has: {name[:100]!r}."
+                        f"The archive contains an unexpected file: {name[:100]!r}."
                     )
                 content = members.extractfile(member)
                 assert content is not None

@@ -265,7 +265,7 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
                 _read_settings(old, key),
             )
             if changes and current is None:
-                raise OSError("The settings of backups are damaged.")
+                raise OSError("The backup settings are damaged.")
             if current is None or not _columns(old, "stored_settings"):
                 return
             values = {k: v for k, v in (earlier or {}).items() if not k.startswith("backups.")}
@@ -277,7 +277,7 @@ def carry_backup_settings(newer: str, older: Path, key: bytes) -> None:
                 "REPLACE INTO stored_settings (id, revision, content) VALUES (1, ?, ?)", row
             )
     except sqlite3.DatabaseError as error:
-        raise OSError(f"The settings of backups cannot be carried over: {error}.") from error
+        raise OSError(f"The backup settings cannot be carried over: {error}.") from error
 
 
 def _read_settings(sql: sqlite3.Connection, key: bytes) -> tuple[int, dict[str, Any] | None]:

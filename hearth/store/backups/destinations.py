@@ -118,11 +118,11 @@ class LocalDestination:
         try:
             yield
         except OSError as error:
-            remedy = "Check the disk, and that the user of the server may write to the folder."
+            remedy = "Check the disk, and that the server's user can write to the folder."
             if error.errno == errno.EROFS:
-                remedy = "Mount it for writing. Under systemd, add it to ReadWritePaths."
+                remedy = "Mount it read-write. Under systemd, add it to ReadWritePaths."
             elif error.errno in NO_SPACE_ERRNOS:
-                remedy = "Free space there, or keep fewer backups."
+                remedy = "Free up space there, or keep fewer backups."
             raise RepositoryError(
                 f"{self.name} cannot be used: {error.strerror}.", remedy
             ) from error
@@ -205,6 +205,6 @@ class BucketDestination:
         except BucketError as error:
             remedy = error.fault.todo
             if self._section == "backups":
-                remedy = remedy.replace("[storage]", "[backups]")
-                remedy = remedy.replace("change files", "change place")
+                remedy = remedy.replace("storage.s3_", "backups.s3_")
+                remedy = remedy.replace("storage.files", "backups.place")
             raise RepositoryError(error.fault.text, remedy) from error

@@ -53,9 +53,7 @@ async def fetch_stores(
     others = {MANIFEST_FILE, CHECKSUM_FILE, OBJECT_LIST_FILE}
     stores = {member: digest for member, digest in digests.items() if member not in others}
     if stores != manifest.files or OBJECT_LIST_FILE not in digests:
-        raise CorruptBackupError(
-            f"The archive of {name} does not have the files that its manifest names."
-        )
+        raise CorruptBackupError(f"The archive of {name} does not match its manifest.")
     for member in (MANIFEST_FILE, CHECKSUM_FILE):
         (folder / member).unlink()
     return manifest
@@ -110,7 +108,8 @@ async def fetch_files(
                 path.unlink()
     if len(intact) + len(damaged) != manifest.counts.blobs:
         raise CorruptBackupError(
-            f"{OBJECT_LIST_FILE} and {MANIFEST_FILE} in the archive name other numbers of files."
+            f"{OBJECT_LIST_FILE} and {MANIFEST_FILE} in the archive disagree on the number of"
+            " files."
         )
     return intact, sorted(damaged)
 

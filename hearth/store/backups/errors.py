@@ -18,7 +18,7 @@ class CorruptBackupError(RepositoryError):
     """The destination is reachable, but part of a backup is missing or corrupt."""
 
     def __init__(self, text: str) -> None:
-        super().__init__(text, "`hearth backups list` names the other backups.")
+        super().__init__(text, "`hearth backups list` shows the other backups.")
 
 
 BACKUP_ERRORS = (StorageOpenError, StorageFullError, OSError)
@@ -39,4 +39,4 @@ def describe_backup_error(error: Exception) -> BackupProblem:
     text = str(error)
     if isinstance(error, OSError) and error.errno:
         text = f"{error.filename or 'A file'}: {os.strerror(error.errno)}."
-    return BackupProblem(text, "Remove the cause, then run: hearth backups run")
+    return BackupProblem(text, "Fix the cause, then run: hearth backups run")

@@ -202,7 +202,7 @@ def _is_unreadable(path: str) -> bool:
     try:
         digest_file(Path(path))
     except OSError as error:
-        logger.warning("unreadable file left out path=%s reason=%s", path, error.strerror)
+        logger.warning("unreadable file skipped path=%s reason=%s", path, error.strerror)
         return True
     return False
 
@@ -223,7 +223,7 @@ def _list_dir(path: Path | str) -> list[os.DirEntry[str]]:
     except (FileNotFoundError, NotADirectoryError):
         return []
     except PermissionError:
-        logger.warning("unreadable folder left out path=%s", path)
+        logger.warning("unreadable directory skipped path=%s", path)
         return []
 
 

@@ -175,7 +175,7 @@ class OnlineBackupWriter:
             except (OSError, StorageFullError, sqlite3.Error) as error:
                 raise BackupError(_describe_error(error, target)) from error
         paused_ms = snapshot.paused_s * 1000
-        logger.info("backup made ms=%.1f messages=%d", paused_ms, manifest.counts.messages)
+        logger.info("backup created ms=%.1f messages=%d", paused_ms, manifest.counts.messages)
         return manifest, paused_ms
 
     async def close(self) -> None:
@@ -340,7 +340,7 @@ class _LockedDirectory:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
             os.close(self._lock)
-            raise BackupError(f"Another backup is being made as {path}.") from None
+            raise BackupError(f"Another backup is being written to {path}.") from None
 
     def close(self) -> None:
         """Unlock the directory."""
@@ -350,7 +350,7 @@ class _LockedDirectory:
 def _create_partial_dir(target: Path) -> _LockedDirectory:
     """Create the directory, and delete what an interrupted backup has left."""
     if target.exists():
-        raise BackupError(f"{target} exists already.")
+        raise BackupError(f"{target} already exists.")
     folder = _LockedDirectory(target.with_name(target.name + PARTIAL_SUFFIX))
     try:
         for left in folder.path.iterdir():

@@ -184,14 +184,14 @@ class BackupRepository:
         claim = _try_decode(content, RepositoryClaim)
         if claim is not None and claim.server != server:
             raise RepositoryError(
-                f"{name} has the backups of another server.",
-                "Name another folder or prefix in place in section [backups].",
+                f"{name} contains the backups of another server.",
+                "Set backups.place to another directory or prefix.",
             )
         if not force:
             if claim is not None and not set(claim.marks) & set(marks):
                 raise RepositoryError(
-                    f"Another copy of this server writes its backups to {name}."
-                    " Before a take-over, check how long this copy keeps backups.",
+                    f"Another copy of this server writes its backups to {name}. Before taking"
+                    " over, check how long this copy keeps backups.",
                     TAKEOVER_REMEDIES["other_copy"],
                 )
             if claim is None and (content is not None or (await self.list_backups()).names):
@@ -201,7 +201,7 @@ class BackupRepository:
                 )
             if claim is None and used:
                 raise RepositoryError(
-                    f"The earlier backups are not in {name} any more.",
+                    f"The earlier backups are no longer in {name}.",
                     TAKEOVER_REMEDIES["backups_missing"],
                 )
         self._claim = RepositoryClaim(server, marks, secrets.token_hex(16))
@@ -258,12 +258,12 @@ class BackupRepository:
         for record in contents.records:
             name = record.name
             if (needs := await self.required_files(record)) is None:
-                faults.append(f"The list of the files of {name} is damaged or missing.")
+                faults.append(f"The file list of {name} is damaged or missing.")
                 known = False
                 continue
             unused.difference_update(needs)
             if missing := sum(need not in files for need in needs):
-                faults.append(f"{name} lacks {missing} of its {len(needs)} files.")
+                faults.append(f"{name} is missing {missing} of its {len(needs)} files.")
         temp_keys = [key for key in sizes if _TEMP_KEY.fullmatch(key)]
         await self._delete([*temp_keys, *map(file_key, unused if known else ())])
         return faults

@@ -116,7 +116,7 @@ def restore(
                 raise StorageOpenError(f"{backup / name} is missing from the backup.")
             if copier.copy(backup / name, stage / name) != digest:
                 raise StorageOpenError(
-                    f"{backup / name} is damaged: its bytes are not the manifest's."
+                    f"{backup / name} is damaged: it does not match the manifest."
                 )
         newer = select_newer(stage, manifest, newer, required=require_newer)
         if bucket is None:
@@ -212,14 +212,14 @@ def select_newer(
             selected.append(data)
         elif required:
             raise StorageOpenError(
-                f"{data} {problem}. Name newer data of this server, or omit --newer."
+                f"{data} {problem}. Specify newer data from this server, or omit --newer."
             )
     return selected
 
 
 def _why_not_newer(data: Path, stage: Path, manifest: BackupManifest) -> str | None:
     if get_shared_key(data, stage) is None:
-        return "belongs to another server than the backup"
+        return "belongs to a different server than the backup"
     written = (data / METADATA_FILE).stat().st_mtime
     with suppress(FileNotFoundError):
         written = max(written, (data / f"{METADATA_FILE}-wal").stat().st_mtime)
@@ -258,7 +258,7 @@ def read_manifest(backup: Path) -> BackupManifest:
         form = msgspec.json.decode(path.read_bytes(), type=dict[str, msgspec.Raw])
         if msgspec.json.decode(form["format"]) != BACKUP_FORMAT:
             raise StorageOpenError(
-                f"{backup} was made by a newer version of Hearth; restore it with that."
+                f"{backup} was made by a newer version of Hearth; restore it with that version."
             )
         manifest = msgspec.json.decode(path.read_bytes(), type=BackupManifest)
     except (KeyError, msgspec.DecodeError) as error:
@@ -294,14 +294,14 @@ def _copy_blobs(
             (stage / location).unlink()
         if not without_damaged:
             raise StorageOpenError(
-                f"{backup / location} is damaged or missing; --without-damaged leaves such files"
-                " out."
+                f"{backup / location} is damaged or missing; use --without-damaged to skip such"
+                " files."
             )
         skipped.append(name)
     expected = (manifest.counts.blobs, manifest.counts.blob_bytes)
     if (count, size) != expected:
         raise StorageOpenError(
-            f"{backup / BLOB_LIST_FILE} names {count} files, the manifest {expected[0]}."
+            f"{backup / BLOB_LIST_FILE} lists {count} files, but the manifest lists {expected[0]}."
         )
     return skipped
 
@@ -319,8 +319,8 @@ def _find_blobs(bucket: S3Bucket, stage: Path, without_damaged: bool) -> list[st
             continue
         if not without_damaged:
             raise StorageOpenError(
-                f"File {name} is damaged or missing in {bucket.location.name}; --without-damaged"
-                " leaves such files out."
+                f"File {name} is damaged or missing in {bucket.location.name}; use"
+                " --without-damaged to skip such files."
             )
         skipped.append(name)
     return skipped
@@ -354,5 +354,5 @@ def _verify_counts(stage: Path, manifest: BackupManifest) -> None:
     actual = (messages, *counts)
     if actual != (known.messages, known.channels, known.guilds, known.users):
         raise StorageOpenError(
-            f"The restored data has other numbers of messages and users than {MANIFEST_FILE}."
+            f"The restored message and user counts do not match {MANIFEST_FILE}."
         )

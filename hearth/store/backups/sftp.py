@@ -129,15 +129,15 @@ async def _connect(login: SftpLogin) -> asyncssh.SSHClientConnection:
             )
         except asyncssh.HostKeyNotVerifiable as error:
             raise RepositoryError(
-                f"{login.host} shows the host key {client.fingerprint}, which is not in"
-                " sftp_host_keys.",
-                "Compare it with the fingerprint that the owner of this machine gives you. If both"
-                " are equal, add it to sftp_host_keys in section [backups].",
+                f"{login.host} presented the host key {client.fingerprint}, which is not in"
+                " backups.sftp_host_keys.",
+                "Compare it with the fingerprint from that machine's administrator. If they match,"
+                " add it to backups.sftp_host_keys.",
             ) from error
         except asyncssh.PermissionDenied as error:
             raise RepositoryError(
-                f"{login.host} does not let the user {login.user} log in.",
-                "Check the user in place, and sftp_key or sftp_password in section [backups].",
+                f"{login.host} rejected the login for user {login.user}.",
+                "Check the user in backups.place, and backups.sftp_key or backups.sftp_password.",
             ) from error
 
 
@@ -149,7 +149,7 @@ def _ensure_local_user() -> None:
 
 
 def _read_private_key(path: Path) -> asyncssh.SSHKey:
-    remedy = "Name a private SSH key without a passphrase in sftp_key in section [backups]."
+    remedy = "Set backups.sftp_key to a private SSH key without a passphrase."
     try:
         return asyncssh.import_private_key(path.read_bytes())
     except OSError as error:
@@ -168,9 +168,9 @@ def _translate_errors(login: SftpLogin) -> Generator[None]:
     except (asyncssh.Error, OSError) as error:
         if isinstance(error, OSError) and error.filename:  # A file of this machine.
             raise
-        remedy = "Check that the SFTP server runs, and place in section [backups]."
+        remedy = "Check that the SFTP server is running and that backups.place is correct."
         if isinstance(error, TimeoutError):
-            reason = "it does not answer in time"
+            reason = "the connection timed out"
         elif isinstance(error, OSError):
             number = error.errno or 0
             reason = os.strerror(number) if number > 0 else error.strerror or str(error)
@@ -179,7 +179,7 @@ def _translate_errors(login: SftpLogin) -> Generator[None]:
         else:
             reason = error.reason[:200]
             if isinstance(error, asyncssh.SFTPError):
-                remedy = "Check the free space there, and that the user may write to the folder."
+                remedy = "Check the free space there, and that the user can write to the folder."
         temporary = isinstance(error, _TEMPORARY_ERRORS) or (
             isinstance(error, asyncssh.DisconnectError) and error.code in _TEMPORARY_DISCONNECTS
         )
@@ -342,9 +342,8 @@ class _Session:
             await self._client.posix_rename(temp_path, path)
         except asyncssh.SFTPOpUnsupported as error:
             raise RepositoryError(
-                f"{self._login.host} cannot replace a file in one step (posix-rename).",
-                "Use an SFTP server that can, such as that of OpenSSH, or another kind of"
-                " destination.",
+                f"{self._login.host} cannot replace a file atomically (posix-rename).",
+                "Use an SFTP server that can, such as OpenSSH, or another kind of destination.",
             ) from error
 
     def _path(self, key: str) -> str:

@@ -18,7 +18,7 @@ REQUEST_TIMEOUT_S = 2.0
 MIN_VERSION = 7
 """The oldest version of Redis that works. Every Valkey reports at least this one."""
 
-_SETTING = "counters in section [storage]"
+_SETTING = "storage.counters"
 
 _ERROR_PREFIXES = {
     **dict.fromkeys(("BUSY", "LOADING", "NOREPLICAS", "TRYAGAIN"), FailureKind.TEMPORARY),
@@ -159,10 +159,11 @@ class ValkeyConnection:
     def _explain(self, error: Exception) -> StorageOpenError:
         if isinstance(error, exceptions.NoPermissionError):
             return StorageOpenError(
-                f"{self.host} denies a command or a key. Extend the ACL of the user in {_SETTING}."
+                f"{self.host} denied access to a command or key. Extend the ACL of the user in"
+                f" {_SETTING}."
             )
         if isinstance(error, exceptions.AuthenticationError):
-            text = f"{self.host} refuses the user or the password. Change them in {_SETTING}."
+            text = f"{self.host} rejected the username or password. Change them in {_SETTING}."
             return StorageOpenError(text)
         # The rest of this error repeats the command, which can have the password.
         reason = str(error).partition(", with args")[0].rstrip(".") or "no answer in time"
@@ -185,9 +186,9 @@ def check_server_info(info: dict[str, str]) -> str:
     version = info.get("redis_version", "0")
     major = version.partition(".")[0]
     if not major.isdecimal() or int(major) < MIN_VERSION:
-        return f"has version {version}. Name a Valkey or Redis of version {MIN_VERSION} or later"
+        return f"has version {version}. Specify Valkey or Redis {MIN_VERSION} or later"
     mode = info.get("server_mode") or info.get("redis_mode", "standalone")
-    return "runs as a sentinel. Name a primary and its replicas" if mode == "sentinel" else ""
+    return "is a sentinel. Specify a primary and its replicas" if mode == "sentinel" else ""
 
 
 async def connect_to_primary(servers: ValkeyOptions) -> ValkeyConnection:

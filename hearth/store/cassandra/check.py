@@ -130,10 +130,13 @@ class _Pass:
         for channel_id, head in heads.items():
             if head.partition in idle and head.last_id != (last_id := newest.get(channel_id)):
                 text = f"Channel {channel_id} ends with message {last_id}"
-                yield head.partition, f"{text}, its table says {head.last_id}.", None
+                yield head.partition, f"{text}, but its table says {head.last_id}.", None
         for part in idle:
             if counts[part] != (total := current[part].checkpoint.count):
-                text = f"Partition {part} has {counts[part]} messages, its checkpoint says {total}."
+                text = (
+                    f"Partition {part} has {counts[part]} messages, but its checkpoint says"
+                    f" {total}."
+                )
                 yield part, text, None
 
     def _check_message(self, key: MessageKey, content: Content | None) -> Iterator[_Problem]:
@@ -149,7 +152,7 @@ class _Pass:
             marks = Counter(name for name, _, _ in content.marks)
             tallies = Counter({tally.name: tally.count for tally in content.tallies})
             for name in {name for name, _ in marks.items() ^ tallies.items()}:
-                text = f"has {marks[name]} marks {name!r}, its tally says {tallies[name]}"
+                text = f"has {marks[name]} marks {name!r}, but its tally says {tallies[name]}"
                 yield partition, f"{_describe(key)} {text}.", None
 
     def _check_locations(self, keys: list[MessageKey]) -> Iterator[_Problem]:

@@ -66,4 +66,4 @@ def classify(error: BaseException) -> FailureKind:
 def remedy_for(error: BaseException) -> str:
     """Return what the operator should do about a refusal."""
     known = (remedy for part, remedy in _REMEDIES.items() if part in str(error).lower())
-    return next(known, "The logs of Cassandra's nodes have the details.")
+    return next(known, "See the Cassandra logs for details.")

@@ -198,7 +198,7 @@ def begin_epoch(connection: CassandraConnection, first: int = MAX_ID, last_at: i
         if connection.all(insert, (epoch, first))[0][0]:
             return epoch
     raise StorageOpenError(
-        f"Another Hearth starts with {connection.location.name} at the same time."
+        f"Another Hearth is starting with {connection.location.name} at the same time."
     )
 
 

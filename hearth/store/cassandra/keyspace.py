@@ -73,18 +73,18 @@ def prepare_keyspace(
     if not stored.get("id"):
         if "filling" in stored:
             raise StorageOpenError(
-                f"A copy of messages into {name} was interrupted. Continue it with"
-                " `hearth messages copy`."
+                f"A copy of messages into {name} was interrupted. Resume it with `hearth messages"
+                " copy`."
             )
         if has_local:
             raise StorageOpenError(
                 f"There are no messages in {name}, but {local_log} has some. Copy them with"
-                " `hearth messages copy`, or remove messages in section [storage]."
+                " `hearth messages copy`, or remove storage.messages."
             )
         if not new:
             raise StorageOpenError(
-                f"There are no messages in {name}, but there are users. Name the keyspace of this"
-                " server in messages in section [storage], or restore a backup."
+                f"There are no messages in {name}, but there are users. Set storage.messages to"
+                " this server's keyspace, or restore a backup."
             )
         id = known or secrets.token_hex(16)
         if not known and not may_join:
@@ -96,12 +96,12 @@ def prepare_keyspace(
         save_id(known := stored["id"])
     if stored["id"] != known:
         raise StorageOpenError(
-            f"Another data directory belongs to {name}. Start Hearth with that directory, or name"
-            " an empty keyspace in messages in section [storage]."
+            f"Another data directory belongs to {name}. Start Hearth with that directory, or set"
+            " storage.messages to an empty keyspace."
         )
     if stored.get("format") != FORMAT:
         raise StorageOpenError(
-            f"The messages in {name} have format {stored.get('format', 1)}; this Hearth reads"
+            f"The messages in {name} have format {stored.get('format', 1)}; this version reads"
             f" {FORMAT}."
         )
     if starts is not None:
@@ -133,10 +133,10 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
     )
     if int(version.partition(".")[0]) < MIN_VERSION and not is_scylla(connection):
         text = (
-            f"Cassandra on {location.hosts[0]} is version {version}, and Hearth needs"
+            f"Cassandra on {location.hosts[0]} is version {version}, but Hearth needs"
             f" {MIN_VERSION}.0."
         )
-        problems.append((text, "Upgrade Cassandra, or change messages in section [storage]."))
+        problems.append((text, "Upgrade Cassandra, or change storage.messages."))
     if not connection.all(
         "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?",
         (location.keyspace,),
@@ -146,9 +146,9 @@ def find_keyspace_problems(connection: CassandraConnection) -> list[tuple[str, s
         options = f" {NO_TABLETS}" if is_scylla(connection) else ""
         remedy = (
             "Create it with cqlsh, with as many replicas as there are nodes, up to 3: CREATE"
-            f" KEYSPACE {location.keyspace} WITH replication = {{'class':"
-            f" 'NetworkTopologyStrategy', '{datacenter}': 3}}{options}; Or change messages in"
-            " section [storage]."
+            f" KEYSPACE {location.keyspace} WITH replication ="
+            f" {{'class': 'NetworkTopologyStrategy', '{datacenter}': 3}}{options}; Or change"
+            " storage.messages."
         )
         problems.append((text, remedy))
     return problems

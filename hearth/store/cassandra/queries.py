@@ -52,7 +52,7 @@ class Queries:
     async def _select(self, cql: str, values: tuple[Any, ...]) -> Rows:
         wal = self._wal
         if wal.unapplied:
-            raise unavailable_error("Its tables lack the last changes.")
+            raise unavailable_error("Its tables are missing the latest changes.")
         try:
             async with asyncio.timeout(QUEUE_TIMEOUT_S if self._slots.locked() else None):
                 await self._slots.acquire()

@@ -105,7 +105,7 @@ class StoredKeyspace:
         if "format" not in state and not any_format:
             raise StorageOpenError(
                 f"An earlier version wrote {name}. Start this version once with the current"
-                " settings, stop it, and repeat the command."
+                " settings, stop it, and run the command again."
             )
         if not (self._data / POSTGRES_ID_FILE).exists():
             StartupHistory(self._data / STARTS_FILE).check(connection, state.get("start"))
@@ -148,8 +148,8 @@ class StoredKeyspace:
         if self.has_nodes():  # The lock of this directory does not stop the other nodes.
             raise StorageOpenError(
                 f"The messages in {self._location.name} belong to a cluster, and another node may"
-                " write them now. Stop all nodes, remove section [cluster], and start Hearth once"
-                " on this machine. Then stop it and repeat the command."
+                " be writing them. Stop all nodes, remove the [cluster] section, and start Hearth"
+                " once on this machine. Then stop it and run the command again."
             )
         self.fence()
         data, copier = self._data, FileCopier(self._data, reserve_bytes=reserve_bytes)

@@ -167,7 +167,7 @@ class WriteAheadLog:
                 self.refuse(error)
         else:
             if self.error is not None:
-                logger.warning("messages are stored again")
+                logger.warning("message writes resumed")
             self.error, self._probed_at = None, time.monotonic()
 
     def refuse(self, error: StorageUnavailableError) -> None:

@@ -29,14 +29,14 @@ CAUSES = {
         FailureKind.TEMPORARY,
         "",
         "{endpoint} cannot be used: {reason}.",
-        "Check the server, or change s3_endpoint in section [storage].",
+        "Check the server, or change storage.s3_endpoint.",
     ),
     "busy": BucketFaultCause(
         FailureKind.TEMPORARY,
         "SlowDown SlowDownRead SlowDownWrite TooManyRequests ServiceUnavailable InternalError"
         " OperationAborted ConditionalRequestConflict XMinioServerNotInitialized",
         "{endpoint} is busy or has an outage: {reason}.",
-        "Try again later, and check the provider's status page or the log of the S3 server.",
+        "Try again later, and check the provider's status page or the S3 server's log.",
     ),
     "interrupted": BucketFaultCause(
         FailureKind.TEMPORARY,
@@ -48,14 +48,14 @@ CAUSES = {
     "archived": BucketFaultCause(
         FailureKind.ITEM,
         "InvalidObjectState",
-        "An object of {bucket} is in archive storage: {reason}.",
+        "An object in {bucket} is in archive storage: {reason}.",
         "Restore the archived objects at the provider, and remove the lifecycle rule that moves"
         " them.",
     ),
     "locked": BucketFaultCause(
         FailureKind.ITEM,
         "ObjectLockedByBucketPolicy ObjectLocked",
-        "An object of {bucket} is locked: {reason}.",
+        "An object in {bucket} is locked: {reason}.",
         "Shorten the retention period of the bucket, or wait until it ends.",
     ),
     "object": BucketFaultCause(
@@ -68,7 +68,7 @@ CAUSES = {
         FailureKind.OPERATOR,
         "QuotaExceeded XMinioStorageFull XMinioAdminBucketQuotaExceeded InsufficientStorage",
         "The {bucket} is full or has reached a usage cap: {reason}.",
-        "Raise the quota or cap at the provider, or free space.",
+        "Raise the quota or cap at the provider, or free up space.",
     ),
     "account": BucketFaultCause(
         FailureKind.OPERATOR,
@@ -80,45 +80,45 @@ CAUSES = {
         FailureKind.OPERATOR,
         "ExpiredToken InvalidToken TokenRefreshRequired Unauthorized",
         "{endpoint} does not accept the key {key}: {reason}.",
-        "Change s3_key_id and s3_secret in section [storage].",
+        "Change storage.s3_key_id and storage.s3_secret.",
     ),
     "certificate": BucketFaultCause(
         FailureKind.OPERATOR,
         "",
         "{endpoint} cannot be used: {reason}.",
-        "Renew its certificate, or change s3_endpoint in section [storage].",
+        "Renew its certificate, or change storage.s3_endpoint.",
     ),
     "checksum": BucketFaultCause(
         FailureKind.OPERATOR,
         "",
-        "{endpoint} demands a checksum other than SHA-256: {reason}.",
+        "{endpoint} requires a checksum other than SHA-256: {reason}.",
         "Update the S3 server, or use a bucket without Object Lock.",
     ),
     "refused": BucketFaultCause(
         FailureKind.OPERATOR,
         "NotImplemented",
         "{endpoint} refused a request: {reason}.",
-        "Check the settings of the bucket, and s3_endpoint in section [storage].",
+        "Check the settings of the bucket, and storage.s3_endpoint.",
     ),
     "bucket": BucketFaultCause(
         FailureKind.OPERATOR,
         "NoSuchBucket InvalidBucketName",
         "{endpoint} has no {bucket}.",
-        "Create the bucket, or change files in section [storage].",
+        "Create the bucket, or change storage.files.",
         stops_start=True,
     ),
     "key": BucketFaultCause(
         FailureKind.OPERATOR,
         "InvalidAccessKeyId",
-        "{endpoint} does not know the key {key}.",
-        "Change s3_key_id in section [storage].",
+        "{endpoint} does not recognize the key {key}.",
+        "Change storage.s3_key_id.",
         stops_start=True,
     ),
     "secret": BucketFaultCause(
         FailureKind.OPERATOR,
         "SignatureDoesNotMatch",
-        "{endpoint} refused the signature of requests.",
-        "Change s3_secret in section [storage].",
+        "{endpoint} rejected the request signature.",
+        "Change storage.s3_secret.",
         stops_start=True,
     ),
     "region": BucketFaultCause(
@@ -126,13 +126,13 @@ CAUSES = {
         "AuthorizationHeaderMalformed PermanentRedirect IllegalLocationConstraint"
         " IllegalLocationConstraintException IncorrectEndpoint InvalidRegion InvalidRegionName",
         "The {bucket} is not in region {region}: {reason}.",
-        "Change s3_region or s3_endpoint in section [storage].",
+        "Change storage.s3_region or storage.s3_endpoint.",
         stops_start=True,
     ),
     "clock": BucketFaultCause(
         FailureKind.OPERATOR,
         "RequestTimeTooSkewed",
-        "The clocks of this machine and of {endpoint} differ by more than 15 minutes.",
+        "The clocks on this machine and {endpoint} differ by more than 15 minutes.",
         "Synchronize the clock: timedatectl set-ntp true.",
         stops_start=True,
     ),
@@ -140,8 +140,7 @@ CAUSES = {
         FailureKind.OPERATOR,
         "AccessDenied",
         "{endpoint} does not let the key {key} use {bucket}: {reason}.",
-        "Let it list the bucket, and read, write and delete objects, or change s3_key_id in"
-        " section [storage].",
+        "Let it list the bucket, and read, write and delete objects, or change storage.s3_key_id.",
         stops_start=True,
     ),
 }
@@ -262,5 +261,5 @@ def _describe(error: BaseException) -> str:
     if match := _STATUS.search(text) or _NETWORK.search(text):
         return next(filter(None, match.groups())).strip()
     if isinstance(error, TimeoutError) or "timed out" in text.lower() or "TimedOut" in text:
-        return "it does not answer in time"
+        return "the connection timed out"
     return text.partition("\n")[0][:200]

@@ -72,7 +72,7 @@ def probe_presigned_urls(signer: UrlPresigner, folder: str) -> PresignProbeResul
         ).status
         == 200
     ):
-        return PresignProbeResult(downloads, "takes more bytes than a signed URL allows")
+        return PresignProbeResult(downloads, "accepts more bytes than a signed URL allows")
     for guard in ("none", "empty", "absent"):
         url = signer.upload_url(sent, len(PROBE_CONTENT), guard)
         if send_request("PUT", url, body=PROBE_CONTENT).status == 200 and not allows_copy(url):
@@ -93,7 +93,7 @@ def send_request(
                 return S3Response(response.status, response.headers, response.read(1 << 16))
     except HTTPException as error:
         # The message may contain the presigned URL.
-        raise OSError(f"no valid HTTP ({type(error).__name__})") from None
+        raise OSError(f"invalid HTTP response ({type(error).__name__})") from None
 
 
 def _require_ok(response: S3Response) -> S3Response:

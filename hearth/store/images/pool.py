@@ -113,7 +113,7 @@ class ImagePool:
                     try:
                         return await self._rewrite("clean", original)
                     except InvalidImageError as error:
-                        logger.info("no preview type=%s reason=%s", kind, error)
+                        logger.info("could not create preview type=%s reason=%s", kind, error)
                 blob, _ = await self._rewrite("strip", original)
         return blob, await self.probe(blob.hash) if may_be_media(head) else None
 

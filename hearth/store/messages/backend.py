@@ -65,8 +65,8 @@ async def open_messages(
 def missing_keyspace_error(data: Path) -> StorageOpenError:
     """Return the error for settings that lack the keyspace of a data directory."""
     return StorageOpenError(
-        f"The messages of {data} are in Cassandra. Name the keyspace in messages in section"
-        " [storage]. To move them to this disk, run: hearth messages copy --to disk"
+        f"The messages of {data} are in Cassandra. Set storage.messages to the keyspace's URL. To"
+        " move them to this disk, run: hearth messages copy --to disk"
     )
 
 
@@ -111,6 +111,6 @@ def require_driver() -> None:
         import acsylla  # noqa: F401 # pyright: ignore
     except ImportError as error:
         raise StorageOpenError(
-            "messages in section [storage] needs the package acsylla, which is not installed."
-            f" Install it: {sys.executable} -m pip install 'acsylla==1.2.0'"
+            "storage.messages needs the acsylla package, which is not installed. Install it:"
+            f" {sys.executable} -m pip install 'acsylla==1.2.0'"
         ) from error

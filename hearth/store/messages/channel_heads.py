@@ -73,8 +73,8 @@ class ChannelHeads:
             recorded_id, actual_id = recorded.get(channel_id), scanned.get(channel_id)
             if recorded_id != actual_id:
                 yield (
-                    f"Channel {channel_id} ends with message {actual_id},"
-                    f" its table says {recorded_id}."
+                    f"Channel {channel_id} ends with message {actual_id}, but its table says"
+                    f" {recorded_id}."
                 )
 
 

@@ -39,7 +39,7 @@ def check_integrity(
         for key, value in cursor.iternext() if cursor.first() else ():
             n = _number.unpack(key)[0]
             if expected and n != expected:
-                yield f"The journal goes from row {expected - 1} to row {n}."
+                yield f"The journal skips from row {expected - 1} to row {n}."
             expected = n + 1
             if n <= last - tail_rows:
                 continue

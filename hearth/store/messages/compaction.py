@@ -84,9 +84,7 @@ async def _copy(writer: LogWriter, stage: Path, reserve_bytes: int) -> None:
     async def wait_for_ack() -> None:
         assert process.stdout is not None
         if (line := await process.stdout.readline()) != b"\n":
-            raise StorageOpenError(
-                line.decode().strip() or "The process that copies messages has ended."
-            )
+            raise StorageOpenError(line.decode().strip() or "The message copy process has exited.")
 
     try:
         assert process.stdin is not None

@@ -228,8 +228,8 @@ class MarkTables:
                 recorded = 0 if value is None else _tally.unpack_from(value)[0]
                 if recorded != count:
                     yield (
-                        f"{_describe_key(key)} has {count} marks {name!r},"
-                        f" its tally says {recorded}."
+                        f"{_describe_key(key)} has {count} marks {name!r}, but its tally says"
+                        f" {recorded}."
                     )
         with txn.cursor(self._tallies) as cursor, txn.cursor(self._marks) as marks:
             for full_key, value in cursor.iternext():
@@ -238,8 +238,8 @@ class MarkTables:
                     recorded = _tally.unpack_from(value)[0]
                     name = full_key[_KEY_BYTES:]
                     yield (
-                        f"{_describe_key(full_key)} has 0 marks {name!r},"
-                        f" its tally says {recorded}."
+                        f"{_describe_key(full_key)} has 0 marks {name!r}, but its tally says"
+                        f" {recorded}."
                     )
 
 

@@ -126,7 +126,7 @@ class LogTables:
         if stored_format != _FORMAT:
             env.close()
             raise UnknownLogFormatError(
-                f"{self.path} has format {stored_format.decode()}; this Hearth reads 1."
+                f"{self.path} has format {stored_format.decode()}; this version reads 1."
             )
 
     def by_name(self) -> dict[bytes, Any]:
@@ -279,12 +279,12 @@ def _explain_open_error(error: lmdb.Error, map_size_bytes: int) -> str:
     if error.code == errno.ENOMEM:
         return (
             "The message log cannot be opened: the system does not allow an address space of"
-            f" map_size_bytes = {map_size_bytes} ([storage]). Set a smaller value, or raise the"
-            " limit (`ulimit -v`, or LimitAS of systemd)."
+            f" storage.map_size_bytes = {map_size_bytes}. Set a smaller value, or raise the limit"
+            " (`ulimit -v`, or LimitAS in systemd)."
         )
     if isinstance(error, lmdb.MapFullError):
         return (
-            f"The message log cannot be opened: map_size_bytes = {map_size_bytes} ([storage]) is"
-            " too small. Set a larger value."
+            f"The message log cannot be opened: storage.map_size_bytes = {map_size_bytes} is too"
+            " small. Set a larger value."
         )
     return f"The message log cannot be opened: {error}."

@@ -76,8 +76,8 @@ def import_postgres() -> "type[PostgresEngine]":
         from hearth.store.sql.postgres import PostgresEngine
     except ImportError as error:
         raise StorageOpenError(
-            "metadata in section [storage] needs the package psycopg, which is not installed."
-            f" Install it: {sys.executable} -m pip install 'psycopg[binary]>=3.3.10'"
+            "storage.metadata needs the psycopg package, which is not installed. Install it:"
+            f" {sys.executable} -m pip install 'psycopg[binary]>=3.3.10'"
         ) from error
     return PostgresEngine
 

@@ -83,7 +83,7 @@ def _check_value(table: Table[Any], column: str, value: str | bytes | None) -> s
             msgspec.json.decode(text)
             table.decode_field(column, text)
         except (msgspec.DecodeError, UnicodeError):
-            return "not the JSON it should be"
+            return "not the expected JSON"
     return None
 
 
@@ -140,7 +140,7 @@ def _check_recipients(connection: SqlConnection) -> list[str]:
         " WHERE c.guild_id IS NOT NULL ORDER BY r.channel_id, r.user_id"
     )
     problems = [
-        f"User {user_id} is a recipient of channel {channel_id}, which is a guild's."
+        f"User {user_id} is a recipient of channel {channel_id}, which belongs to a guild."
         for channel_id, user_id in connection.bulk(["r.channel_id", "r.user_id"], source)
     ]
     source = (

@@ -165,7 +165,7 @@ class BulkWriter:
         raise TimeoutError
 
     def _back_off(self, error: Exception) -> None:
-        logger.info("search index is written by the server reason=%s", type(error).__name__)
+        logger.info("falling back to in-process search indexing reason=%s", type(error).__name__)
         self._backoff_s = min(2 * self._backoff_s or INITIAL_BACKOFF_S, MAX_BACKOFF_S)
         self._backoff_until = time.monotonic() + self._backoff_s
         self._last_cpu_sample = time.monotonic(), cpu_idle_s()

@@ -238,7 +238,7 @@ class FtsIndex:
                 "SELECT (SELECT count(*) FROM documents), (SELECT documents FROM state)"
             )
             if row is not None and row[0] != row[1]:
-                faults.append(f"search.db counts {row[1]} messages and has {row[0]}")
+                faults.append(f"search.db counts {row[1]} messages but contains {row[0]}")
             return faults
 
         return await self._database.read(read)

@@ -133,7 +133,7 @@ class PostgresConnection:
             claim.set_in_doubt(None)
         self.raw, self._n = None, 0
         if result != "COMMIT":  # A statement has failed, and its error was ignored.
-            raise RuntimeError("the transaction was undone")
+            raise RuntimeError("the transaction was rolled back")
 
     def was_committed(self, n: int) -> bool:
         self._reconnector.get()

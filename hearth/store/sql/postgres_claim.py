@@ -44,22 +44,22 @@ def find_database_problems(raw: RawConnection, parameters: dict[str, Any]) -> li
     problems: list[tuple[str, str]] = []
     if number < MIN_VERSION * 10_000:
         text = (
-            f"The server of {database} is version {version}, and Hearth needs {MIN_VERSION} or"
-            " later."
+            f"The server hosting {database} is version {version}, but Hearth needs {MIN_VERSION}"
+            " or later."
         )
-        problems.append((text, "Upgrade PostgreSQL, or change metadata in section [storage]."))
+        problems.append((text, "Upgrade PostgreSQL, or change storage.metadata."))
     if encoding != "UTF8":
-        text = f"Texts in {database} have the encoding {encoding}, and Hearth needs UTF8."
+        text = f"The encoding of {database} is {encoding}, but Hearth needs UTF8."
         remedy = f"""CREATE DATABASE "{name}" ENCODING 'UTF8' LOCALE 'C' TEMPLATE template0;"""
         problems.append((text, f"Create another database: {remedy}"))
     if standby:
         text = f"Only the primary can write, and {database} is a standby."
-        problems.append((text, "Name the primary in metadata in [storage], or all hosts."))
+        problems.append((text, "List the primary, or all hosts, in storage.metadata."))
     if shares_sessions(raw, parameters):
         text = f"The connection pool in front of {database} is in transaction or statement mode."
         problems.append((text, "Set pool_mode = session, or connect to PostgreSQL directly."))
     if not may_create:
-        text = f"User {user} may not create tables in {database}."
+        text = f"User {user} is not allowed to create tables in {database}."
         remedy = f'GRANT CREATE, USAGE ON SCHEMA {schema or "public"} TO "{user}";'
         problems.append((text, f"Run this as the owner of the database: {remedy}"))
     return problems
@@ -165,9 +165,9 @@ class DatabaseClaim:
         while not self._try_lock(raw):
             if time.monotonic() > deadline:
                 raise StorageOpenError(
-                    f"Another Hearth{_describe_holder(raw)} uses {database}. Stop that server, or"
-                    " name another database in metadata in [storage]. If its machine has crashed,"
-                    " try again in 30 seconds."
+                    f"Another Hearth{_describe_holder(raw)} is using {database}. Stop that server,"
+                    " or set storage.metadata to another database. If its machine has crashed, try"
+                    " again in 30 seconds."
                 )
             time.sleep(0.1)
 
@@ -191,7 +191,9 @@ class DatabaseClaim:
         stored = _scalar(raw, f"{fence.query} FOR UPDATE")
         if stored is None:
             database = describe_database(self._parameters)
-            raise StorageOpenError(f"Another node of this cluster writes to {database} now.")
+            raise StorageOpenError(
+                f"Another node in this cluster has taken over writes to {database}."
+            )
         return stored
 
     def _read_last_transaction(self, raw: RawConnection) -> int:
@@ -205,12 +207,13 @@ class DatabaseClaim:
         if row is None:
             if not self._new:
                 raise StorageOpenError(
-                    f"There is no data in {database}, but the data directory has messages. Name the"
-                    " database of this server in metadata in [storage], or restore a backup."
+                    f"There is no data in {database}, but the data directory has messages. Set"
+                    " storage.metadata to this server's database, or restore a backup."
                 )
             if _has_table(raw, "users"):
                 raise StorageOpenError(
-                    f"Another program has tables in {database}. Create a database for Hearth alone."
+                    f"Another program has tables in {database}. Create a dedicated database for"
+                    " Hearth."
                 )
             self._save_id()
             with raw.transaction():
@@ -220,7 +223,7 @@ class DatabaseClaim:
         if row[0] != self._id:
             raise StorageOpenError(
                 f"Another data directory belongs to {database}. Start Hearth with that directory,"
-                " or name an empty database in metadata in [storage]."
+                " or set storage.metadata to an empty database."
             )
         self._new = False
         return row[1]

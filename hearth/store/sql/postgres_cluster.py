@@ -89,7 +89,7 @@ class PostgresClusterStore:
             lock_cluster(connection)
             if not connection.one(fence.query):
                 raise DatabaseUnavailableError(
-                    "Another node of this cluster writes now.", RETRY_AFTER_S
+                    "Another node in this cluster has taken over writes.", RETRY_AFTER_S
                 )
             connection.execute(
                 "INSERT INTO hearth_notes VALUES (?, ?)"

@@ -146,7 +146,7 @@ class SqliteConnection:
 
     def check_foreign_keys(self) -> list[str]:
         return [
-            f"Row {rowid} of table {table} names a row of {parent} that does not exist."
+            f"Row {rowid} of table {table} references a row in {parent} that does not exist."
             for table, rowid, parent, _ in self._raw.execute("PRAGMA foreign_key_check")
         ]
 
@@ -157,7 +157,7 @@ class SqliteConnection:
         names = sqlite_tools(self._raw).table_names()
         damaged = {name: fault for name in names if (fault := self._integrity(name)) is not None}
         if not damaged:
-            return [f"SQLite finds damage: {file_fault}."]
+            return [f"SQLite reports corruption: {file_fault}."]
         return [f"Table {name} is damaged: {fault}." for name, fault in damaged.items()]
 
     def _integrity(self, table: str) -> str | None:
@@ -262,7 +262,7 @@ class SqliteEngine:
         return SqliteConnection(raw)
 
     def open_snapshot(self) -> "SqliteSnapshot":
-        assert self._path is not None, "data in memory have no copy"
+        assert self._path is not None, "an in-memory database cannot be copied"
         return SqliteSnapshot(self._path)
 
     def translate_error(self, error: Exception) -> Exception:

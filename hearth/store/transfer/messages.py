@@ -103,7 +103,7 @@ class MessageTransfer:
             write_durably(self._staging_dir / CASSANDRA_ID_FILE, f"{id}\n".encode())
         with target.connect() as connection:
             if current and get_keyspace_id(connection) == current:
-                raise StorageOpenError("Both config files name the same Cassandra keyspace.")
+                raise StorageOpenError("Both config files specify the same Cassandra keyspace.")
             ledger = self._data / TRANSFER_DIR / LEDGER_DIR
             with reserve_keyspace(connection, ledger, self._map_size_bytes, id, former) as loader:
                 yield loader

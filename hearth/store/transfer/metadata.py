@@ -45,7 +45,7 @@ def claim_target(new: Path, address: str, known: str, former: str) -> None:
         write_durably(id_file, f"{former or secrets.token_hex(16)}\n".encode())
     id = _read_id(id_file)
     if known and _get_database_id(address) == known:
-        raise StorageOpenError("Both config files name the same PostgreSQL database.")
+        raise StorageOpenError("Both config files specify the same PostgreSQL database.")
     _target_engine(address, id).connect(write=True).close()
 
 
@@ -62,8 +62,8 @@ class DatabaseLock:
         """Raise `StorageOpenError` if the lock was lost."""
         if self.connection.one("SELECT pg_backend_pid()") != self._pid:
             raise StorageOpenError(
-                "Another Hearth has used the database, or the connection was lost. Nothing"
-                " was switched. Stop Hearth on all machines, and repeat the command."
+                "Another Hearth has used the database, or the connection was lost. Nothing was"
+                " switched. Stop Hearth on all machines, and run the command again."
             )
 
     def clear_cluster_state(self) -> None:
@@ -151,8 +151,8 @@ def _require_current(engine: "SqliteEngine | PostgresEngine") -> None:
         applied = {name for (name,) in connection.all(text)}
     if applied != {migration.name for migration in load_migrations()}:
         raise StorageOpenError(
-            "The metadata were written by another version of Hearth. Start this version once with"
-            " the current settings, stop it, and repeat the command."
+            "The metadata was written by another version of Hearth. Start this version once with"
+            " the current settings, stop it, and run the command again."
         )
 
 

@@ -121,8 +121,8 @@ def require_no_transfer(data: Path, current: StorageLayout) -> None:
         plan = _read_plan(data / _RESULT_FILE)
         if current == plan.before:
             raise StorageOpenError(
-                f"This server was moved on {plan.at} and has other settings since. Start it with"
-                f" {plan.later}. To go back, stop it and run: {plan.command(back=True)}"
+                f"This server was moved on {plan.at} and now uses different settings. Start it"
+                f" with {plan.later}. To go back, stop it and run: {plan.command(back=True)}"
             )
 
 

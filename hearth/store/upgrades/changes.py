@@ -48,7 +48,7 @@ _SUBJECTS = {
     "webhooks": "webhooks",
     "stored_settings": "settings of the console",
     "commands": "commands of bots",
-    "command_permissions": "limits of commands",
+    "command_permissions": "command permissions",
     "interactions": "interactions",
     "ephemeral_messages": "ephemeral messages",
 }

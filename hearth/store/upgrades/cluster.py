@@ -105,8 +105,8 @@ class ClusterRollback:
             )
         if runs or since not in (None, epoch):
             raise StorageOpenError(
-                "Another node of the cluster is running. Stop Hearth on all machines, and repeat"
-                " the command."
+                "Another node of the cluster is running. Stop Hearth on all machines, and run the"
+                " command again."
             )
         return epoch
 
@@ -155,9 +155,7 @@ class ClusterRollback:
         sealed = self._select_value("hearth_shared", "sealed FROM {}")
         plain = self._key.unseal(sealed) if sealed else b""
         if plain is None:
-            raise StorageOpenError(
-                "key in section [cluster] is not the key of this cluster. Correct it."
-            )
+            raise StorageOpenError("cluster.key does not match this cluster's key. Correct it.")
         return msgspec.msgpack.decode(plain, type=ServerIdentity) if plain else None
 
     def _select_value(self, table: str, source: str) -> bytes:

@@ -56,7 +56,7 @@ class Executable:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 raise StorageOpenError(
-                    "Another upgrade or rollback is running. Wait for it."
+                    "Another upgrade or rollback is running. Wait for it to finish."
                 ) from None
             yield
         finally:

@@ -148,7 +148,7 @@ class StoredMetadata:
         self.schema()  # The last connection that closes moves the log into the file.
         if self._wal.exists():
             raise StorageOpenError(
-                f"Another program has opened {self.file}. End it, and try again."
+                f"Another program has opened {self.file}. Close it, and try again."
             )
 
     def id(self) -> str:

@@ -67,7 +67,7 @@ _PARTITIONS_MIGRATION = "0055_partitions"
 """Versions without it read only the first keyspace format."""
 
 _RESTORE_HINT = "Restore a backup from before the upgrade instead."
-_CLUSTER_HINT = "The data belong to a cluster. Name the settings of this node with --config."
+_CLUSTER_HINT = "The data belongs to a cluster. Pass this node's config file with --config."
 
 
 class RollbackPlan(Struct, frozen=True):
@@ -129,17 +129,17 @@ def find_revertible_upgrade(stores: RollbackStores) -> UpgradeRecord:
         raise StorageOpenError(_CLUSTER_HINT)
     if upgrade is None:
         raise StorageOpenError(
-            f"There is no snapshot in {data}, so there is nothing to roll back. If the last upgrade"
-            " is too long ago or made no snapshot, restore a backup from before it."
+            f"There is no snapshot in {data}, so there is nothing to roll back. If the last"
+            " upgrade was too long ago or made no snapshot, restore a backup from before it."
         )
     if schema == upgrade.before:
-        raise StorageOpenError("The data have not been migrated. Start the earlier version.")
+        raise StorageOpenError("The data has not been migrated. Start the earlier version.")
     if schema != upgrade.after:
-        raise StorageOpenError(f"The data were upgraded again without a snapshot. {_RESTORE_HINT}")
+        raise StorageOpenError(f"The data was upgraded again without a snapshot. {_RESTORE_HINT}")
     backends = metadata.id(), get_bucket_url(data), read_keyspace_id(data)
     if backends != (upgrade.database, upgrade.bucket, upgrade.keyspace) or is_transferring(data):
         raise StorageOpenError(
-            "The data were moved to other backends since the upgrade. Restore the snapshot"
+            "The data has been moved to other backends since the upgrade. Restore the snapshot"
             f" instead: hearth admin restore {data / SNAPSHOT_DIR} --data NEW"
         )
     if metadata.address is not None and not schema <= known_schema():
@@ -194,7 +194,7 @@ def _back_up_and_plan(
             scratch = data / SCRATCH_DIR / METADATA_FILE
             changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)
         except (sqlite3.DatabaseError, lmdb.Error) as error:
-            logger.warning("changes since the upgrade not found reason=%s", error)
+            logger.warning("could not list changes since the upgrade reason=%s", error)
             changes = None
         # Unreferenced files are harmless, so this step needs no undo.
         link_blobs(copier, snapshot / BLOBS_DIR, data / BLOBS_DIR)

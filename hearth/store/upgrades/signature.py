@@ -27,7 +27,7 @@ def verify_signature(file: Path, signature: bytes, key: str) -> None:
     except (ValueError, IndexError):
         public = b""
     if len(public) != _KEY_BYTES or public[:2] != _PLAIN:
-        raise SignatureError("the public key is not one of minisign")
+        raise SignatureError("the public key is not a minisign key")
     try:
         _, first, comment, second = signature.strip().splitlines()
         file_signature, comment_signature = (
@@ -39,7 +39,7 @@ def verify_signature(file: Path, signature: bytes, key: str) -> None:
     algorithm = file_signature[:2]
     is_complete = len(file_signature) == _SIGNATURE_BYTES and comment.startswith(_TRUSTED)
     if not is_complete or algorithm not in (_PLAIN, _HASHED):
-        raise SignatureError("its signature is not one of minisign")
+        raise SignatureError("its signature is not in minisign format")
     if file_signature[2:10] != public[2:10]:
         raise SignatureError(
             f"it was signed with the key {_key_id(file_signature)}, not with {_key_id(public)}"

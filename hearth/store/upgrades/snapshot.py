@@ -43,10 +43,8 @@ SNAPSHOT_DIR, ROLLBACK_DIR, SCRATCH_DIR = (
 ROLLED_BACK_PREFIX = "rolled-back-"
 UPGRADE_FILE = "upgrade.json"
 
-_SNAPSHOT_REQUIRED = "The upgrade needs a snapshot, and has changed nothing."
-_OPT_OUT_HINT = (
-    "If you have a backup of your own, set snapshot = false in section [updates] instead."
-)
+_SNAPSHOT_REQUIRED = "The upgrade needs a snapshot. Nothing was changed."
+_OPT_OUT_HINT = "If you have a backup of your own, set updates.snapshot = false instead."
 
 
 class UpgradeRecord(Struct, frozen=True):
@@ -112,7 +110,7 @@ def take_snapshot(
             require_messages(data)
         return  # The first start was interrupted, so there is nothing to lose.
     new = data / SCRATCH_DIR / "new"
-    logger.info("making a snapshot before the upgrade path=%s", data / SNAPSHOT_DIR)
+    logger.info("taking a snapshot before the upgrade path=%s", data / SNAPSHOT_DIR)
     try:
         manifest = create_offline_backup(metadata, new, wall, reserve_bytes, keyspace)
         schema = frozenset(manifest.schema)

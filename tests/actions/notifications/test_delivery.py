@@ -406,7 +406,7 @@ async def test_a_user_who_cannot_be_looked_up_is_given_up(
         assert due_ms == app.leader.wall_ms() + RETRY_DELAY_MS * 2**tries
         assert await phones.new(RETRY_DELAY_MS * 2**tries / 1000) == []
     assert not any(phones.notifier.delay_queue.unsent_rows())
-    assert caplog.messages[-1] == f"notifications given up channel={TEXT} people=1"
+    assert caplog.messages[-1] == f"notifications given up channel={TEXT} users=1"
 
 
 @pytest.mark.parametrize("failures", [0, 1])

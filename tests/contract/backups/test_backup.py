@@ -87,7 +87,7 @@ async def test_write_errors_are_reported(stores: Stores, tmp_path: Path) -> None
     with pytest.raises(BackupError, match="No such file"):
         await stores.backups.create(str(tmp_path / "none" / "backup"), None)
     (tmp_path / "file").write_text("")
-    with pytest.raises(BackupError, match="exists already"):
+    with pytest.raises(BackupError, match="already exists"):
         await stores.backups.create(str(tmp_path / "file"), None)
     (stores.data / "key").unlink()
     with pytest.raises(BackupError, match="key"):
@@ -212,10 +212,10 @@ UNFIT: list[tuple[Callable[[dict[str, Any]], object], str]] = [
     (lambda m: m["files"].pop("key"), "damaged"),
     (lambda m: m["files"].update({"../x": m["files"]["key"]}), "damaged"),
     (lambda m: m["files"].update({"tls/../../x": m["files"]["key"]}), "damaged"),
-    (lambda m: m["counts"].update(messages=4), "other numbers"),
-    (lambda m: m["counts"].update(users=2), "other numbers"),
-    (lambda m: m["counts"].update(blobs=1), "names 2 files"),
-    (lambda m: m["counts"].update(blob_bytes=17), "names 2 files"),
+    (lambda m: m["counts"].update(messages=4), "counts do not match"),
+    (lambda m: m["counts"].update(users=2), "counts do not match"),
+    (lambda m: m["counts"].update(blobs=1), "lists 2 files"),
+    (lambda m: m["counts"].update(blob_bytes=17), "lists 2 files"),
 ]
 
 

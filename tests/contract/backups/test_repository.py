@@ -120,7 +120,7 @@ async def test_a_damaged_older_archive_is_found_without_a_key(site: BackupEnv) -
     config = Config(server=ServerConfig(data=site.data), backups=site.settings)
     *_, damage, disk = await asyncio.to_thread(check_backups, config)
     assert (damage.state, "2026-01-01.1 is damaged" in damage.text) == ("trouble", True)
-    assert (disk.state, "on the disk of the data" in disk.text) == ("warning", True)
+    assert (disk.state, "on the same disk as the data" in disk.text) == ("warning", True)
 
 
 @pytest.mark.parametrize("ending", [".json", ".needs"])
@@ -208,7 +208,7 @@ async def test_wrong_settings_write_nothing(site: BackupEnv) -> None:
 async def test_a_wrong_secret_names_the_section_of_backups(site: BackupEnv) -> None:
     site.change(s3_secret="not-this")
     reported = await site.failed_night(0)
-    assert "section [backups]" in reported
+    assert "backups.s3_secret" in reported
     assert "not-this" not in reported
 
 
@@ -229,10 +229,10 @@ async def test_an_sftp_server_must_show_a_known_key(site: BackupEnv, sftp: SftpS
     (known,) = site.settings.sftp_host_keys
     for keys in ((), ("SHA256:" + "A" * 43,)):
         site.change(sftp_host_keys=keys)
-        assert f"shows the host key {known}" in await site.failed_night(0)
+        assert f"presented the host key {known}" in await site.failed_night(0)
     assert sftp.logins == 0
     site.change(sftp_host_keys=(known,), sftp_key=None, sftp_password="wrong")
-    assert "does not let the user backup log in" in await site.failed_night(0)
+    assert "rejected the login for user backup" in await site.failed_night(0)
 
 
 async def test_a_lost_connection_and_a_full_sftp_server_leave_whole_backups(
@@ -278,7 +278,7 @@ def test_an_archive_stays_in_its_folder(tmp_path: Path, name: str, kind: bytes) 
     archive, folder = tmp_path / "archive", tmp_path / "folder"
     archive.write_bytes(zstandard.compress(member.tobuf() + bytes(1024)))
     folder.mkdir()
-    with pytest.raises(CorruptBackupError, match="no backup has"):
+    with pytest.raises(CorruptBackupError, match="unexpected file"):
         unpack(archive, folder, FileCopier(folder))
     assert set(tmp_path.rglob("*")) == {archive, folder}
 

@@ -203,9 +203,9 @@ async def test_every_request_to_a_silent_server_ends(
 @pytest.mark.parametrize(
     ("wrong", "advice"),
     [
-        ({"bucket": "other"}, "change files in section [storage]"),
-        ({"key_id": "other"}, "Change s3_key_id in section [storage]"),
-        ({"secret": "other"}, "Change s3_secret in section [storage]"),
+        ({"bucket": "other"}, "change storage.files"),
+        ({"key_id": "other"}, "Change storage.s3_key_id"),
+        ({"secret": "other"}, "Change storage.s3_secret"),
     ],
 )
 async def test_wrong_settings_are_named(

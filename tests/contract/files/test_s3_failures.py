@@ -44,7 +44,7 @@ REPLIES = [
     (400, "InvalidRequest", "Content-MD5 is required", OPERATOR, "Object Lock"),
     (403, "AccessDenied", "", OPERATOR, "Let it list"),
     (403, "AllAccessDisabled", "", OPERATOR, "billing"),
-    (403, "InvalidAccessKeyId", "", OPERATOR, "Change s3_key_id"),
+    (403, "InvalidAccessKeyId", "", OPERATOR, "Change storage.s3_key_id"),
     (403, "RequestTimeTooSkewed", "", OPERATOR, "clock"),
     (404, "NoSuchBucket", "", OPERATOR, "Create the bucket"),
     (501, "NotImplemented", "", OPERATOR, "settings"),
@@ -60,11 +60,11 @@ REPLIES = [
     # MinIO
     (503, "XMinioServerNotInitialized", "", TEMPORARY, "later"),
     (400, "InvalidRequest", "WORM protected", ITEM, "retention"),
-    (507, "XMinioStorageFull", "", OPERATOR, "free space"),
+    (507, "XMinioStorageFull", "", OPERATOR, "free up space"),
     (400, "XMinioAdminBucketQuotaExceeded", "", OPERATOR, "Raise the quota"),
     # Garage
     (403, "AccessDenied", "Forbidden: Bucket size quota is reached", OPERATOR, "Raise the quota"),
-    (403, "AccessDenied", "Forbidden: Invalid signature", OPERATOR, "Change s3_secret"),
+    (403, "AccessDenied", "Forbidden: Invalid signature", OPERATOR, "Change storage.s3_secret"),
     (400, "AuthorizationHeaderMalformed", "expected garage", OPERATOR, "expected garage"),
     # Proxies
     (404, "", "", TEMPORARY, "Check the server"),
@@ -256,7 +256,7 @@ async def test_a_repeated_restore_keeps_verified_files(provider, site, tmp_path)
         return asyncio.to_thread(CliRunner().invoke, backups, args, input=site.key, env=env)
 
     allow_downloads(provider, 3)
-    assert "Repeat the command" in (await restore()).output
+    assert "Run the command again" in (await restore()).output
     assert "There is no backup" in (await restore("typo")).output
     first, _, _ = data.glob("restore.part/blobs/*/*/*")
     flip(first)

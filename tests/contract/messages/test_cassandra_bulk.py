@@ -361,7 +361,7 @@ async def test_a_migration_that_would_lose_something_keeps_the_first_format(
         with pytest.raises(MismatchError):
             keyspace.upgrade(sql)
     append_changes(99, begin_epoch(cassandra.shared_connection()) << EPOCH_BITS, {})
-    with pytest.raises(StorageOpenError, match="of the changes is missing"):
+    with pytest.raises(StorageOpenError, match="is missing from"):
         keyspace.upgrade(sql)
     assert keyspace.has_first_format()
     assert (tmp_path / "messages/data.mdb").exists()
@@ -467,7 +467,7 @@ async def test_lost_rows_are_reported_by_a_check_and_stay_visible_in_an_export(
         assert await log.check(decode_record) == [
             "Journal row 2 of partition 1 cannot be read.",
             "Message 1 of channel 10 is lost, but its channel lists it.",
-            "Message 2 of channel 10 has 0 marks b'rb', its tally says 1.",
+            "Message 2 of channel 10 has 0 marks b'rb', but its tally says 1.",
             "Message 2 of channel 10 is missing from its author's index.",
             "Message 2 of channel 10 is missing from the index of message IDs.",
             "Message 3 of channel 11 is missing from its author's index.",

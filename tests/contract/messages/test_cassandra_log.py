@@ -348,7 +348,7 @@ async def test_partitions_are_read_by_key_if_a_scan_fails(
 
     async def select_by_key(cql: str, *values: Any, **options: Any) -> Any:
         if " WHERE " not in cql:
-            raise unavailable_error("It does not answer.")
+            raise unavailable_error("It is not responding.")
         return await select(cql, *values, **options)
 
     monkeypatch.setattr(log.session, "select", select_by_key)

@@ -146,7 +146,7 @@ async def test_a_full_database_rejects_only_entries_that_do_not_fit(
         stored.add(id)
     assert 5 < len(stored) < 900
     assert disk.log.rejection_reason() == "map_size_bytes reached"
-    text = "The message log has reached map_size_bytes = 262144 of [storage]."
+    text = "The message log has reached storage.map_size_bytes = 262144."
     assert [text in line for line in caplog.messages if "message refused" in line] == [True]
     assert text in str(error)
     assert isinstance(await disk.create(1, 1000, big), StorageFullError)
@@ -273,8 +273,8 @@ async def test_a_failed_job_does_not_stop_the_writer(disk: Rig, monkeypatch: pyt
         (
             b"messages",
             lambda txn: txn.put(pair(1, 3), message(1, 3)),
-            "Message 3 of channel 1 exists, but the journal deleted it.\n"
-            "Channel 1 ends with message 3, its table says 2.",
+            "Message 3 of channel 1 exists, but the journal deleted it.\nChannel 1 ends with"
+            " message 3, but its table says 2.",
         ),
         (
             b"messages",
@@ -286,7 +286,7 @@ async def test_a_failed_job_does_not_stop_the_writer(disk: Rig, monkeypatch: pyt
         (
             b"journal",
             lambda txn: txn.delete(struct.pack(">Q", 2)),
-            "The journal goes from row 1 to row 3.",
+            "The journal skips from row 1 to row 3.",
         ),
         (
             b"journal",
@@ -296,7 +296,7 @@ async def test_a_failed_job_does_not_stop_the_writer(disk: Rig, monkeypatch: pyt
         (
             b"newest",
             lambda txn: txn.put(struct.pack(">Q", 1), struct.pack(">Q", 9)),
-            "Channel 1 ends with message 2, its table says 9.",
+            "Channel 1 ends with message 2, but its table says 9.",
         ),
         # Missing rows at the start are normal. A gap is an error.
         (b"journal", lambda txn: txn.delete(struct.pack(">Q", 1)), None),

@@ -382,14 +382,14 @@ async def test_the_time_of_the_newest_pin_is_never_outdated(disk: ReactionLog):
 @pytest.mark.parametrize(
     ("table", "key", "value", "says"),
     [
-        (b"tallies", UP, struct.pack(">QQ", 5, 1), "has 2 marks b'rup', its tally says 5."),
-        (b"tallies", UP, None, "has 2 marks b'rup', its tally says 0."),
-        (b"tallies", DOWN, struct.pack(">QQ", 1, 2), "has 0 marks b'rdown', its tally says 1."),
+        (b"tallies", UP, struct.pack(">QQ", 5, 1), "has 2 marks b'rup', but its tally says 5."),
+        (b"tallies", UP, None, "has 2 marks b'rup', but its tally says 0."),
+        (b"tallies", DOWN, struct.pack(">QQ", 1, 2), "has 0 marks b'rdown', but its tally says 1."),
         (
             b"marks",
             b"\x03rup" + struct.pack(">Q", 7),
             None,
-            "has 1 marks b'rup', its tally says 2.",
+            "has 1 marks b'rup', but its tally says 2.",
         ),
     ],
 )

@@ -30,19 +30,19 @@ FAULTS = [
     ),
     (
         "UPDATE recipients SET channel_id = 1002 WHERE user_id = 101",
-        ["User 101 is a recipient of channel 1002, which is a guild's."],
+        ["User 101 is a recipient of channel 1002, which belongs to a guild."],
     ),
     (
         "UPDATE members SET roles = '[' WHERE user_id = 101",
-        ["Table members, guild_id 1000, user_id 101: roles is not the JSON it should be."],
+        ["Table members, guild_id 1000, user_id 101: roles is not the expected JSON."],
     ),
     (
         "UPDATE channels SET overwrites = '[7]' WHERE id = 1002",
-        ["Table channels, id 1002: overwrites is not the JSON it should be."],
+        ["Table channels, id 1002: overwrites is not the expected JSON."],
     ),
     (
         "UPDATE audit_log SET changes = 'x' WHERE id = 1010",
-        ["Table audit_log, id 1010: changes is not the JSON it should be."],
+        ["Table audit_log, id 1010: changes is not the expected JSON."],
     ),
 ]
 
@@ -126,5 +126,5 @@ async def test_check_finds_rows_without_their_parents(populated: SqlMetadataStor
 
     await populated._database.write(cut)
     assert await populated.check() == [
-        "Row 103 of table applications names a row of users that does not exist."
+        "Row 103 of table applications references a row in users that does not exist."
     ]

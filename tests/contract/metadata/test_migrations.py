@@ -185,7 +185,7 @@ def test_a_table_with_dependent_tables_can_be_rebuilt(connection: SqliteConnecti
 def test_a_migration_that_breaks_a_foreign_key_is_rolled_back(connection: SqliteConnection) -> None:
     known = [Migration("0001_family", FAMILY), Migration("0002_bad", "DELETE FROM parents;")]
     migrate(connection, WORDS, known[:1])
-    with pytest.raises(ValueError, match="names a row of parents that does not exist"):
+    with pytest.raises(ValueError, match="references a row in parents that does not exist"):
         migrate(connection, WORDS, known)
     assert connection.all("SELECT id FROM parents") == [(1,)]
 

@@ -205,7 +205,7 @@ async def test_a_node_with_a_wrong_clock_is_rejected(store: PostgresClusterStore
     check_clock(ahead_s)
     for wrong_s, side in ((60, "ahead of"), (-60, "behind")):
         with pytest.raises(
-            StorageOpenError, match=f"{side} the clock of the database. Set both clocks"
+            StorageOpenError, match=f"{side} the database's. Synchronize both clocks"
         ):
             check_clock(ahead_s + wrong_s)
 

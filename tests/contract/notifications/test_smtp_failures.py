@@ -14,7 +14,7 @@ HELLO = OutgoingEmail(to="dan@mail.test", subject="Hello", text="Hello\n")
 RETRY, DROP = ("later", ""), ("refused", "")
 LIMIT, LOGIN, SENDER, ASK = (
     ("later", advice)
-    for advice in ("Raise the sending limit", "password", "Set sender", "provider")
+    for advice in ("Raise the sending limit", "password", "Set mail.sender", "provider")
 )
 
 REPLIES = [
@@ -150,7 +150,7 @@ async def test_an_alert_follows_its_cause_but_not_request_ids(provider):
     rejection = await alert_after("AUTH", "535 5.7.8 Wrong a1-bc")
     assert "password" in rejection.text
     assert await alert_after("AUTH", "535 5.7.8 Wrong d2-ef") == rejection
-    assert "Set sender" in (await alert_after("MAIL", "553 Not yours")).text
+    assert "Set mail.sender" in (await alert_after("MAIL", "553 Not yours")).text
 
 
 async def test_rejections_of_everybody_raise_an_alert(provider):

@@ -178,12 +178,12 @@ async def test_tls_needs_a_trusted_certificate_of_the_host(tmp_path: Path) -> No
 
 @pytest.mark.parametrize("rest", ["", "a,,b", "a:port", "a/db", "a?x=1", "a?ca=f", "[::1", "a..b"])
 def test_an_invalid_address_names_the_setting(rest: str) -> None:
-    with pytest.raises(StorageOpenError, match=r"counters in section \[storage\]"):
+    with pytest.raises(StorageOpenError, match=r"storage\.counters"):
         parse_valkey_url(f"valkey://:secret@{rest}")
 
 
 def test_old_versions_and_other_modes_are_rejected() -> None:
-    assert "version 7 or later" in connection.check_server_info({"redis_version": "6.2.1"})
+    assert "Redis 7 or later" in connection.check_server_info({"redis_version": "6.2.1"})
     assert "sentinel" in connection.check_server_info(
         {"redis_version": "7.2.4", "server_mode": "sentinel"}
     )

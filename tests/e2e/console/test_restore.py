@@ -54,7 +54,7 @@ async def test_an_owner_restores_a_lost_server(
         await expect(page.get_by_label("Private key")).to_be_focused(timeout=TASK_MS)
         await page.get_by_label("Private key").fill(generate_private_key())
         await owner.press("Fetch and verify")
-        await owner.sees("This key does not open")
+        await owner.sees("This key cannot decrypt")
         await expect(page.get_by_label("Private key")).to_be_focused()
         await owner.look("wrong-key")
         await page.get_by_label("Choose key file").set_input_files(file)

@@ -178,7 +178,7 @@ def test_restoring_needs_an_empty_directory(backup: Path, tmp_path: Path) -> Non
     (mine / "letter").write_text("dear ann")
     assert "not empty" in expect_error("restore", backup, "--data", mine)
     assert [path.name for path in mine.iterdir()] == ["letter"]
-    assert "exists already" in expect_error("--data", data, "backup", mine)
+    assert "already exists" in expect_error("--data", data, "backup", mine)
     assert "no data" in expect_error("--data", tmp_path / "none", "backup", tmp_path / "b")
     assert "not a complete backup" in expect_error("--data", tmp_path / "other", "restore", mine)
     assert {path.name for path in tmp_path.iterdir()} == {"data", "mine"}

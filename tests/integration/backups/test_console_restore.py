@@ -112,7 +112,7 @@ def test_a_cluster_is_rejected(tmp_path: Path) -> None:
     env |= {"HEARTH_STORAGE_MESSAGES": "cassandra://127.0.0.1/hearth"}
     config = load(None, env, {"server.data": str(tmp_path)})
     assert find_restore_blocker(config) == "The console cannot restore a cluster."
-    with pytest.raises(StorageOpenError, match="cannot roll a cluster back"):
+    with pytest.raises(StorageOpenError, match="cannot roll back a cluster"):
         find_rollback_target(config)
 
 
@@ -307,7 +307,7 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     assert "not a private key" in await step(
         server, "prepare", **request | {"key": first["key"][:-1]}
     )
-    assert "does not open" in await step(
+    assert "cannot decrypt" in await step(
         server, "prepare", **request | {"key": generate_private_key()}
     )
     archive, file = next(place.glob("backups/*.age")), next(place.glob("files/*/*.age"))
@@ -413,7 +413,7 @@ async def test_the_console_rolls_an_upgrade_back(
     try:
         lived = await earlier_versions.populate(server)
         server.create_user("cat")
-        assert "not there" in await step(server, "rollback")
+        assert "executable is missing" in await step(server, "rollback")
         change_settings(
             server, {"backups.keep_days": 1, "backups.keep_weeks": 1, "server.name": "Early"}
         )

@@ -44,7 +44,7 @@ async def test_a_new_machine_restores_with_a_typed_password(sftp: SftpServer, st
     server = start("new", HEARTH_SERVER_WORKERS="2")
     server.create_user("newcomer")
     wrong = place | {"backups.sftp_password": "wrong"}
-    assert "does not let the user" in await step(server, "find", place=wrong)
+    assert "rejected the login for user" in await step(server, "find", place=wrong)
     unknown = {name: value for name, value in place.items() if name != "backups.sftp_host_keys"}
     assert place["backups.sftp_host_keys"][0] in await step(server, "find", place=unknown)
     assert await step(server, "find", place=place) == ""

@@ -168,7 +168,7 @@ async def test_a_restore_survives_a_wrong_key_and_keeps_accounts_deleted(
     assert len(before) == len(names)
     assert await step(server, "prepare", **first) == ""
     ready = confirmation(server)
-    assert "does not open" in await step(
+    assert "cannot decrypt" in await step(
         server, "prepare", **first | {"key": generate_private_key()}
     )
     assert confirmation(server) == ready

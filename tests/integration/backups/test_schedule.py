@@ -140,7 +140,7 @@ async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(
     assert server.stop() == 0
     server.env |= {"HEARTH_BACKUPS_AT": hours_ago(), "HEARTH_BACKUPS_TEST_DAYS": "7"}
     server.start()
-    await wait_until(lambda: re.search("restored and compared|key=backup", server.log.read_text()))
+    await wait_until(lambda: re.search("restored and verified|key=backup", server.log.read_text()))
     assert backup_env.alerts() == {}
     async with aiohttp.ClientSession() as http, http.get(f"{server.url}/metrics") as got:
         metrics = dict(line.rsplit(" ", 1) for line in (await got.text()).splitlines())
@@ -153,9 +153,9 @@ async def test_the_schedule_makes_a_tested_backup_that_a_new_machine_restores(
 
     other = backup_env.root / "other.key"
     done("key", other)
-    assert "exists already" in expect_error("key", backup_env.key)
+    assert "already exists" in expect_error("key", backup_env.key)
     args = ["--place", backup_env.place, "--data", backup_env.root / "again"]
-    assert "does not open" in expect_error("restore", *args, "--key", other)
+    assert "cannot decrypt" in expect_error("restore", *args, "--key", other)
     assert not (backup_env.root / "again").exists()
     assert (
         done("test", "--place", backup_env.place, "--key", backup_env.key)["counts"]["messages"]
@@ -194,7 +194,7 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
     )
     restart(without)
     await wait_until(received.exists)
-    assert "trouble: The running server makes no backups" in await doctor(backup_env.env)
+    assert "trouble: The running server is not making backups" in await doctor(backup_env.env)
     restart(without)
     assert "Backups have stopped" in backup_env.alerts()["backup-off"]
     restart(with_place)
@@ -203,7 +203,7 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
     await wait_until(received.exists)
     assert server.admin_call("delete_alert", {"key": "backup-off"})["found"]
     restart(without)
-    assert "makes no backups by itself" in await doctor({})
+    assert "Automatic backups are not configured" in await doctor({})
     assert backup_env.alerts() == {}
 
 
@@ -284,7 +284,7 @@ async def test_a_backup_that_hangs_ends_with_its_server(backup_env: BackupEnv) -
     await send(backup_env.ann, backup_env.channel, None)
     os.kill(pid, signal.SIGKILL)
     assert (await running).returncode == 1
-    assert "ended with status -9" in backup_env.alerts()["backup"]
+    assert "exited with status -9" in backup_env.alerts()["backup"]
     running, pid = await hanging()
     assert await asyncio.to_thread(server.stop) == 0
     assert "The server is stopping" in (await running).stderr

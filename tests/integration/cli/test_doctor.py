@@ -74,7 +74,7 @@ async def test_a_running_server_is_examined_without_a_mail(server: Server) -> No
     assert states(found, "server", "alerts", "ports", "mail", "voice") == ["ok"] * 5
     assert "operator add USER" in found["operators"][0]["todo"]
     assert [found[item][0]["advice"] for item in ("operators", "backups")] == ["", "backups"]
-    about_tls = re.compile("There is no (TLS|HTTPS)").match
+    about_tls = re.compile("(TLS|HTTPS) is not configured").match
     assert [k for k, v in found.items() for item in v if about_tls(item["text"])] == ["certificate"]
     assert {"certificate", "disk", "clock", "memory", "push", "versions"} < found.keys()
     assert not {"database", "messages", "counters", "cluster", "files"} & found.keys()
@@ -116,7 +116,7 @@ async def test_an_alert_reaches_operators_in_every_way(tmp_path: Path) -> None:
         await ann.close()
         await bob.close()
         assert await asyncio.to_thread(server.stop) == 0
-    assert server.log.read_text().count("alert key=disk-full: The disk of") == 1
+    assert server.log.read_text().count("alert key=disk-full: The disk containing") == 1
 
     # The doctor finds the alert without a server, and all that keeps one from working.
     with socket.create_server(("127.0.0.1", server.port)):
@@ -149,7 +149,7 @@ def test_the_doctor_ends_if_a_server_and_a_service_hang(server: Server, silent: 
         os.kill(server.process.pid, signal.SIGCONT)
     assert (code, states(found, "server")) == (1, ["trouble"])
     assert states(found, "counters") != ["ok"]
-    assert "no answer within 1 s" in found["server"][0]["text"]
+    assert "timed out after 1 s" in found["server"][0]["text"]
 
 
 FAILING = """
@@ -173,7 +173,7 @@ def test_a_check_that_fails_ends_no_other_one() -> None:
     done = subprocess.run([sys.executable, "-c", FAILING], capture_output=True, check=True)
     assert done.stdout.decode().splitlines() == [
         "trouble The check itself failed (ValueError).",
-        "trouble The check itself failed (its process ended).",
+        "trouble The check itself failed (its process exited).",
         "ok It is warm.",
     ]
 

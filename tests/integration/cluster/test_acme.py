@@ -72,7 +72,7 @@ async def test_the_coordinator_orders_and_all_nodes_serve(
         await start(third, late)
         await wait_until(lambda: shown(third) == shown(late) == certificate)
         second.kill()
-        await wait_until(lambda: said("is the coordinator now", third, late) == 1)
+        await wait_until(lambda: said("is now the coordinator", third, late) == 1)
         assert said("certificate issued", *nodes) == 1
         assert shown(third) == certificate
     with connect(parse_postgres_url(front.env["HEARTH_STORAGE_METADATA"], "test")) as wire:

@@ -371,17 +371,17 @@ async def test_machines_without_the_key_or_a_name_cannot_join(
         return fourth.log.read_text()
 
     output = await asyncio.to_thread(reason, HEARTH_CLUSTER_KEY="another-secret-text")
-    assert "key in section [cluster] differs" in output
+    assert "cluster.key differs" in output
     own = {"HEARTH_CLUSTER_KEY": KEY, "HEARTH_CLUSTER_NAME": name}
-    assert f"has the name {name} already" in await asyncio.to_thread(reason, **own)
+    assert f"already has the name {name}" in await asyncio.to_thread(reason, **own)
 
 
 @pytest.mark.parametrize(
     ("setting", "advice"),
     [
-        ("MESSAGES", "change messages in section [storage]"),
-        ("FILES", "Set files in section [storage] as on the other nodes"),
-        ("S3_SECRET", "Change s3_secret in section [storage]"),
+        ("MESSAGES", "change storage.messages"),
+        ("FILES", "Set storage.files to the same value as on the other nodes"),
+        ("S3_SECRET", "Change storage.s3_secret"),
     ],
 )
 async def test_a_node_with_a_wrong_storage_server_cannot_join(
@@ -404,7 +404,7 @@ async def test_a_node_with_a_wrong_clock_cannot_join(fourth: Node, nodes: list[N
     finally:
         fourth.prefix = prefix
     assert fourth.stop() == 1
-    assert "is 120 s ahead of the clock of the database" in fourth.log.read_text()
+    assert "is 120 s ahead of the database's" in fourth.log.read_text()
 
 
 def start_refused(node: Node, folder: Path, **env: str) -> str:
@@ -426,7 +426,7 @@ async def test_an_earlier_version_neither_joins_nor_takes_over(
         os.kill(node.member(), signal.SIGKILL)
         await wait_until(lambda: "cannot take over; update it" in node.log.read_text())
         output = await asyncio.to_thread(start_refused, started[3], tmp_path)
-        assert "newer version of Hearth (9999_later). Install the version" in output
+        assert "newer version of Hearth (9999_later). Install the same version" in output
         await wait_balanced(nodes[1:])
         shown = await asyncio.to_thread(hearth, "cluster", "--data", node.data, **node.env)
         assert "cannot take over: a newer version of Hearth" in shown.stdout
@@ -523,7 +523,7 @@ async def test_a_node_waits_while_the_first_leader_creates_the_server(
     first, second, third, _ = await cluster(tmp_path, s3)
     alone = {name: value for name, value in first.env.items() if "_CLUSTER_" not in name}
     assert Server(first.data, **alone).start().stop() == 0
-    with pytest.raises(RuntimeError, match="no cluster yet"):
+    with pytest.raises(RuntimeError, match="not a cluster yet"):
         second.start()
     assert second.stop() == 1
 

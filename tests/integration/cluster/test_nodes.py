@@ -37,7 +37,7 @@ async def test_nodes_join_and_leave() -> None:
     first, second, third = nodes
     await wait_until(lambda: all(len(node.gossip.running) == 3 for node in nodes))
 
-    with pytest.raises(JoinError, match=r"at 127\.0\.0\.2:\d+ has the name node1 already"):
+    with pytest.raises(JoinError, match=r"at 127\.0\.0\.2:\d+ already has the name node1"):
         await LocalNode("node1", KEY).join(NodeAddress("127.0.0.4", places[0].port), places)
 
     third.leave()

@@ -77,8 +77,8 @@ def test_a_bad_change_is_rejected_whole(server: Server, tmp_path: Path) -> None:
     (tmp_path / "files" / "link").symlink_to(server.data)
     for place, why in (
         (tmp_path, "other files"),
-        (server.data / "new", "outside of the data"),
-        (tmp_path / "files" / "link" / "new", "outside of the data"),
+        (server.data / "new", "outside the data"),
+        (tmp_path / "files" / "link" / "new", "outside the data"),
         (tmp_path / "disk" / "new", "mounted"),
     ):
         assert why in setting_errors(server, key | {"backups.place": str(place)})["backups.place"]
@@ -203,7 +203,7 @@ async def test_a_restart_applies_the_settings_that_wait(
         change_settings(server, {"voice.upload_kbps": 5000})
         assert server.admin_call("show_server")["machine"]["waiting"] == ["voice.upload_kbps"]
         file.write_text("no settings")
-        assert "is not TOML" in (await run_task(server, "restart"))[0]["text"]
+        assert "is not valid TOML" in (await run_task(server, "restart"))[0]["text"]
         file.write_text("")
         server.admin_call("start_task", {"name": "restart"})
         await wait_for_state(server, lambda state: not state["machine"]["waiting"])

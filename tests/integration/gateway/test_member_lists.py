@@ -380,6 +380,6 @@ async def test_a_failed_update_is_logged_and_not_sent(
     nick: Any = 5
     member = Member(guild_id=GUILD_ID, user_id=BOB, joined_at_ms=1, nick=nick)
     gateway_env.runtime.publish(aggregate, save=[member])
-    await wait_until(lambda: "lists failed guild=1000" in caplog.text)
+    await wait_until(lambda: "member list update failed guild=1000" in caplog.text)
     assert gateway_env.gateway.hub.subscriptions.guilds == {}
     assert UPDATE not in bob.names()

@@ -234,5 +234,5 @@ async def test_the_guilds_next_leader_resumes_its_import(tmp_path: Path, s3: S3S
 def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> None:
     args = "admin", "--data", server.data, "author", "object", "--yes"
     for id in ("123", "U012AB3CD"):
-        assert "leave this person out" in hearth(*args, id).stdout
+        assert "This user is now excluded from imports" in hearth(*args, id).stdout
     assert "not a user ID" in hearth(*args, "ursula").stderr

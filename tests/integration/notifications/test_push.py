@@ -312,7 +312,7 @@ async def test_the_doctor_sends_a_test_and_explains_faults(tmp_path: Path) -> No
                 finding["text"]: finding["state"] for finding in json.loads(done.stdout)["findings"]
             }
 
-        assert "ann has no device that gets notifications from a push service." in await doctor()
+        assert "ann has no device registered for push notifications." in await doctor()
         for name in ("laptop", "old phone"):
             body = {"provider": "web_push", "keys": browser.keys, "name": name}
             body["token"] = service.subscribe()
@@ -321,7 +321,7 @@ async def test_the_doctor_sends_a_test_and_explains_faults(tmp_path: Path) -> No
         found = await doctor()
         assert found["laptop (browser): the push service accepted the notification."] == "ok"
         assert found["old phone (browser): The device has unsubscribed."] == "trouble"
-        assert any("no address to contact you" in text for text in found)
+        assert any("No contact address is set" in text for text in found)
         _, _, pushed = service.posted.get_nowait()
         assert browser.read(pushed)["notification"]["title"] == "Notifications work"
 

@@ -83,7 +83,7 @@ async def test_a_server_that_hangs_is_left_alone_for_a_while(
     )
     smtp = SmtpMailer(account, lambda: now[0])
     first, second = await smtp.send(HELLO), await smtp.send(HELLO)
-    assert "does not answer" in first.reason
+    assert "is not responding" in first.reason
     assert (second.result, second.wait_s, box.tries) == ("later", INITIAL_BACKOFF_S, 1)
     box.hangs = False
     now[0] += INITIAL_BACKOFF_S
@@ -131,11 +131,13 @@ async def test_each_failure_is_explained(box: Mailbox, tmp_path: Path) -> None:
     async with mailbox(tls_context=tls) as secure, mailbox(auth_require_tls=False) as guarded:
         guarded.password = "correct horse"
         failures = {
-            "No mail server listens on": smtp_at(port),
-            'Set tls in [mail] to "starttls"': smtp_at(box.port, tls="tls"),
+            "No mail server is listening on": smtp_at(port),
+            'Set mail.tls to "starttls"': smtp_at(box.port, tls="tls"),
             "offers no encryption": smtp_at(box.port, tls="starttls"),
             "is not valid: ": smtp_at(secure.port, tls="starttls"),
-            "rejects user and password": smtp_at(guarded.port, user="den", password="wrong"),
+            "rejected the username or password": smtp_at(
+                guarded.port, user="den", password="wrong"
+            ),
         }
         for reason, smtp in failures.items():
             sent = await smtp.send(HELLO)
@@ -212,7 +214,7 @@ async def test_the_command_sends_a_test_mail_or_says_why_not(box: Mailbox, tmp_p
     assert wrong.stderr.count("\n") == 1
     done = await asyncio.to_thread(hearth, *args, **env, HEARTH_MAIL_TLS="none")
     assert (done.returncode, done.stderr) == (0, "")
-    assert "Set public_url in [http]" in done.stdout
+    assert "Set http.public_url" in done.stdout
     assert (await box.next("Test email"))["To"] == "dan@mail.test"
 
 

@@ -112,7 +112,7 @@ async def test_a_start_waits_for_the_workers_of_a_killed_server(tmp_path: Path, 
         descriptor = lock_directory(server.data)
     server.env["HEARTH_SERVER_WORKERS"] = "2"
     starting = asyncio.create_task(asyncio.to_thread(server.start))
-    await wait_until(lambda: starting.done() or "an earlier server" in server.log.read_text())
+    await wait_until(lambda: starting.done() or "previous server" in server.log.read_text())
     os.close(descriptor)
     await starting
     assert server.stop() == 0
@@ -125,7 +125,7 @@ def test_invalid_addresses_are_rejected(tmp_path: Path) -> None:
         assert (done.returncode, done.stderr) == (1, f"Error: {address}: Address already in use.\n")
     done = hearth("serve", "--data", tmp_path / "data", "--listen", "inherited")
     assert done.returncode == 1
-    assert done.stderr == "Error: listen names inherited, but no socket was handed over.\n"
+    assert done.stderr == "Error: http.listen is inherited, but no socket was passed in.\n"
     file = tmp_path / "file"
     file.write_text("not a socket")
     done = hearth("serve", "--data", tmp_path / "data", "--listen", f"unix:{file}")

@@ -88,7 +88,7 @@ async def test_a_thousand_half_open_sockets(tmp_path: Path) -> None:
     log = "\n".join(lines)
     assert "Traceback" not in log
     assert "127.0.0.1" not in log
-    assert "slow connections cut body=" in log
+    assert "slow connections closed body=" in log
     assert len(lines) < 60
 
 

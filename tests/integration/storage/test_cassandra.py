@@ -231,11 +231,11 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     server.stop()
     assert "hearth messages copy" in refusal(data, url)
     there = on_cassandra("messages", "copy", "--to", "cassandra", "--data", data, url=url)
-    assert "4 messages copied. Hash of the content: " in there
+    assert "4 messages copied. Content hash: " in there
     assert "are in Cassandra already" in on_cassandra(
         "messages", "copy", "--to", url, "--data", data
     )
-    assert "Name the keyspace" in refusal(data, None)
+    assert "Set storage.messages to" in refusal(data, None)
 
     before = ["1", "2", "3", "4"]
     server.env["HEARTH_STORAGE_MESSAGES"] = url
@@ -267,8 +267,8 @@ def test_an_old_version_is_a_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(keyspace, "MIN_VERSION", 99)
     with closing(CassandraConnection(parse_cassandra_url(cassandra.reset_keyspace()))) as line:
         [(text, todo)] = keyspace.find_keyspace_problems(line)
-    assert text.endswith("and Hearth needs 99.0.")
-    assert "change messages in section [storage]" in todo
+    assert text.endswith("but Hearth needs 99.0.")
+    assert "change storage.messages" in todo
 
 
 def test_a_keyspace_that_cannot_be_used_stops_the_start(server: Server, tmp_path: Path) -> None:

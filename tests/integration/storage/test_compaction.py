@@ -65,7 +65,7 @@ def test_failures_raise_an_alert_and_other_copies_are_named(tmp_path: Path):
     for folder in (kept, tmp_path / "upgrades/snapshot"):
         (folder / "messages").mkdir(parents=True)
     done = hearth(*admin, "compact", "--delete-snapshot")
-    assert done.stdout.splitlines()[1:] == [f"Deleted data can remain in {kept}."]
+    assert done.stdout.splitlines()[1:] == [f"Deleted data may remain in {kept}."]
     assert "Deleted text" not in hearth(*admin, "alert", "list").stdout
 
 
@@ -127,7 +127,7 @@ async def test_workers_outlive_an_owner_that_dies_during_the_swap(tmp_path: Path
     # Deleting the stage would kill each further owner too.
     (server.data / "messages/compacting").rename(tmp_path / "stage")
     # A request that reaches a worker while its owner dies gets a 503.
-    await wait_until(lambda: server.log.read_text().count("copies confirmed") >= 2)
+    await wait_until(lambda: server.log.read_text().count("replicas confirmed") >= 2)
     await guild_env.say(guild_env.ann, "later")
     assert await history(guild_env) == ["later", "kept"]
     await guild_env.ann.close()

@@ -46,20 +46,20 @@ async def test_an_old_postgresql_stops_the_start(tmp_path: Path) -> None:
     server = postgres.server()
     number = rb"(?<=\0\0\0\x06)\d\d00\d\d"  # A column of six bytes with `server_version_num`.
     error = await refusal(tmp_path, "METADATA", server.create(), server.port, number, b"140013")
-    assert "and Hearth needs 15 or later" in error
-    assert "change metadata in section [storage]" in error
+    assert "but Hearth needs 15 or later" in error
+    assert "change storage.metadata" in error
 
 
 @pytest.mark.slow
 async def test_an_old_cassandra_stops_the_start(tmp_path: Path) -> None:
     address, version = cassandra.reset_keyspace(), rb"(?<=\0\0\0\x05)5\.\d\.\d"
     error = await refusal(tmp_path, "MESSAGES", address, cassandra.port(), version, b"4.1.9")
-    assert "is version 4.1.9, and Hearth needs 5.0" in error
-    assert "change messages in section [storage]" in error
+    assert "is version 4.1.9, but Hearth needs 5.0" in error
+    assert "change storage.messages" in error
 
 
 async def test_an_old_redis_stops_the_start(tmp_path: Path) -> None:
     with valkey.Valkey(tmp_path) as server:
         address, major = valkey.address(server.port), rb"(?<=redis_version:)\d"
         error = await refusal(tmp_path / "data", "COUNTERS", address, server.port, major, b"6")
-    assert "of version 7 or later in counters in section [storage]" in error
+    assert "Redis 7 or later in storage.counters" in error

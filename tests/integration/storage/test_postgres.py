@@ -160,7 +160,7 @@ async def test_a_backup_moves_metadata_between_the_engines(
     assert on_postgres("--data", back.data, "check") == "All is well.\n"
     back.stop()
     await reader.close()
-    assert "are in a PostgreSQL database" in refusal(back.data, None)
+    assert "is in a PostgreSQL database" in refusal(back.data, None)
     again = hearth(
         "admin", "--data", tmp_path / "no", "restore", second, HEARTH_STORAGE_METADATA=url
     )
@@ -185,8 +185,8 @@ def test_an_old_version_is_a_fault(
     parameters = postgres_connection.parse_postgres_url(database.create(), "test")
     with postgres_connection.connect(parameters) as wire:
         [(text, todo)] = postgres_claim.find_database_problems(wire, parameters)
-    assert text.endswith("and Hearth needs 99 or later.")
-    assert "change metadata in section [storage]" in todo
+    assert text.endswith("but Hearth needs 99 or later.")
+    assert "change storage.metadata" in todo
 
 
 def test_a_database_that_cannot_be_used_stops_the_start(
@@ -194,11 +194,11 @@ def test_a_database_that_cannot_be_used_stops_the_start(
 ) -> None:
     own = server.env["HEARTH_STORAGE_METADATA"]
     new = tmp_path / "new"
-    assert "Another Hearth on 127.0.0.1 uses" in refusal(new, own)
+    assert "Another Hearth on 127.0.0.1 is using" in refusal(new, own)
     server.stop()
     assert "Another data directory belongs to" in refusal(new, own)
     latin = database.create("ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
-    assert "have the encoding LATIN1, and Hearth needs UTF8" in refusal(new, latin)
+    assert "is LATIN1, but Hearth needs UTF8" in refusal(new, latin)
     assert 'database "none" does not exist' in refusal(new, database.url("none"))
     assert "such as %40 for @" in refusal(new, own.replace("secret", "secret@more"))
     name = (foreign := database.create()).rpartition("/")[2]
@@ -248,4 +248,4 @@ def test_a_node_without_the_driver_says_how_to_install_it(tmp_path: Path) -> Non
     code = "import sys; sys.modules['psycopg'] = None; import hearth.cli; hearth.cli.main()"
     args = "serve", "--config", file, "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
     done = subprocess.run([sys.executable, "-c", code, *args], capture_output=True, text=True)
-    assert done.stderr.startswith("Error: metadata in section [storage] needs the package psycopg")
+    assert done.stderr.startswith("Error: storage.metadata needs the psycopg package")

@@ -129,10 +129,10 @@ async def test_text_goes_on_while_the_bucket_is_away(
 @pytest.mark.parametrize(
     ("name", "value", "advice"),
     [
-        ("FILES", "s3://nobody/x", "Create the bucket, or change files in section [storage]."),
-        ("S3_KEY_ID", "nobody", "Change s3_key_id in section [storage]."),
-        ("S3_SECRET", "nothing", "Change s3_secret in section [storage]."),
-        ("S3_SECRET", "two words", "s3_secret in section [storage] must be text without spaces."),
+        ("FILES", "s3://nobody/x", "Create the bucket, or change storage.files."),
+        ("S3_KEY_ID", "nobody", "Change storage.s3_key_id."),
+        ("S3_SECRET", "nothing", "Change storage.s3_secret."),
+        ("S3_SECRET", "two words", "storage.s3_secret must be text without spaces."),
         ("FILES", "ftp://x", "must be disk, or s3://BUCKET or s3://BUCKET/PREFIX"),
     ],
 )
@@ -157,7 +157,7 @@ def test_doctor_checks_the_bucket(s3: S3Server, place: BucketLocation, server: S
     assert [path.name for path in s3.path(place).iterdir() if path.name.startswith("doctor")] == []
     done = hearth(*args, **{**settings(place), "HEARTH_STORAGE_S3_SECRET": "wrong"})
     assert done.returncode == 1
-    assert "Change s3_secret" in json.loads(done.stdout)["findings"][0]["todo"]
+    assert "Change storage.s3_secret" in json.loads(done.stdout)["findings"][0]["todo"]
 
 
 def test_a_command_without_the_settings_keeps_the_owner_of_a_bucket(
@@ -190,7 +190,7 @@ async def test_a_backup_has_a_list_and_a_restore_compares_it(
     assert not (backup / "blobs").exists()
     assert len((backup / "blobs.list").read_text().splitlines()) == 1
     args = ("admin", "restore", backup, "--data", again)
-    assert f"The files of this backup are in {place.name}" in hearth(*args).stderr
+    assert f"This backup only lists its files, which are in {place.name}" in hearth(*args).stderr
     done = hearth(*args, **settings(place))
     assert f"The files stay in {place.name}" in done.stdout, done.stderr
     # The restored server reads the files, but never deletes those of the first one.
@@ -233,8 +233,8 @@ async def test_files_move_to_a_bucket_and_back(
     s3.start()
     done = await asyncio.to_thread(hearth, *copy, place.name, **keys)
     assert done.stdout.splitlines() == [
-        f"12 files (74 kB) in {place.name} compared with the hashes. Copied now: 12.",
-        f'Set files = "{place.name}" in section [storage], keep the key of the bucket there, and'
+        f"12 files (74 kB) in {place.name} verified by hash. Newly copied: 12.",
+        f'Set storage.files = "{place.name}", keep the bucket\'s access key configured, and'
         " restart the server. With several workers, SIGHUP is enough. The server then copies the"
         " rest.",
     ]
@@ -245,13 +245,13 @@ async def test_files_move_to_a_bucket_and_back(
     # The settings must name the place that has the files.
     other = settings(s3.place())
     refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0", **other)
-    assert "The files of this server are on the disk" in refused.stderr
+    assert "This server's files are on the disk" in refused.stderr
     done = hearth(*copy, place.name, **keys)
     assert "13 files" in done.stdout
-    assert "Copied now: 1." in done.stdout
-    assert f'Set files = "{place.name}" in section [storage]' in done.stdout
+    assert "Newly copied: 1." in done.stdout
+    assert f'Set storage.files = "{place.name}"' in done.stdout
     refused = hearth("serve", "--data", server.data, "--listen", "127.0.0.1:0")
-    assert f"The files of this server are in {place.name}" in refused.stderr
+    assert f"This server's files are in {place.name}" in refused.stderr
     assert "Pass the server's config file with --config." in refused.stderr
 
     there = Server(server.data, port=server.port, **settings(place)).start()
@@ -260,7 +260,7 @@ async def test_files_move_to_a_bucket_and_back(
     texts.append(b"only there")
     assert there.stop() == 0
     done = hearth(*copy, "disk", **keys)
-    assert "Copied now: 1." in done.stdout, done
+    assert "Newly copied: 1." in done.stdout, done
     s3.kill()
     try:
         server.start()

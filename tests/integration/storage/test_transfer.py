@@ -210,7 +210,7 @@ async def test_wrong_settings_are_rejected(tmp_path: Path, s3: S3Server) -> None
 
     now.write_text(f"[server]\ndata = {json.dumps(str(data))}\n")
     done = hearth("move", "--config", now, "--to", written(later))
-    assert "Set the same directory in data in section [server]" in done.stderr
+    assert "Use the same server.data in both files" in done.stderr
     assert hearth("admin", "--data", data, "check").stdout == "All is well.\n"
 
 

@@ -54,7 +54,7 @@ def test_a_changed_address_must_answer(used: Server, setting: str) -> None:
     env = mistyped(used, setting)
     done = hearth("serve", "--data", used.data, "--listen", "127.0.0.1:0", **env)
     assert done.returncode == 1
-    assert f"Error: {setting} in section [storage] has changed since it last worked" in done.stderr
+    assert f"Error: storage.{setting} has changed since it last worked" in done.stderr
     assert "Traceback" not in done.stderr
     assert (used.data / ADDRESSES_FILE).read_text() == noted
     for password in (":secret", SECRET):

@@ -164,11 +164,11 @@ def test_wrong_settings_are_explained(valkey: Valkey, tmp_path: Path) -> None:
         args = "serve", "--data", tmp_path / "data", "--listen", "127.0.0.1:0"
         done = hearth(*args, HEARTH_STORAGE_COUNTERS=at)
         assert done.returncode == 1
-        assert "counters in section [storage]" in done.stderr
+        assert "storage.counters" in done.stderr
         assert "mistyped" not in done.stderr
         return done.stderr
 
-    assert "the password" in refusal(f"redis://:mistyped@127.0.0.1:{valkey.port}")
+    assert "username or password" in refusal(f"redis://:mistyped@127.0.0.1:{valkey.port}")
     with Valkey(tmp_path) as second:
         both = {"HEARTH_STORAGE_COUNTERS": address(second.port, valkey.port)}
         assert "Several hosts accept writes" in hearth("doctor", "counters", **both).stdout

@@ -105,7 +105,7 @@ async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> No
         pebbles.run_pebble(tmp_path / "pebble", valid_s=4) as pebble,
         serving(tmp_path / "data", pebble, HEARTH_SERVER_WORKERS=str(workers)) as server,
     ):
-        await wait_until(lambda: server.log.read_text().count("certificate taken") >= workers)
+        await wait_until(lambda: server.log.read_text().count("certificate reloaded") >= workers)
         async with (
             aiohttp.ClientSession() as http,
             http.ws_connect(f"{server.url}/gateway?v=10", ssl=False) as gateway,

@@ -126,14 +126,14 @@ async def test_new_certificate_files_are_loaded(
         good = (folder / "certificate.pem").read_bytes()
         for number, bad in enumerate((b"no certificate", (folder / "ca.pem").read_bytes()), 1):
             (folder / "certificate.pem").write_bytes(bad)
-            while secure.log.read_text().count("certificate not taken") < number:
+            while secure.log.read_text().count("could not reload certificate") < number:
                 assert serial(secure, trust) == second
             assert serial(secure, trust) == second
         (folder / "certificate.pem").write_bytes(good)
         # Existing connections stay open.
         await gateway.send_json({"op": 1, "d": None})
         assert (await gateway.receive_json())["op"] == 11
-    assert secure.log.read_text().count("certificate not taken") == 2
+    assert secure.log.read_text().count("could not reload certificate") == 2
 
 
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
@@ -161,7 +161,7 @@ def test_a_new_certificate_has_the_same_authority(tmp_path: Path) -> None:
     assert stat.S_IMODE(data.stat().st_mode) == stat.S_IMODE(folder.stat().st_mode) == 0o700
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
     output = hearth("admin", "--data", data, "cert")
-    assert "The authority from before" in output.stdout
+    assert "The existing authority" in output.stdout
     assert str(folder / "ca.pem") in output.stdout
     after = {file.name: file.read_bytes() for file in folder.iterdir()}
     assert {name for name in before if before[name] != after[name]} == {
@@ -191,7 +191,7 @@ def test_an_authority_of_the_operator_signs(tmp_path: Path, kind: str, more: str
         done = hearth("admin", "--data", tmp_path, "cert", stdin="wrong\n")
         assert (done.returncode, "is wrong or missing" in done.stderr) == (1, True)
     done = hearth("admin", "--data", tmp_path, "cert", stdin="sesame\n")
-    assert "The authority from before" in done.stdout, done.stderr
+    assert "The existing authority" in done.stdout, done.stderr
     openssl("verify -CAfile ca.pem -verify_hostname localhost certificate.pem")
 
 

@@ -185,7 +185,7 @@ def test_a_rollback_says_that_damage_has_cost_the_objections(data: Path) -> None
         for start in starts:
             file.seek(start)
             file.write(bytes(size))
-    assert "Newer objections to imports are lost" in good(rollback(data))
+    assert "Newer import objections were damaged and are lost" in good(rollback(data))
 
 
 def test_retention_rules_wait_again_after_a_rollback(tmp_path: Path) -> None:
@@ -348,7 +348,7 @@ def test_without_room_nothing_is_upgraded(data: Path) -> None:
     old, files = content_hashes(data), names(data)
     full = {"HEARTH_STORAGE_RESERVE_BYTES": str(1 << 45)}
     error = expect_error(hearth("serve", "--data", data, "--listen", "127.0.0.1:0", **full))
-    assert "needs a snapshot, and has changed nothing" in error
+    assert "needs a snapshot. Nothing was changed" in error
     assert "Free at least" in error
     assert (content_hashes(data), names(data)) == (old, files)
     good(upgrade(data, HEARTH_UPDATES_SNAPSHOT="false"))
@@ -370,7 +370,7 @@ def limited(*words: str | Path) -> str:
 
 def test_a_disk_that_fills_up_leaves_nothing_half_done(data: Path) -> None:
     old, files = content_hashes(data), names(data)
-    assert "has changed nothing" in limited("admin", "--data", data, "guild", "list")
+    assert "Nothing was changed" in limited("admin", "--data", data, "guild", "list")
     assert (content_hashes(data), names(data)) == (old, files)
     good(upgrade(data))
     new, files = content_hashes(data), names(data)
@@ -393,7 +393,7 @@ def test_a_failed_migration_leaves_nothing_to_roll_back(data: Path) -> None:
         sql.execute("CREATE TABLE devices (id)")
     old = content_hashes(data)
     assert upgrade(data).returncode
-    assert "have not been migrated" in expect_error(rollback(data))
+    assert "has not been migrated" in expect_error(rollback(data))
     assert content_hashes(data) == old
 
 
@@ -430,8 +430,8 @@ def test_doctor_tells_the_state_of_the_data(data: Path) -> None:
         ][1:]
 
     old = content_hashes(data)
-    assert states() == [("ok", "The data are from an earlier version. The next start migrates"
-                         " them. It makes a snapshot first.")]  # fmt: skip
+    pending = "The data is from an earlier version. The next start migrates it."
+    assert states() == [("ok", f"{pending} A snapshot is taken first.")]
     assert content_hashes(data) == old
     good(upgrade(data))
     assert "`hearth rollback` can return" in states()[0][1]
@@ -484,7 +484,7 @@ def test_postgresql_goes_there_and_back(tmp_path: Path) -> None:
     old, env = rows_of(address), {"HEARTH_STORAGE_METADATA": address}
     good(hearth("admin", "--data", data, "user", "create", "later", "--link", **env))
     assert rows_of(address) != old
-    assert "Name it in metadata" in expect_error(rollback(data))
+    assert "Set storage.metadata" in expect_error(rollback(data))
     assert "- accounts: 1 new" in good(rollback(data, **env))
     assert rows_of(address) == old
     assert not (data / "metadata.db").exists()
@@ -498,7 +498,7 @@ def test_a_copy_of_messages_in_cassandra_is_never_taken_for_them(data: Path) -> 
     (data / "messages.cassandra").write_text("mine\n")
     old = content_hashes(data)
     for done in (upgrade(data), rollback(data)):
-        assert "Name the keyspace in messages" in expect_error(done)
+        assert "Set storage.messages to the keyspace's URL" in expect_error(done)
     assert content_hashes(data) == old
 
 

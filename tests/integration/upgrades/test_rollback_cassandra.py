@@ -217,7 +217,7 @@ async def test_a_single_leader_cluster_survives_a_killed_migration_and_rolls_bac
     kill(other)
     assert "was made on node1" in expect_error(run(other.data, (), other.env))
     alone = {key: value for key, value in holder.env.items() if "_CLUSTER_" not in key}
-    assert "belong to a cluster" in expect_error(run(holder.data, (), alone))
+    assert "belongs to a cluster" in expect_error(run(holder.data, (), alone))
     assert "- messages: 1 new, 1 deleted" in good(run(holder.data, (), holder.env))
     assert "later" in (kept_in(holder.data) / "messages.jsonl").read_text()
     with pytest.raises(RuntimeError, match="belongs to another server"):

@@ -117,7 +117,7 @@ def test_without_a_migration_only_the_program_goes_back(
     file = machine.script(saying("9.0.0"))
     assert "No server is running" in good(machine.run("upgrade", file))
     assert machine.program.read_bytes() == file.read_bytes()
-    assert "installed already" in good(machine.run("upgrade", file))
+    assert "already installed" in good(machine.run("upgrade", file))
     good(machine.run("admin", "user", "create", "ann", "--link"))
     with monkeypatch.context() as patched:
         patched.setenv("HEARTH_EXECUTABLE", str(machine.program))
@@ -193,7 +193,7 @@ def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machin
     assert machine.is_untouched()
     assert "did not start" in expect_error(machine.run("upgrade", file))
     server.kill()
-    assert "stay as they are" in good(machine.run("rollback"))
+    assert "it is unchanged" in good(machine.run("rollback"))
     assert machine.is_untouched()
     assert "ann" in good(machine.run("admin", "user", "list"))
 
@@ -251,7 +251,7 @@ async def test_operators_hear_of_a_newer_version(tmp_path: Path, releases: str) 
     server = Server(tmp_path / "data")
     for version, line, keys in (
         ("9.0.0", "alert key=update: Hearth 9.0.0 is available.", ["update"]),
-        ("gone?token=secret", "url in [updates] responds with status 404", ["update"]),
+        ("gone?token=secret", "updates.url returned status 404", ["update"]),
         ("0.0.1", "alert cleared key=update", []),
     ):
         server.env["HEARTH_UPDATES_URL"] = f"{releases}/{version}"
@@ -269,7 +269,7 @@ async def test_operators_hear_of_a_newer_version(tmp_path: Path, releases: str) 
     [
         ("9.0.0", "warning", "Hearth 9.0.0 is available"),
         ("0.0.1", "ok", "no newer release"),
-        ("nothing", "warning", "names no file"),
+        ("nothing", "warning", "lists no file"),
     ],
 )
 async def test_doctor_looks_for_a_newer_version(

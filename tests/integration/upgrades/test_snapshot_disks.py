@@ -74,14 +74,14 @@ def test_unreadable_files_are_left_out(
         path.symlink_to(UNREADABLE)
     created = snapshot(data)
     assert [blob_path(created, item).exists() for item in FILES[:2]] == [False, True]
-    assert caplog.text.count("unreadable file left out") == 2
+    assert caplog.text.count("unreadable file skipped") == 2
 
 
 def test_a_store_that_cannot_be_read_names_the_way_out(data: Path) -> None:
     (data / "key").unlink()
     (data / "key").symlink_to(UNREADABLE)
     with pytest.raises(
-        StorageOpenError, match=r"changed nothing.*Input/output error.*snapshot = false"
+        StorageOpenError, match=r"Nothing was changed.*Input/output error.*snapshot = false"
     ):
         snapshot(data)
     assert not (data / "upgrades").exists()

@@ -92,7 +92,7 @@ def test_the_doctor_tests_relays_and_reports_errors(
         (untrusted,) = found(routes, tls)
         assert "has no trusted certificate" in untrusted.text
         (refused,) = found(routes, near, secret="another")
-        assert "another secret" in refused.text
+        assert "its secret is different" in refused.text
         (late,) = found(routes, near, wall=time.time() - CREDENTIAL_TTL_S - 120)
         assert "its clock is ahead" in late.text
         # The media server answers only checks with the right password.
@@ -102,7 +102,7 @@ def test_the_doctor_tests_relays_and_reports_errors(
         assert {item.state for item in (untrusted, refused, late, lost)} == {"trouble"}
     (gone,) = found(routes, f"{near}?transport=tcp")
     assert gone.state == "trouble"
-    assert "does not answer from here" in gone.text
+    assert "is unreachable from here" in gone.text
 
 
 @pytest.mark.parametrize(
@@ -113,7 +113,7 @@ def test_the_doctor_tests_relays_and_reports_errors(
             "allowed-peer-ip=127.0.0.9",
             "is not allowed to reach Hearth's media",
         ),
-        ("denied-peer-ip=.*", "", "leads to other addresses"),
+        ("denied-peer-ip=.*", "", "relays to other addresses"),
     ],
 )
 def test_open_access_through_a_relay_is_reported(

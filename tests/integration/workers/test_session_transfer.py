@@ -82,7 +82,7 @@ async def test_an_unexpected_error_ends_a_start_but_no_search_for_the_next_leade
         await compared.wait()
         assert [wire.is_open for wire in wires] == [False, False, False, True]
         await line.close()
-    assert caplog.messages == ["owner gone worker=1", "leader not reached worker=1"]
+    assert caplog.messages == ["owner gone worker=1", "could not connect to leader worker=1"]
     caplog.clear()
 
 

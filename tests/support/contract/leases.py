@@ -99,5 +99,5 @@ async def check_revoked_leader_writes_nothing(address: str, store: PostgresClust
         with pytest.raises(DatabaseUnavailableError):
             await frozen
         assert await items(other) == [2]
-    with pytest.raises(StorageOpenError, match="Another node of this cluster"):
+    with pytest.raises(StorageOpenError, match="Another node in this cluster"):
         await writer(address, one).__aenter__()

@@ -38,7 +38,7 @@ def directory(path: Path, key: str, logged: int, written: int, state: int) -> Pa
     [
         ("ours", 5, NOW, DELETED, None),
         ("ours", 5, 5, ACTIVE, None),
-        ("theirs", 6, NOW, DELETED, "another server"),
+        ("theirs", 6, NOW, DELETED, "a different server"),
         ("ours", 4, NOW, DELETED, "older than the backup"),
         ("ours", 6, 6, DELETED, "older than the backup"),
     ],

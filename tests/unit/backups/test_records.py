@@ -87,7 +87,7 @@ def test_a_time_that_summer_time_skips_or_repeats_is_due_once_a_day(first: str) 
 @pytest.mark.parametrize(
     ("key", "value", "said"),
     [
-        ("PLACE", "/backups", "needs public_keys"),
+        ("PLACE", "/backups", "requires backups.public_keys"),
         ("PLACE", "backups", "an absolute path"),
         ("PLACE", "sftp://ann:hidden@host/backups", "without a password"),
         ("PUBLIC_KEYS", "AGE-SECRET-KEY-1hidden", "begins with age1"),

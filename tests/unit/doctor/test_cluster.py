@@ -39,8 +39,8 @@ def test_missing_and_single_roles_are_named() -> None:
         for item in evaluate_cluster(replace(WELL, nodes=nodes), ())
         if item.todo
     ] == [
-        ("trouble", "No node has the role gateway: clients cannot connect."),
-        ("warning", "Only one node has the role voice. If it fails, nobody can talk in calls."),
+        ("trouble", "No node has the gateway role: clients cannot connect."),
+        ("warning", "Only one node has the voice role. If it fails, nobody can talk in calls."),
     ]
 
 
@@ -65,7 +65,7 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
         ({"owner": None}, "owner", "trouble", "within 5 seconds"),
         ({"leaderless": 340}, "partitions", "trouble", "within 5 seconds"),
         ({"nodes": NODES[:2]}, "nodes", "warning", "Start Hearth there"),
-        ({"nodes": NODES[:1]}, "partitions", "warning", "another node with the role jobs"),
+        ({"nodes": NODES[:1]}, "partitions", "warning", "another node with the jobs role"),
         ({"lost_leaders": ["10.0.0.4:7000"]}, "nodes", "warning", "Start Hearth there"),
         ({"nodes": last_with(counters=False)[2:]}, "counters", "warning", "on all nodes"),
         (
@@ -79,11 +79,11 @@ def test_a_cluster_without_problems_needs_nothing() -> None:
         ({"nodes": last_with(lag_s=None)}, "links", "warning", "from there to 10.0.0.2:7000"),
         ({"nodes": last_with(lag_s=2.0)}, "links", "warning", "add workers"),
         ({"nodes": [replace(NODES[1], work=replace(WORK, lag_s=None))]}, "links", "trouble", "TCP"),
-        ({"nodes": last_with(counters=False)}, "counters", "warning", "Set counters"),
+        ({"nodes": last_with(counters=False)}, "counters", "warning", "Set storage.counters"),
         ({"database": "It is away."}, "database", "trouble", "hearth doctor database"),
-        ({"ahead_s": -5.0}, "clock", "warning", "Set both clocks"),
-        ({"fault": "disk full"}, "health", "warning", "Free space"),
-        ({"fault": "disk full", "nodes": [LEADER]}, "health", "trouble", "Free space"),
+        ({"ahead_s": -5.0}, "clock", "warning", "Synchronize both clocks"),
+        ({"fault": "disk full"}, "health", "warning", "Free up space"),
+        ({"fault": "disk full", "nodes": [LEADER]}, "health", "trouble", "Free up space"),
         (
             {"nodes": [*NODES[:2], replace(NODES[2], able=False)]},
             "nodes",
@@ -106,7 +106,7 @@ def test_each_problem_has_a_remedy(
 
 def test_a_node_with_a_wrong_clock_cannot_join() -> None:
     check_clock(MAX_DATABASE_SKEW_S - 1)
-    with pytest.raises(StorageOpenError, match="60 s ahead of the clock of the database"):
+    with pytest.raises(StorageOpenError, match="60 s ahead of the database's"):
         check_clock(60.0)
-    with pytest.raises(StorageOpenError, match="60 s behind the clock of the database"):
+    with pytest.raises(StorageOpenError, match="60 s behind the database's"):
         check_clock(-60.0)

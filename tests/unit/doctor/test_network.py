@@ -86,7 +86,7 @@ def test_each_route_is_reported() -> None:
     near, far = MediaRoute("udp", "10.0.0.7", 1), MediaRoute("tcp", "2001:db8::7", 2)
     found = check_routes([(near, 1.5), (near, "no answer came"), (far, "no route")], {"10.0.0.7"})
     assert [item.state for item in found] == ["ok", "trouble", "warning"]
-    assert "TCP [2001:db8::7]:2 does not answer from here: no route." in found[2].text
+    assert "TCP [2001:db8::7]:2 is unreachable from here: no route." in found[2].text
 
 
 def test_a_wrong_clock_is_reported() -> None:

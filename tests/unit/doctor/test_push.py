@@ -52,7 +52,7 @@ def test_a_wrong_service_account_is_reported(tmp_path: Path) -> None:
         file.write_text(wrong)
         assert found() == ("trouble", f"{file} cannot be used: it is not a service account.")
     file.write_text(json.dumps(account))
-    assert found() == ("ok", "Apps of the project den can register.")
+    assert found() == ("ok", "Apps in project den can register.")
 
 
 def test_each_result_says_what_to_do() -> None:

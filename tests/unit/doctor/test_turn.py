@@ -36,7 +36,7 @@ def test_relay_urls_are_parsed(url: str, found: TurnAddress) -> None:
             "not known",
         ),
         (TurnProbeResult("untrusted", "certificate has expired"), False, "trouble", "has expired"),
-        (TurnProbeResult("refused", "401"), False, "trouble", "another secret"),
+        (TurnProbeResult("refused", "401"), False, "trouble", "its secret is different"),
         (TurnProbeResult("refused", "401"), True, "trouble", "clock is ahead"),
         (TurnProbeResult("odd", "486 Allocation Quota Reached"), False, "trouble", "Quota Reached"),
         (

@@ -212,46 +212,47 @@ def test_environment_overrides_every_key(section: str, key: str):
 
 
 REFUSED = {
-    "[storage]\nfiles = 's3:b'": "files in section [storage] must be disk, or s3://BUCKET",
-    "[http]\nlissten = 'a:1'": "section [http] has no key lissten, but it has listen.",
-    "[server]\nlisten = 'a:1'": "section [server] has no key listen; section [http] has.",
-    "public_url = 'http://a'": "public_url must be in section [http]",
+    "[storage]\nfiles = 's3:b'": "storage.files must be disk, or s3://BUCKET",
+    "[http]\nlissten = 'a:1'": "unknown setting http.lissten. Did you mean http.listen?",
+    "[server]\nlisten = 'a:1'": "unknown setting server.listen. Did you mean http.listen?",
+    "public_url = 'http://a'": "public_url belongs in the [http]",
     "[sever]\nlisten = 'a:1'": "there is no section [sever]",
     "server = 3": "server must be a section, [server]",
-    "[http]\nlisten = 8080": "listen in section [http] must be HOST:PORT, such as",
-    "[http]\nlisten = 'a:65536'": "listen in section [http] must be HOST:PORT, such as",
-    "[http]\nlisten = ['a:1', 'localhost']": "listen in section [http] must be HOST:PORT, such",
-    "[http]\nlisten = 'unix:'": "listen in section [http] must be HOST:PORT, such as",
-    "[http]\ntrusted_proxies = 'all'": "trusted_proxies in section [http] must be an address",
-    "[http]\ntrusted_proxies = ['10.0.0.1/8']": "trusted_proxies in section [http] must be an",
-    "[http]\nhead_timeout_s = 0": "head_timeout_s in section [http] must be seconds, above 0",
-    "[http]\nbody_rate_bytes = 0": "body_rate_bytes in section [http] must be a whole number",
-    "[http]\nconnections_per_address = 0": "connections_per_address in section [http] must be",
-    "[tls]\nkey = ''": "key in section [tls] must be a file path, not ''",
-    "[metrics]\ntoken = 'two words of a secret'": "token in section [metrics] must be at least 16 "
-    "characters without spaces.",
-    "[server]\ndata = ''": "data in section [server] must be a directory path, not ''",
-    "[http]\npublic_url = 'h'": "public_url in section [http] must be http:// or https://",
-    "[http]\npublic_url = 'http://h/'": "public_url in section [http] must be http:// or",
-    "[server]\nname = ''": "name in section [server] must be text of 1 to 100 characters",
+    "[http]\nlisten = 8080": "http.listen must be HOST:PORT, such as",
+    "[http]\nlisten = 'a:65536'": "http.listen must be HOST:PORT, such as",
+    "[http]\nlisten = ['a:1', 'localhost']": "http.listen must be HOST:PORT, such",
+    "[http]\nlisten = 'unix:'": "http.listen must be HOST:PORT, such as",
+    "[http]\ntrusted_proxies = 'all'": "http.trusted_proxies must be an address",
+    "[http]\ntrusted_proxies = ['10.0.0.1/8']": "http.trusted_proxies must be an",
+    "[http]\nhead_timeout_s = 0": "http.head_timeout_s must be seconds, above 0",
+    "[http]\nbody_rate_bytes = 0": "http.body_rate_bytes must be a whole number",
+    "[http]\nconnections_per_address = 0": "http.connections_per_address must be",
+    "[tls]\nkey = ''": "tls.key must be a file path, not ''",
+    "[metrics]\ntoken = 'two words of a secret'": (
+        "metrics.token must be at least 16 characters without spaces."
+    ),
+    "[server]\ndata = ''": "server.data must be a directory path, not ''",
+    "[http]\npublic_url = 'h'": "http.public_url must be http:// or https://",
+    "[http]\npublic_url = 'http://h/'": "http.public_url must be http:// or",
+    "[server]\nname = ''": "server.name must be text of 1 to 100 characters",
     "[log]\nlevel = 'loud'": "must be one of debug, info, warning, error, not 'loud'",
-    "[limits]\nscale = '2'": "scale in section [limits] must be a number above 0 and at most",
-    "[limits]\nscale = 0": "scale in section [limits] must be a number above 0 and at most",
-    "[limits]\nscale = nan": "scale in section [limits] must be a number above 0 and at most",
-    "[limits]\nscale = true": "scale in section [limits] must be a number above 0 and at most",
-    "[media]\ndenied_types = 'exe'": "denied_types in section [media] must be a type such as",
-    "[media]\nallowed_types = ['*/*']": "allowed_types in section [media] must be a type such as",
-    "[media]\ncache_bytes = 0": "cache_bytes in section [media] must be a whole number of bytes",
-    "[voice]\nudp = 'unix:/x'": "udp in section [voice] must be HOST:PORT, such as 0.0.0.0:8080",
-    "[voice]\nsame_address = 3": "same_address in section [voice] must be true or false",
-    "[voice]\naddresses = 'h'": "addresses in section [voice] must be an IP address, or a list of",
+    "[limits]\nscale = '2'": "limits.scale must be a number above 0 and at most",
+    "[limits]\nscale = 0": "limits.scale must be a number above 0 and at most",
+    "[limits]\nscale = nan": "limits.scale must be a number above 0 and at most",
+    "[limits]\nscale = true": "limits.scale must be a number above 0 and at most",
+    "[media]\ndenied_types = 'exe'": "media.denied_types must be a type such as",
+    "[media]\nallowed_types = ['*/*']": "media.allowed_types must be a type such as",
+    "[media]\ncache_bytes = 0": "media.cache_bytes must be a whole number of bytes",
+    "[voice]\nudp = 'unix:/x'": "voice.udp must be HOST:PORT, such as 0.0.0.0:8080",
+    "[voice]\nsame_address = 3": "voice.same_address must be true or false",
+    "[voice]\naddresses = 'h'": "voice.addresses must be an IP address, or a list of",
     "[registration]\nmode = 'all'": "must be one of open, invite, closed, not 'all'",
-    "[storage]\nmap_size_bytes = 1.5": "map_size_bytes in section [storage] must be a whole number",
-    "[storage]\nreserve_bytes = -1": "reserve_bytes in section [storage] must be a whole number",
-    "[mail]\nserver = 'a:25'": "server in section [mail] must be the name or IP address of a host",
-    "[mail]\nsender = 'Ann <a@b>'": "sender in section [mail] must be an email address, not",
-    "[mail]\npassword = 3": "password in section [mail] must be text of 1 to 1024 characters.",
-    "[server\n": "is not TOML: ",
+    "[storage]\nmap_size_bytes = 1.5": "storage.map_size_bytes must be a whole number",
+    "[storage]\nreserve_bytes = -1": "storage.reserve_bytes must be a whole number",
+    "[mail]\nserver = 'a:25'": "mail.server must be a host name or IP address",
+    "[mail]\nsender = 'Ann <a@b>'": "mail.sender must be an email address, not",
+    "[mail]\npassword = 3": "mail.password must be text of 1 to 1024 characters.",
+    "[server\n": "is not valid TOML:",
 }
 
 
@@ -263,20 +264,22 @@ def test_an_invalid_file_is_rejected_with_one_sentence(tmp_path: Path, text: str
     reported = str(refused.value)
     assert reported.startswith(str(file))
     assert REFUSED[text] in reported
-    assert reported.endswith(".")
+    assert reported.endswith((".", "?"))
     assert "\n" not in reported
 
 
 def test_incomplete_combinations_of_settings_are_rejected():
-    with pytest.raises(ConfigError, match=r"Section \[voice\] needs turn_secret with turn"):
+    with pytest.raises(ConfigError, match=r"voice\.turn requires voice\.turn_secret"):
         load(None, {"HEARTH_VOICE_TURN": "turn:a:1"})
-    with pytest.raises(ConfigError, match=r"Section \[tls\] needs both certificate and key"):
+    with pytest.raises(ConfigError, match=r"tls\.certificate and tls\.key must be set together"):
         load(None, {"HEARTH_TLS_KEY": "key.pem"})
-    with pytest.raises(ConfigError, match=r"Section \[mail\] needs both server and sender"):
+    with pytest.raises(ConfigError, match=r"mail\.server and mail\.sender must be set together"):
         load(None, {"HEARTH_MAIL_SERVER": "smtp.example.org"})
-    with pytest.raises(ConfigError, match=r"needs s3_secret .* HEARTH_STORAGE_S3_SECRET"):
+    with pytest.raises(
+        ConfigError, match=r"requires storage\.s3_secret.* HEARTH_STORAGE_S3_SECRET"
+    ):
         load(None, {"HEARTH_STORAGE_FILES": "s3://files", "HEARTH_STORAGE_S3_KEY_ID": "key"})
-    with pytest.raises(ConfigError, match=r"listen in section \[http\] must name at least one"):
+    with pytest.raises(ConfigError, match=r"http\.listen must contain at least one"):
         load(None, {"HEARTH_HTTP_LISTEN": " , "})
 
 
@@ -290,20 +293,22 @@ def test_a_cluster_names_the_setting_that_is_missing():
     with pytest.raises(ConfigError, match="A cluster has no local CA"):
         load(None, environ | {"HEARTH_TLS_NAMES": "chat.lan"})
     for name, reported in {
-        "HEARTH_CLUSTER_ADDRESS": r"\[cluster\] needs address with ",
-        "HEARTH_CLUSTER_KEY": r"\[cluster\] needs key with address.* HEARTH_CLUSTER_KEY",
-        "HEARTH_STORAGE_METADATA": "Set metadata in .* to a PostgreSQL database",
-        "HEARTH_STORAGE_MESSAGES": "Set messages in .* to a Cassandra keyspace",
-        "HEARTH_STORAGE_FILES": "Set files in .* to a bucket",
+        "HEARTH_CLUSTER_ADDRESS": r"requires cluster\.address",
+        "HEARTH_CLUSTER_KEY": r"requires cluster\.key.* HEARTH_CLUSTER_KEY",
+        "HEARTH_STORAGE_METADATA": "Set storage.metadata to a PostgreSQL database",
+        "HEARTH_STORAGE_MESSAGES": "Set storage.messages to a Cassandra keyspace",
+        "HEARTH_STORAGE_FILES": "Set storage.files to a bucket",
     }.items():
         with pytest.raises(ConfigError, match=reported):
             load(None, {item: text for item, text in environ.items() if item != name})
-    with pytest.raises(ConfigError, match=r"Set metadata .* Set messages .* Set files "):
+    with pytest.raises(
+        ConfigError, match=r"Set storage.metadata .*Set storage.messages .*Set storage.files .*"
+    ):
         load(None, {item: text for item, text in environ.items() if "CLUSTER" in item})
     for roles in ("", "gateway,cook"):
         with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
             load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})
-    with pytest.raises(ConfigError, match=r"address in section \[cluster\] must be IP:PORT"):
+    with pytest.raises(ConfigError, match=r"cluster\.address must be IP:PORT"):
         load(None, {**environ, "HEARTH_CLUSTER_ADDRESS": "db1:7000"})
 
 
@@ -335,11 +340,11 @@ def test_the_error_names_a_wrong_encoding(encoding: str, tmp_path: Path):
 
 
 def test_errors_name_the_environment_variable_or_option():
-    with pytest.raises(ConfigError, match=r"^HEARTH_LIMITS_SCALE: scale in section \[limits\] "):
+    with pytest.raises(ConfigError, match=r"^HEARTH_LIMITS_SCALE: limits\.scale "):
         load(None, {"HEARTH_LIMITS_SCALE": "fast"})
-    with pytest.raises(ConfigError, match=r"^HEARTH_LIMITS_SCAEL: section \[limits\] has no key"):
+    with pytest.raises(ConfigError, match=r"^HEARTH_LIMITS_SCAEL: unknown setting limits\."):
         load(None, {"HEARTH_LIMITS_SCAEL": "2"})
-    with pytest.raises(ConfigError, match=r"^command line: listen in section \[http\] "):
+    with pytest.raises(ConfigError, match=r"^command line: http\.listen "):
         load(None, {}, {"http.listen": "here"})
 
 

@@ -142,7 +142,7 @@ def test_certificate_errors_name_the_file(tmp_path: Path) -> None:
         (broken, key, f"The certificate {broken} cannot be used"),
         (one, text, f"The key {text} cannot be used: it is not a PEM file"),
         (one, broken, f"The key {broken} cannot be used"),
-        (one, other, f"The key {other} cannot be used: it belongs to another certificate"),
+        (one, other, f"The key {other} cannot be used: it does not match"),
         (one, sealed, f"The key {sealed} cannot be used: it has a password"),
     ]
     for certificate, secret, reported in cases:

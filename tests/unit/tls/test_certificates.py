@@ -119,8 +119,8 @@ def test_names_are_enough() -> None:
         ('names = ["1.2.3"]', "must be a domain"),
         ('names = ["a.lan", "example.org"]', "No CA issues a certificate for both"),
         ('names = ["example.org"]\nissuer = "own"', "cannot issue a certificate for example.org"),
-        ('names = ["a.lan"]\ncertificate = "a"\nkey = "b"', "both names and certificate"),
-        ('redirect = ["[::]:80"]', "needs names"),
+        ('names = ["a.lan"]\ncertificate = "a"\nkey = "b"', "both set"),
+        ('redirect = ["[::]:80"]', "requires tls.names"),
         ('acme_directory = "http://ca.lan/dir"', "begins with https://"),
     ],
 )

@@ -43,8 +43,8 @@ async def verify_endpoint(runtime: Runtime, application: Application, url: str) 
     """Verify that an endpoint answers a signed PING and rejects a forged one."""
     if runtime.interactions.endpoints is None:
         raise _invalid_endpoint_error(
-            "This server sends no interactions by HTTP. Its operator can switch that on"
-            " with `by_http` in [interactions]."
+            "HTTP interactions are disabled on this server. The operator can enable them with"
+            " interactions.by_http."
         )
     await runtime.load_users([application.owner_id])
     requests = [

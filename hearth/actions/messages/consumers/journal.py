@@ -106,7 +106,7 @@ async def run_consumer_loop(
             logger.warning("%s consumer=%s", failure_reason(error), name)
             pause = min(2 * pause, MAX_RETRY_DELAY_S)
         except Exception:
-            logger.exception("failed consumer=%s", name)
+            logger.exception("journal consumer failed consumer=%s", name)
         await runtime.load.sleep(pause)
 
 

@@ -95,7 +95,7 @@ async def run(runtime: Runtime) -> None:
             if isinstance(error, StorageFullError):
                 logger.warning("%s consumer=search", error.reason)
             else:
-                logger.exception("failed consumer=search")
+                logger.exception("journal consumer failed consumer=search")
             await asyncio.sleep(RETRY_DELAY_S)
 
 
@@ -140,7 +140,7 @@ async def _step(runtime: Runtime) -> tuple[int, bool]:
                 # The build sees the current log. Later changes come after this row.
                 progress = IndexProgress(await _last_journal_row(runtime))
         if await _has_gap(runtime, progress):
-            logger.warning("search index is rebuilt reason=journal cursor=%d", progress.cursor)
+            logger.warning("rebuilding search index reason=journal cursor=%d", progress.cursor)
             await search.clear()
             return 1, True
         since, indexing.behind_since = indexing.behind_since, None

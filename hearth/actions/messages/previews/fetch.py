@@ -70,7 +70,7 @@ class PreviewFetcher:
             async with self._fetch_slots:
                 return await self._fetch_page(url)
         except _FETCH_ERRORS as failure:
-            logger.debug("no preview reason=%s", type(failure).__name__)
+            logger.debug("link preview skipped reason=%s", type(failure).__name__)
             return None
 
     async def _fetch_page(self, url: str) -> LinkPreview | None:
@@ -113,7 +113,7 @@ class PreviewFetcher:
         try:
             return await download
         except _FETCH_ERRORS as failure:
-            logger.debug("no preview file reason=%s", type(failure).__name__)
+            logger.debug("link preview media skipped reason=%s", type(failure).__name__)
             return None
 
     async def _fetch_image(self, page: PageMetadata) -> Attachment:

@@ -329,7 +329,7 @@ class PushOutbox:
         except TimeoutError:
             return DeliveryResult(result="later", reason=DELIVERY_ERRORS["no_answer"])
         except Exception:
-            logger.exception("push transport failed way=%s device=%d", transport, device.id)
+            logger.exception("push transport failed transport=%s device=%d", transport, device.id)
             return DeliveryResult(result="refused", reason=DELIVERY_ERRORS["server_error"])
 
     def _finish_device(self, job: PushJob) -> None:

@@ -257,7 +257,7 @@ async def _save_passkey(
 def _require_relying_party(runtime: Runtime) -> RelyingParty:
     site = passkey_protocol.relying_party(runtime.settings.origin)
     if site is None:
-        message = "Passkeys need a domain and HTTPS. Ask the operator to set public_url in [http]."
+        message = "Passkeys need a domain and HTTPS. Ask the operator to set http.public_url."
         raise invalid_form((("credential",), "NO_PASSKEYS_HERE", message))
     return site
 

@@ -57,7 +57,7 @@ class BroadcastListener:
                 self.on_progress(record)
 
     def on_loss(self, topic: Topic) -> None:
-        logger.warning("the broker has lost events; caches and sessions start over")
+        logger.warning("broker lost events; resetting caches and sessions")
         self.refresh_soon()
         for hook in self.loss_hooks:
             hook()

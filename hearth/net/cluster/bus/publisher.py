@@ -149,7 +149,7 @@ class Publisher:
             except StorageUnavailableError as error:
                 if self._failing_since is None:
                     self._failing_since = time.monotonic()
-                    logger.warning("events wait for the broker reason=%s", error)
+                    logger.warning("broker unavailable, queuing events reason=%s", error)
                 await asyncio.sleep(RETRY_DELAY_S)
             except Exception:
                 self._on_fatal("publishing failed")  # Otherwise every call would hang.

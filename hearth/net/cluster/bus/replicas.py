@@ -315,7 +315,7 @@ class ReplicaFeed:
         elif fingerprint(aggregate.snapshot) == loaded.fingerprint:
             self._adopt(replica, aggregate, loaded)
         else:
-            logger.info("replica differs aggregate=%d", replica.id)
+            logger.info("replica out of sync aggregate=%d", replica.id)
             self.drop(replica)
 
     async def _compare(self, replica: Replica, aggregate: Aggregate, loaded: Loaded) -> None:

@@ -157,7 +157,7 @@ class _GuildPoller:
         except ApiError:
             return None
         except Exception:
-            logger.exception("lists failed guild=%d", self._guild_id)
+            logger.exception("member list update failed guild=%d", self._guild_id)
             await asyncio.sleep(IDLE_INTERVAL_S)
             return None
 

@@ -213,7 +213,7 @@ class SubscriptionManager:
                     self._send(session, payload)
         except Exception:
             # Send nothing instead of something wrong. Clients ask again when they show the list.
-            logger.exception("lists failed guild=%d", guild_id)
+            logger.exception("member list update failed guild=%d", guild_id)
             guild.steps = None
             for session in list(guild.tracker.subscriptions):
                 self._replace(session, guild_id, SubscriptionState())

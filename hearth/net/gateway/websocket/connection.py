@@ -99,7 +99,7 @@ class WebSocketConnection(asyncio.Protocol):
             logger.warning("%s, closed socket=%s", error.reason, self.NAME)
             self.close(self.INTERNAL_ERROR_CODE)
         except Exception:
-            logger.exception("work failed socket=%s", self.NAME)
+            logger.exception("WebSocket handler failed socket=%s", self.NAME)
             self.close(self.INTERNAL_ERROR_CODE)
         finally:
             self._queue = None

@@ -276,11 +276,11 @@ class PushHttpClient:
         now = self._clock.now()
         if device is not None and not is_down:
             service.record_failure(device, started_at, now, wait_s)
-            logger.info("push failed device=%d problem=%s", device.id, problem)
+            logger.info("push failed device=%d reason=%s", device.id, problem)
         if is_down and started_at >= service.backoff.until:
             # Concurrent requests count as one failure.
             pause_s = service.backoff.start(now, wait_s if device is None else 0.0)
-            logger.warning("push service failed origin=%s problem=%s pause_s=%d",
+            logger.warning("push service failed origin=%s reason=%s pause_s=%d",
                            target.origin(), problem, pause_s)  # fmt: skip
         return _unreachable(max(service.wait_s(device, now), wait_s))
 

@@ -37,8 +37,8 @@ QUOTA_WAIT_S = 60.0
 """Google's minimum wait after a quota error."""
 
 _CHECK_ACCOUNT = (
-    "Check fcm_account in section [push] and the clock. The project must have the Firebase Cloud"
-    " Messaging API turned on, and the account must be allowed to use it."
+    "Check push.fcm_account and the clock. The project must have the Firebase Cloud Messaging API"
+    " turned on, and the account must be allowed to use it."
 )
 
 

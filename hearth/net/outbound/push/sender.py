@@ -120,7 +120,7 @@ class PushSender:
                     watchdog.cancel()
                 code = await child_process.stop(process)
                 if not self._closed:
-                    logger.error("push process ended code=%d", code)
+                    logger.error("push process exited code=%d", code)
 
     def _handle_response(self, data: bytes) -> None:
         self._silent_checks = 0

@@ -79,7 +79,9 @@ async def _handle_requests(reader: StreamReader, writer: StreamWriter) -> None:
             result = await transports[request.device.way].send(request.device, request.notice)
         except Exception:
             logger.exception(
-                "push transport failed way=%s device=%d", request.device.way, request.device.id
+                "push transport failed transport=%s device=%d",
+                request.device.way,
+                request.device.id,
             )
             result = DeliveryResult(result="refused", reason=DELIVERY_ERRORS["server_error"])
         responses.add(encode_frame(PushResponse(request.number, result)))

@@ -51,7 +51,7 @@ _KEY_MISMATCH = re.compile(r"mismatch|not correspond|not match")
 _BAD_SIGNATURE = re.compile(r'jwt|vapid|authorization ?header|"errno": ?109')
 """The service rejects the server's signature, which all its devices share."""
 
-_CHECK_SIGNATURE = "Set contact in section [push] to a real email address, and check the clock."
+_CHECK_SIGNATURE = "Set push.contact to a real email address, and check the clock."
 
 
 class WebPushTransport:

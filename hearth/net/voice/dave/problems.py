@@ -54,7 +54,7 @@ class ProblemReporter:
         """Report a problem, unless the user had the same one recently."""
         runtime = self._runtime
         if self._notices.start((user_id, problem), runtime.clock.now()):
-            logger.info("cannot encrypt user=%d channel=%d why=%s", user_id, channel_id, problem)
+            logger.info("cannot encrypt user=%d channel=%d reason=%s", user_id, channel_id, problem)
             notice = notify_bot_owner(runtime, user_id, channel_id, problem)
             runtime.tasks.start(notice, name="encryption-notice")
 

@@ -86,8 +86,8 @@ def reserve_keyspace(
     token = get_load_token(state)
     if state.get("id", "") not in ("", *own_ids) and not (token and (ledger / token).is_dir()):
         raise StorageOpenError(
-            f"The messages of another server are in {connection.location.name}. Name an empty"
-            " keyspace in messages in section [storage]."
+            f"The messages of another server are in {connection.location.name}. Set"
+            " storage.messages to an empty keyspace."
         )
     with closing(KeyspaceLoader(connection, ledger, token, map_size_bytes)) as loader:
         if not loader.is_resumed and (token or state.get("id")):

@@ -97,7 +97,9 @@ def wait_until_settled(
     deadline = time.monotonic() + SETTLE_TIMEOUT_S
     while waiting:
         if time.monotonic() > deadline:
-            raise unavailable_error(f"No node completes the writes of partition {min(waiting)}.")
+            raise unavailable_error(
+                f"No node is completing the writes to partition {min(waiting)}."
+            )
         check_canceled()
         time.sleep(_POLL_INTERVAL_S)
         current = read_states(connection)

@@ -170,7 +170,7 @@ class _ChangeLog:
 
     def _gap_error(self, n: int) -> StorageOpenError:
         return StorageOpenError(
-            f"Row {n} of the changes is missing in {self._connection.location.name}. Repair the"
+            f"Change row {n} is missing from {self._connection.location.name}. Repair the"
             " keyspace, or upgrade the last leader first: its disk has all messages."
         )
 

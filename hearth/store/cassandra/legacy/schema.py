@@ -109,7 +109,7 @@ def decode_changes(stored: bytes) -> Changes:
             raise ValueError(f"its version {stored[:1].hex()} is unknown")
         return {(table, key): value for table, key, value in _decode(stored[1:])}
     except ValueError as error:
-        raise StorageOpenError(f"A row of changes in Cassandra cannot be read: {error}.") from error
+        raise StorageOpenError(f"A change row in Cassandra cannot be read: {error}.") from error
 
 
 def changes_partition(n: int) -> int:

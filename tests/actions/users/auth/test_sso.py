@@ -287,7 +287,7 @@ def test_the_doctor_names_what_is_wrong(idp: OidcProvider) -> None:
         return " ".join(finding.text for finding in findings if finding.state != "ok")
 
     assert troubles() == ""
-    assert "refuses this client" in troubles(client_secret="wrong")
+    assert "rejected this client" in troubles(client_secret="wrong")
     assert "status 404" in troubles(issuer=f"{idp.issuer}/realms/none")
     closed = f"http://127.0.0.1:{reserve_port()}"
     assert "does not answer" in troubles(issuer=closed)
@@ -313,12 +313,12 @@ def test_providers_come_from_the_file_and_the_environment(tmp_path: Path) -> Non
     assert {id: item.client_secret for id, item in found.items()} == {"club": None, "work": "s"}
     for text, reported in (
         ("[sso]\nissuer = 'https://a.example'", r"such as \[sso.club\]"),
-        ("[sso.club]", "needs both issuer and client_id"),
+        ("[sso.club]", "client_id are both required"),
         (CLUB.replace("club", "my_club"), "lowercase letters and digits"),
         (CLUB.replace("https", "http"), "must be a URL with https://"),
         (CLUB.replace("example", "example:99999"), "must be a URL with https://"),
-        (CLUB + "client_secret = 12345", r"must be the text from the provider\.$"),
-        (CLUB + "secret = 'x'", "has no key secret"),
+        (CLUB + "client_secret = 12345", r"must be the value issued by the provider\.$"),
+        (CLUB + "secret = 'x'", "unknown setting sso.*secret"),
         (CLUB + CLUB.replace("club", "work"), "the same issuer"),
     ):
         file.write_text(text)
