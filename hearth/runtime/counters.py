@@ -2,6 +2,9 @@
 
 Calls only touch memory, and the job saves changes in the background. A cluster uses
 `shared_counters.py` instead.
+
+All counters are rewritten after any failure, so Valkey needs no persistence and replicas may lag. A
+new leader's first calls run before the saved counts are merged in.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""Member search for moderators: filters and paginates the in-memory member list."""
+"""Member search for moderators: filters and paginates the in-memory member list.
+
+A search takes linear time, but an index would cost every guild memory for a rarely used page.
+Python's `casefold` also behaves the same everywhere, unlike case folding in SQLite and PostgreSQL.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence

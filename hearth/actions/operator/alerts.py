@@ -1,4 +1,8 @@
-"""Alerts: server problems that need an operator's attention, each with a remedy."""
+"""Alerts: server problems that need an operator's attention, each with a remedy.
+
+Operators get the full list as a gateway event, so there is no request to race with. A cleared alert
+remembers its last email, which keeps a flapping problem from flooding inboxes.
+"""
 
 import logging
 from contextlib import suppress

@@ -1,4 +1,9 @@
-"""The last day on which each account used the server. The members page and prune read it."""
+"""The last day on which each account used the server. The members page and prune read it.
+
+Activity is per account rather than per message, so pruning keeps lurkers. A day is precise enough
+and doesn't reveal when invisible users are online. Token use wouldn't work, because logging out
+deletes the token.
+"""
 
 import asyncio
 import logging

@@ -2,6 +2,10 @@
 
 A change applies to the user's aggregate immediately. It then goes through a single queue, so all
 guilds see changes in the same order. In a cluster, gossip does this (`runtime/presence`).
+
+On one machine, batches take no user locks, which would let one slow account block the rest and
+could deadlock. Publishing only the latest state could hide a real change behind a silent one after
+a restart. Friends don't get superseded changes, which may predate the friendship.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""Doctor checks for TURN relays, which use each relay as a browser would."""
+"""Doctor checks for TURN relays, which use each relay as a browser would.
+
+Few users need TURN, so its failures go unnoticed unless tested end to end. This tests only IPv4,
+and only from the server's network.
+"""
 
 import asyncio
 from collections.abc import Collection, Sequence

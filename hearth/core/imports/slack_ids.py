@@ -3,6 +3,8 @@
 A message ID consists of its time in milliseconds, 10 bits of microseconds, and its channel's
 `slot`. Timestamps are unique within a channel. If two channels with the same slot have a message in
 the same microsecond, one message gets a spare slot.
+
+Numbering channels instead would change all IDs whenever an export had a different set.
 """
 
 import re

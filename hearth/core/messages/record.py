@@ -9,6 +9,10 @@ keeps it behind a checksum:
 
 Logs written before checksums existed hold bare records. Both forms are readable forever: golden
 files under tests/unit/golden keep one of every form ever written.
+
+CRC-32 is in the standard library and detects every burst error up to 32 bits. SHA-256 and BLAKE2
+are slower and wouldn't stop an attacker, who could rewrite the hash too. xxHash would add a
+dependency for a negligible gain.
 """
 
 import struct

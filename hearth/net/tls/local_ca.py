@@ -1,4 +1,10 @@
-"""A local certificate authority. For home networks, it is constrained to private names."""
+"""A local certificate authority. For home networks, it is constrained to private names.
+
+The constraints cover all private networks, so an address change needs no new root, but the key can
+impersonate any private address. Single-label names are rejected, because their constraint would
+permit a whole top-level domain. `hearth admin cert` can name any host, so it has a separate,
+unconstrained root that the trust page never offers.
+"""
 
 import secrets
 from collections.abc import Callable, Sequence

@@ -2,6 +2,10 @@
 
 Otherwise, the new leader would serve one worker's whole backlog before the next worker's oldest
 request.
+
+Serving the oldest first keeps the worst wait close to the failover time, provided loading keeps up
+with new requests. Ordering in the leader would need an age on every frame and a priority on every
+step. Presences wait too, so early logins see few users online.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""Shares the server's identity through the database, so a new node can start with an empty disk."""
+"""Shares the server's identity through the database, so a new node can start with an empty disk.
+
+The first node stores an empty identity right away, so a wrong key produces a clear error instead of
+silence.
+"""
 
 import logging
 

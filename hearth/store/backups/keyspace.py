@@ -4,6 +4,9 @@ The messages are copied first. SQL writes then pause on all leaders, just long e
 SQL snapshot and to note where each journal ends. Finally, the copy catches up to those rows. The
 result is what a crash at that moment would have left, except that a message of the last seconds can
 already show a later change.
+
+Without the pause, a message could lack its author, or an import's cursor could pass messages that
+the backup lacks.
 """
 
 import asyncio

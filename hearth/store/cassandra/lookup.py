@@ -2,6 +2,9 @@
 
 Deleting a message leaves its index rows, because a scan fails after 100,000 tombstones. A row is
 therefore only a hint, and readers check the record.
+
+One partition of `authored` holds a user's 12.4 days in 1/251 of the channels, one of `authors` at
+most 7,400 rows per year, and one of `locations` 4.4 minutes of one ID generator.
 """
 
 import asyncio

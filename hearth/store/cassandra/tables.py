@@ -25,6 +25,10 @@ page together with the messages that it quotes. Targets are only hints for prefe
 
 Write timestamps are counters, so clocks don't matter. All formats are permanent: extend them,
 never change them.
+
+Never scan `marks` with `DISTINCT` or `PER PARTITION LIMIT`. Cassandra 5.0.5 fails if a partition
+starts with a live row inside a range tombstone, as it does after a reaction is cleared and added
+again.
 """
 
 import struct

@@ -1,4 +1,10 @@
-"""Direct client access to a bucket: presigned URLs, and uploads under `uploads/`."""
+"""Direct client access to a bucket: presigned URLs, and uploads under `uploads/`.
+
+S3 can't send the headers that block scripts, so downloads preserve only a few safe types. The
+server reads each direct upload back, so it saves no bandwidth. Uploading straight to the hash key
+would let a client overwrite a blob and would keep location metadata. A server-side copy would race
+with the client until common S3 servers support conditional copies.
+"""
 
 import asyncio
 import logging

@@ -1,6 +1,9 @@
 """Probes how an S3 server handles presigned URLs. Some servers are too lenient.
 
 These functions block, and raise `OSError` if the server is unreachable.
+
+SeaweedFS and nanio honor an unsigned `x-amz-copy-source` header, which would let an uploader attach
+any readable object. Signing the header prevents this, but each server needs a different form.
 """
 
 from collections.abc import Mapping

@@ -1,4 +1,8 @@
-"""Decodes photos at a reduced size. A full copy of 48 megapixels would take 195 MB."""
+"""Decodes photos at a reduced size. A full copy of 48 megapixels would take 195 MB.
+
+Formats other than JPEG and HEIC, untiled HEIC files, progressive JPEGs and tight crops still need
+memory for all their pixels.
+"""
 
 # The annotations of Pillow name NumPy, so some of its types are unknown.
 # pyright: reportUnknownMemberType=false

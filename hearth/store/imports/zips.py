@@ -2,6 +2,9 @@
 
 `zipfile` reads intact archives. It rejects a truncated archive and withholds the end of a damaged
 file, so the rest of this module salvages those.
+
+When only local headers can be scanned, a symlink reads as a small file, and an uncompressed
+streamed entry counts as truncation.
 """
 
 import os

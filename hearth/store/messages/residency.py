@@ -3,6 +3,8 @@
 A page fault also maps the neighboring pages, so a few scattered reads would map the whole file.
 Released pages stay in the kernel's page cache, and the next read maps them again without I/O.
 Without /proc, nothing is released.
+
+Releasing pages lowers RSS and PSS, but not a cgroup's `memory.current`.
 """
 
 import ctypes

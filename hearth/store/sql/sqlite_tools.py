@@ -1,4 +1,9 @@
-"""Schema inspection and full-text index maintenance for SQLite, through sqlite-utils."""
+"""Schema inspection and full-text index maintenance for SQLite, through sqlite-utils.
+
+Compaction uses `VACUUM INTO`, because the library's `vacuum()` puts the copy in the system's
+temporary directory. Its `optimize()` uses a double-quoted string, which SQLite builds with
+`SQLITE_DQS=0` should reject; this is untested.
+"""
 
 import sqlite3
 from typing import TYPE_CHECKING

@@ -1,6 +1,9 @@
 """Delivers signed interactions to an application's HTTP endpoint, and applies the response.
 
 See the Discord reference, "Configuring an interactions endpoint URL".
+
+A follow-up waits for an in-flight response, because bots often send it before their web framework
+has responded.
 """
 
 import asyncio

@@ -1,4 +1,9 @@
-"""The background job that starts and ends scheduled events and sends reminders."""
+"""The background job that starts and ends scheduled events and sends reminders.
+
+A series is one row, so an endless one costs as much as one event, and a new leader needs no
+in-memory state. Events can start five seconds late, and a rescheduled occurrence can't pass its
+neighbors. Events have no foreign key to their channel, so they return when it is restored.
+"""
 
 import logging
 

@@ -1,4 +1,8 @@
-"""Honors deletion requests: removes users from imported guilds and from future imports."""
+"""Honors deletion requests: removes users from imported guilds and from future imports.
+
+A deleted account's messages are reimported anonymously unless they were purged. Mentions and
+reactions keep an erased author's ID without a name.
+"""
 
 from hearth.actions.imports.claims.assignment import (
     build_author_sweep,

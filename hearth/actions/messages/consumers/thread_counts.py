@@ -1,6 +1,10 @@
 """Thread message counters, maintained by the "unread" consumer.
 
 Counters and cursor share a transaction, so each journal row counts exactly once.
+
+Counting in the log would burden every backend and every ordinary message. Counting on demand would
+scan whole threads and lose `total_message_sent`. Responses wait for this consumer, but events can
+be a second behind.
 """
 
 from msgspec.structs import replace

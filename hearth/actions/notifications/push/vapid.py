@@ -1,4 +1,8 @@
-"""The key that identifies this server to push services (VAPID, RFC 8292)."""
+"""The key that identifies this server to push services (VAPID, RFC 8292).
+
+All processes and restored backups derive the same key, and there is no second secret to lose. It
+can't be rotated separately, and subscriptions from other software can't be imported.
+"""
 
 import base64
 from functools import cache

@@ -1,6 +1,9 @@
 """Strips location and other metadata from photos and videos without decoding them.
 
 Pixels, color profiles, orientation and animation are preserved. Corrupt files do not raise.
+
+Images keep an allowlist of parts, which can't miss a new kind of metadata. Reencoding would cost
+time and quality. Unrecognized formats keep their metadata.
 """
 
 import mimetypes
