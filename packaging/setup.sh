@@ -13,10 +13,15 @@ python=$PWD/$venv/bin/python uv=$venv/bin/uv
     -r packaging/bootstrap.lock
 
 # uv does not read pip's configuration; pass on where this machine gets its packages from.
-pip_setting() { "$python" -m pip config get "global.$1" 2>/dev/null || true; }
+# `pip config get` would read only one file, and miss /etc/pip.conf.
+pip_config=$("$python" -m pip config list)
+pip_setting() { echo "$pip_config" | sed -n "s/^global\.$1='\(.*\)'$/\1/p" | tail -n 1; }
 index=${UV_DEFAULT_INDEX:-${PIP_INDEX_URL:-$(pip_setting index-url)}}
 [ -z "$index" ] || export UV_DEFAULT_INDEX="$index"
 cert=${SSL_CERT_FILE:-${PIP_CERT:-$(pip_setting cert)}}
+# Unlike pip, uv ignores the system's CAs, such as that of a company's proxy.
+system_cas=/etc/ssl/certs/ca-certificates.crt
+[ -n "$cert" ] || [ ! -s $system_cas ] || cert=$system_cas
 [ -z "$cert" ] || export SSL_CERT_FILE="$cert"
 
 install() { "$uv" pip install --quiet --python "$python" "$@"; }

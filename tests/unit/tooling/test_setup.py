@@ -104,6 +104,16 @@ def test_an_environment_whose_python_was_upgraded_is_reinstalled(checkout, insta
     assert reinstalls(checkout)
 
 
+def test_uv_gets_the_system_wide_settings_of_pip(checkout):
+    checkout.fake("packaging/venv.sh")
+    checkout.fake(".venv/bin/python", f'exec "{sys.executable}" "$@"')
+    checkout.fake(".venv/bin/uv", 'echo "$UV_DEFAULT_INDEX"')
+    (checkout.root / "pip").mkdir()
+    (checkout.root / "pip/pip.conf").write_text("[global]\nindex-url = http://127.0.0.1/simple\n")
+    done = checkout.run("packaging/setup.sh", "docs", XDG_CONFIG_DIRS=str(checkout.root))
+    assert done.stdout.startswith("http"), done.stderr  # /etc/pip.conf may name another index.
+
+
 @pytest.mark.parametrize("uid", [0, 1000])
 def test_the_missing_venv_package_is_named_if_apt_fails(checkout, uid):
     checkout.fake("bin/id", f"echo {uid}")
