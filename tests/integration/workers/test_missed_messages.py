@@ -207,9 +207,10 @@ async def test_nothing_is_repeated_after_a_leader_of_an_earlier_version(machine:
     loop = asyncio.get_running_loop()
     async with await loop.create_unix_server(
         lambda: RpcConnection(hear, lambda _: None), str(machine.path)
-    ):
+    ) as server:
         await wait_until(lambda: machine.line.is_synced)
-    await wires[0].close()
+        server.close()
+        await wires[0].close()  # From Python 3.12 on, the block waits for its connections.
     await machine.replace_leader()
     await machine.say("two")
     await machine.level()
