@@ -234,9 +234,10 @@ def convert_value(kind: Any, value: Any, *, strict: bool) -> Any:
         value = [part.strip() for part in value.split(",") if part.strip()]
     value = msgspec.convert(value, kind, strict=strict, dec_hook=_decode_hook)
     if isinstance(value, str) and "@" in value:
-        if kind == BucketEndpoint | None:
+        kinds = kind, *get_args(kind)
+        if BucketEndpoint in kinds:
             return strip_credentials(value)  # S3 requests are signed instead.
-        if kind in (Origin, Origin | None, AcmeDirectoryUrl):
+        if Origin in kinds or AcmeDirectoryUrl in kinds:
             _check_http_url(value)
     return value
 
