@@ -51,6 +51,9 @@ _driver: Any = acsylla  # Its annotations are incomplete.
 DriverError: type[Exception] = _driver.errors.CassException
 """The base of all errors of the driver."""
 
+_closing: set[asyncio.Task[None]] = set()
+"""Keeps sessions alive until they have closed, even after their deadline."""
+
 logging.getLogger("acsylla").setLevel(logging.CRITICAL)  # Errors are raised anyway.
 
 
@@ -66,6 +69,8 @@ class CassandraSession:
         self.queries = Counter[str](read=0, write=0, fence=0)
         """The number of requests by kind."""
         self._cluster: Any = None
+        self._connecting: asyncio.Future[Any] | None = None
+        self._connect_timeout_s = CONNECT_TIMEOUT_S * (len(location.hosts) + 1)
         self._session: Any = None
         self._prepared: dict[str, Any] = {}
 
@@ -74,8 +79,10 @@ class CassandraSession:
         location = self.location
         try:
             self._cluster = _create_cluster(location)
-            timeout_s = CONNECT_TIMEOUT_S * (len(location.hosts) + 1)
-            self._session = await _with_deadline(self._cluster.create_session(), timeout_s)
+            self._connecting = asyncio.ensure_future(self._cluster.create_session())
+            # Canceling would free the session while it connects, which hangs the whole process.
+            connecting = asyncio.shield(self._connecting)
+            self._session = await _with_deadline(connecting, self._connect_timeout_s)
         except (DriverError, OSError) as error:
             await self.close()
             is_login = isinstance(error, _driver.errors.CassErrorServerBadCredentials)
@@ -151,17 +158,26 @@ class CassandraSession:
 
     async def close(self) -> None:
         """End the session. Idempotent."""
-        session, cluster = self._session, self._cluster
-        self._session = self._cluster = None
-        if session is not None:
-            with suppress(DriverError, TimeoutError):
-                await _with_deadline(session.close(), REQUEST_TIMEOUT_S)
-        if cluster is not None:
-            cluster.destroy()
+        connecting, cluster = self._connecting, self._cluster
+        self._session = self._connecting = self._cluster = None
+        if connecting is None:
+            return
+        task = asyncio.create_task(_close(cluster, connecting), name="cassandra-close")
+        _closing.add(task)
+        task.add_done_callback(_closing.discard)
+        timeout_s = REQUEST_TIMEOUT_S if connecting.done() else self._connect_timeout_s
+        with suppress(TimeoutError):
+            await _with_deadline(asyncio.shield(task), timeout_s)
+
+
+async def _close(cluster: Any, connecting: Awaitable[Any]) -> None:
+    with suppress(DriverError, OSError):
+        await (await connecting).close()
+    cluster.destroy()
 
 
 async def _with_deadline(call: Awaitable[Any], timeout_s: float) -> Any:
-    """Await a driver call, or raise TimeoutError. Nothing else may await the driver."""
+    """Await a driver call, or raise TimeoutError. All waits for the driver go through here."""
     async with asyncio.timeout(timeout_s + DEADLINE_MARGIN_S):
         return await call
 

@@ -158,11 +158,13 @@ async def test_every_call_to_a_silent_server_ends(monkeypatch: pytest.MonkeyPatc
             for call in calls:
                 with pytest.raises(StorageUnavailableError, match="timed out"):
                     await call()
-            patch.setattr(session, "DEADLINE_MARGIN_S", WAIT_TIMEOUT_S)
-            with pytest.raises(StorageUnreachableError):
-                await session.CassandraSession(location).connect()
+            late = session.CassandraSession(location)
+            patch.setattr(session, "CONNECT_TIMEOUT_S", 3600)  # Now only the driver reads this.
+            with pytest.raises(StorageUnreachableError, match="timed out"):
+                await late.connect()
         proxy.reconnect()
         await asyncio.gather(long, *(call() for call in calls))
+        await wait_until(lambda: not session._closing)
         proxy.pause()
         await client.close()
 
