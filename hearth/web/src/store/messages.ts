@@ -1,9 +1,10 @@
 // Messages, and the part of each channel's history that is loaded: in order and without gaps.
 import { batch, createSignal } from "solid-js";
-import { createStore, produce } from "solid-js/store";
+import { createStore, produce, unwrap } from "solid-js/store";
 import { countVote, withVotes } from "../core/polls.ts";
 import { compare } from "../core/snowflake.ts";
 import { type Emoji, type Id, type Message, MessageFlag, type Reaction } from "../core/types.ts";
+import { channels } from "./channels.ts";
 import type { Reducers } from "./events.ts";
 import { myId } from "./session.ts";
 import { learn } from "./users.ts";
@@ -119,6 +120,11 @@ function drop(channelId: Id): void {
   });
 }
 
+/** A lost channel gets no events, so its history would have a gap when the user regains access. */
+function dropIfLost(channelId: Id): void {
+  if (!channels[channelId]) drop(channelId);
+}
+
 /** Have a channel's history loaded again. The one on screen stays meanwhile. */
 function outdate(channelId: Id): void {
   const stretch = stretches[channelId];
@@ -213,8 +219,12 @@ export const reducers: Reducers = {
     if (!viewed.has(d.channel_id)) trim(d.channel_id, "old", UNSEEN);
   },
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {
+    const { reactions: _, nonce: __, ...rest } = d;
+    // Replies and thread starters hold a copy of the message.
+    for (const { id, referenced_message: copy } of Object.values(unwrap(messages))) {
+      if (copy?.id === d.id) setMessages(id, "referenced_message", rest);
+    }
     change(d.id, (message) => {
-      const { reactions: _, nonce: __, ...rest } = d;
       Object.assign(message, rest, d.poll && { poll: withVotes(d.poll, message.poll) });
     });
   },
@@ -229,7 +239,9 @@ export const reducers: Reducers = {
     change(d.message_id, (message) => {
       message.reactions = (message.reactions ?? []).filter((one) => !same(one.emoji, d.emoji));
     }),
-  CHANNEL_DELETE: (d: { id: Id }) => drop(d.id),
+  GUILD_DELETE: () => Object.keys(stretches).forEach(dropIfLost),
+  CHANNEL_DELETE: () => Object.keys(stretches).forEach(dropIfLost),
+  THREAD_MEMBERS_UPDATE: (d: { id: Id }) => dropIfLost(d.id),
   THREAD_DELETE(d: { id: Id }) {
     drop(d.id);
     change(d.id, (message) => void (message.flags &= ~MessageFlag.HAS_THREAD));

@@ -53,6 +53,10 @@ addStore({
       changes += 1;
       setSaved("list", (all) => without(all, d.message_id));
     },
+    MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {
+      const { reactions: _, nonce: __, ...rest } = d;
+      if (saved.list) setSaved("list", (entry) => entry.message?.id === d.id, "message", rest);
+    },
     MESSAGE_DELETE: (d: { id: Id }) => lose(d.id),
     MESSAGE_DELETE_BULK: (d: { ids: Id[] }) => d.ids.forEach(lose),
   },

@@ -49,6 +49,7 @@ export const reducers: Reducers = {
   MESSAGE_DELETE: (d: { id: Id }) => without((one) => one.id === d.id),
   MESSAGE_DELETE_BULK: (d: { ids: Id[] }) => without((one) => d.ids.includes(one.id)),
   CHANNEL_DELETE: (d: { id: Id }) => without((one) => one.channel_id === d.id),
+  THREAD_DELETE: (d: { id: Id }) => without((one) => one.channel_id === d.id),
   GUILD_DELETE(d: { id: Id; unavailable?: boolean }) {
     if (!d.unavailable && d.id === search.scope) searchIn(null);
   },

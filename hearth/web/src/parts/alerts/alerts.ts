@@ -252,6 +252,7 @@ export function startAlerts(): void {
       MESSAGE_CREATE: hear,
       MESSAGE_ACK: read,
       MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => void (shown.get(d.channel_id)?.last === d.id && seen(d.channel_id)),
+      MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => void (d.ids.includes(shown.get(d.channel_id)?.last ?? "") && seen(d.channel_id)),
       NOTIFICATION_PREFERENCES_UPDATE: hearPreferences,
       MESSAGE_REMINDER_DUE: remind,
       GUILD_SCHEDULED_EVENT_REMINDER: remindOfEvent,
