@@ -1,0 +1,116 @@
+// Handlers that maintain the session, its settings, and other users.
+import { expect, vi } from "vitest";
+import { prepare } from "../../src/actions/offline.ts";
+import * as offlineCopy from "../../src/store/known.ts";
+import { notes } from "../../src/store/notes.ts";
+import { relationships } from "../../src/store/relationships.ts";
+import { serverAlerts } from "../../src/store/serverAlerts.ts";
+import { session } from "../../src/store/session.ts";
+import { settings } from "../../src/store/settings.ts";
+import { customStatusOf, statusOf, users } from "../../src/store/users.ts";
+import { ann, bob, cat, GROUP, GUILD, guild, M1, member, message, NEW, OTHER_GUILD, ready, receive, user } from "../support/session.ts";
+import type { Row, Table } from "./table.ts";
+
+const robert = user(bob.id, "robert");
+const idle = { user: { id: bob.id }, status: "idle", activities: [{ type: 4, name: "Custom Status", state: "Baking" }] };
+const profile = () => [users[bob.id]?.username, statusOf(bob.id), customStatusOf(bob.id)?.state];
+const renames = (payload: object): Row => ({ sets }) => sets(payload, () => users[bob.id]?.username, "robert");
+const updatesProfile = (payload: object): Row => ({ sets }) => sets(payload, profile, ["robert", "idle", "Baking"]);
+
+const friend = { id: bob.id, type: 1 };
+const blocked = { id: cat.id, type: 2 };
+const changesRelationships = (payload: object, expected: object[]): Row => ({ sets }) => {
+  receive("READY", ready({ relationships: [friend, blocked] }));
+  sets(payload, () => Object.values(relationships), expected);
+};
+
+export const userRows: Table = {
+  "store/session.ts": {
+    READY({ sets }) {
+      const payload = ready({ user: cat, session_id: "second", auth_session_id_hash: "hash" });
+      sets(payload, () => [session.phase, session.me, session.sessionId, session.authSessionHash], ["in", cat, "second", "hash"]);
+    },
+    USER_UPDATE({ sets, keeps }) {
+      keeps(robert, () => session.me);
+      sets({ ...ann, username: "anna" }, () => session.me?.username, "anna");
+    },
+    AUTH_SESSION_CHANGE({ sets, keeps }) {
+      sets({ auth_session_id_hash: "hash" }, () => session.authSessionHash, "hash");
+      keeps({}, () => session.authSessionHash);
+    },
+  },
+  "store/settings.ts": {
+    READY({ sets }) {
+      sets(ready({ user_settings: { status: "dnd" } }), () => settings.status, "dnd");
+      sets(ready(), () => settings.status, "online");
+    },
+    USER_SETTINGS_UPDATE({ sets, keeps }) {
+      const all = {
+        status: "idle", locale: "en-GB", guild_checklists: [GUILD], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
+        friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
+        guild_folders: [{ id: 1, name: "Clubs", color: 5, guild_ids: [GUILD] }],
+      };
+      sets(all, () => settings, all);
+      keeps({}, () => settings);
+      const cleared = { default_guilds_restricted: false, custom_status: null };
+      sets(cleared, () => settings, { ...all, ...cleared });
+    },
+  },
+  "store/users.ts": {
+    READY({ sets }) {
+      sets(ready({ guilds: [guild(GUILD, { members: [member(robert)], presences: [idle] })] }), profile, ["robert", "idle", "Baking"]);
+      sets(ready({ guilds: [] }), profile, ["bob", "offline", undefined]);
+      sets(ready({ presences: [idle], sessions: [{ status: "dnd" }] }), () => [ann.id, bob.id].map(statusOf), ["dnd", "idle"]);
+    },
+    PRESENCE_UPDATE({ sets }) {
+      sets(idle, profile, ["bob", "idle", "Baking"]);
+      sets({ ...idle, status: "online", activities: [] }, profile, ["bob", "online", undefined]);
+    },
+    GUILD_CREATE: updatesProfile(guild(NEW, { members: [member(robert)], presences: [idle] })),
+    GUILD_MEMBERS_CHUNK: updatesProfile({ guild_id: GUILD, members: [member(robert)], presences: [idle] }),
+    USER_UPDATE({ sets }) {
+      sets({ ...ann, avatar: "hash" }, () => users[ann.id]?.avatar, "hash");
+      sets({ ...ann, avatar: "hash", global_name: "Anna" }, () => users[ann.id]?.global_name, "Anna");
+    },
+    MESSAGE_CREATE({ sets }) {
+      sets(message(M1, { author: robert, mentions: [user(cat.id, "kit")] }), () => [bob, cat].map(({ id }) => users[id]?.username), ["robert", "kit"]);
+    },
+    GUILD_MEMBER_ADD: renames(member(robert)),
+    GUILD_MEMBER_UPDATE: renames(member(robert)),
+    RELATIONSHIP_ADD: renames({ ...friend, user: robert }),
+    CHANNEL_CREATE: renames({ id: NEW, type: 1, recipients: [robert] }),
+    CHANNEL_UPDATE: renames({ id: GROUP, type: 3, recipients: [robert] }),
+    CHANNEL_RECIPIENT_ADD: renames({ channel_id: GROUP, user: robert }),
+  },
+  "store/relationships.ts": {
+    READY: changesRelationships(ready({ relationships: [blocked] }), [blocked]),
+    RELATIONSHIP_ADD: changesRelationships({ id: NEW, type: 3 }, [friend, blocked, { id: NEW, type: 3 }]),
+    RELATIONSHIP_UPDATE: changesRelationships({ id: bob.id, nickname: "Bo" }, [{ ...friend, nickname: "Bo" }, blocked]),
+    RELATIONSHIP_REMOVE: changesRelationships(blocked, [friend]),
+  },
+  "store/notes.ts": {
+    READY({ sets }) {
+      sets(ready({ notes: { [bob.id]: "potter" } }), () => notes[bob.id], "potter");
+      sets(ready(), () => notes[bob.id], undefined);
+    },
+    USER_NOTE_UPDATE({ sets }) {
+      for (const note of ["potter", ""]) sets({ id: bob.id, note }, () => notes[bob.id], note);
+    },
+  },
+  "store/serverAlerts.ts": {
+    READY({ sets }) {
+      receive("SERVER_ALERTS_UPDATE", { alerts: [{ key: "disk" }] });
+      sets(ready(), serverAlerts, []);
+    },
+    SERVER_ALERTS_UPDATE({ sets }) {
+      for (const alerts of [[{ key: "disk" }], []]) sets({ alerts }, serverAlerts, alerts);
+    },
+  },
+  "actions/offline.ts": {
+    async READY({ eventuallySets }) {
+      const store = vi.spyOn(offlineCopy, "keepKnown");
+      await prepare();
+      await eventuallySets(ready({ guilds: [guild(NEW, { name: "Cave" })] }), () => store.mock.lastCall?.[0].world, expect.stringContaining("Cave"));
+    },
+  },
+};
