@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections import Counter
 from contextlib import closing
 from http.client import HTTPConnection
 
@@ -107,8 +108,10 @@ def is_operation(request):
 def test_every_api_request_has_an_operation(usage):
     requests = [entry for entry in usage["requests"] if not is_outside_api(entry[1])]
     computed = [(file, VALUES.sub(UNKNOWN, text)) for file in COMPUTED for text in COMPUTED[file]]
-    unmatched = [(file, request) for file, request in requests if not is_operation(request)]
-    assert sorted(unmatched) == sorted(computed + OPAQUE)
+    unmatched = Counter(entry for entry in requests if not is_operation(entry[1]))
+    listed = Counter(computed + OPAQUE)
+    assert not unmatched - listed, f"fix or list these requests: {[*unmatched - listed]}"
+    assert not listed - unmatched, f"remove these from the lists: {[*listed - unmatched]}"
 
 
 @pytest.mark.parametrize("pattern", [text for texts in COMPUTED.values() for text in texts])

@@ -32,14 +32,15 @@ function expand(part: Part, choices: Choices): Result[] {
     return concat(part.node.quasis.flatMap((quasi, index) => [quasi.value.raw, expressions[index] ?? ""]), choices);
   }
   if (part?.isConditionalExpression()) {
-    const condition = part.get("test").toString();
+    const { test } = part.node;
+    const condition = test.type === "Identifier" ? test.name : String(test.start);
     return [true, false]
       .filter((taken) => choices.branches.get(condition) !== !taken)
       .flatMap((taken) => expand(part.get(taken ? "consequent" : "alternate"), { ...choices, branches: new Map(choices.branches).set(condition, taken) }));
   }
   if (part?.isIdentifier()) return expandVariable(part, choices);
-  if (part?.isCallExpression()) {
-    const declaration = part.scope.getBinding(part.get("callee").toString())?.path;
+  if (part?.isCallExpression() && part.node.callee.type === "Identifier") {
+    const declaration = part.scope.getBinding(part.node.callee.name)?.path;
     const callee = declaration?.isVariableDeclarator() ? declaration.get("init") : undefined;
     if (callee?.isArrowFunctionExpression()) return expand(callee.get("body"), { ...choices, callers: new Map(choices.callers).set(callee.node, part) });
   }
