@@ -221,5 +221,5 @@ export default defineConfig({
       "^/(gateway|voice)/?(\\?|$)": { target: "ws://127.0.0.1:8080", ws: true },
     },
   },
-  test: { environment: "node", include: ["src/**/*.test.ts", "tests/**/*.test.ts"], setupFiles: "tests/setup.ts", testTimeout: 60_000 },
+  test: { environment: "node", include: ["src/**/*.test.ts", "tests/**/*.test.{ts,tsx}"], setupFiles: "tests/setup.ts", testTimeout: 60_000 },
 });

@@ -10,6 +10,7 @@ from playwright.async_api import Browser, async_playwright
 
 from hearth.net.rest.static import DIST
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, HEADLESS_SHELL
+from tests.support.e2e.input_devices import replace_mouse
 from tests.support.harness import PASSWORD, Client, Server
 from tests.support.requirements import missing
 
@@ -31,8 +32,21 @@ def seeded_data(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
-    """A server with ann and bob in a guild."""
+def input_device(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The device that performs the clicks of a `@scenario`."""
+    if request.param != "mouse":
+        replace_mouse(request.param, monkeypatch)
+
+
+@pytest.fixture
+def server(request: pytest.FixtureRequest, tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
+    """A server with ann and bob in a guild. The parameter "cluster" makes it one of three nodes."""
+    if getattr(request, "param", None) == "cluster":
+        # The smoke tests shouldn't pay for importing the storage drivers.
+        from tests.support.e2e.scenarios import cluster_server
+
+        yield from cluster_server(tmp_path, request.getfixturevalue("s3"))
+        return
     running = Server(Path(copytree(seeded_data, tmp_path / "data"))).start()
     yield running
     if running.process is not None:

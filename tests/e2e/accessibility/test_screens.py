@@ -78,7 +78,7 @@ class Visit:
 @pytest_asyncio.fixture(
     scope="module",
     loop_scope="session",
-    params=["wide", pytest.param("narrow", marks=pytest.mark.slow)],
+    params=["wide", "narrow"],
 )
 async def visit(
     request: pytest.FixtureRequest,
@@ -123,7 +123,6 @@ async def visit(
     assert "Traceback" not in log, log
 
 
-@pytest.mark.slow
 async def test_screens_without_an_account_are_accessible(visit: Visit) -> None:
     """Check the forms to log in and to create accounts, and the voice check."""
     page, eye = visit.stranger, visit.eye
@@ -218,7 +217,6 @@ async def test_dialogs_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.slow
 async def test_conversations_and_own_settings_are_accessible(visit: Visit) -> None:
     """Check friends, a group, the list of keys, and the settings of the account."""
     page, eye = await visit.open("/channels/@me"), visit.eye
@@ -276,7 +274,6 @@ async def test_settings_of_a_community_are_accessible(visit: Visit) -> None:
     visit.agree()
 
 
-@pytest.mark.slow
 async def test_stickers_are_accessible(visit: Visit) -> None:
     """Check stickers in the settings, in the picker and in a message."""
     page, eye = visit.ann.page, visit.eye
@@ -408,7 +405,7 @@ async def _settings(visit: Visit, path: str) -> None:
     await visit.eye.look(page, path)
 
 
-@pytest.mark.parametrize("size", ["wide", pytest.param("middle", marks=pytest.mark.slow), "narrow"])
+@pytest.mark.parametrize("size", ["wide", "middle", "narrow"])
 async def test_every_layout_shows_all_panes(server: Server, browser: Browser, size: str) -> None:
     """Panes are on screen, or open with a button and close with Escape."""
     width, scheme = WIDTHS[size]

@@ -37,7 +37,6 @@ async def broken(got: Json) -> web.Response:
     return web.Response(status=500)
 
 
-@pytest.mark.slow
 async def test_a_member_sees_what_became_of_a_command(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

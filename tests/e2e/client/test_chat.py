@@ -56,7 +56,6 @@ async def test_no_message_is_lost_if_the_server_crashes(server: Server, browser:
     assert ann.faults == bob.faults == late.faults == []
 
 
-@pytest.mark.slow
 async def test_sessions_resume_after_a_normal_restart(server: Server, browser: Browser) -> None:
     """Sessions resume after a restart, with the missed messages and none of them twice."""
     ann, bob = await ann_and_bob(browser, server)
@@ -88,7 +87,7 @@ async def test_closing_the_window_keeps_drafts_and_unsent_messages(
     server: Server, browser: Browser
 ) -> None:
     """The draft, the unsent message and the place come back with the window."""
-    context = await browser.new_context()
+    context = await browser.new_context(service_workers="block")
     ann = WebUser(await context.new_page())
     await ann.page.goto(server.url)
     await ann.log_in("ann")

@@ -13,8 +13,6 @@ from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser
 from tests.support.harness import STOP_TIMEOUT_S, reserve_port
 
-pytestmark = pytest.mark.slow
-
 RAW_MARKUP = re.compile(r"<[@#:]|<t:|\d{17}|\*\*|:warning:|\]\(")
 
 LAST_TEXTS = {

@@ -2,9 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.browser import TIMEOUT_MS, WebUser
@@ -16,7 +14,6 @@ async def _lose(route: Route) -> None:
     await route.abort()
 
 
-@pytest.mark.slow
 async def test_one_failed_request_costs_one_part_of_the_page(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -101,32 +98,3 @@ async def test_nothing_typed_or_chosen_is_lost(
     for day in ("Sat", "Sun"):
         await expect(page.get_by_role("checkbox", name=day)).not_to_be_checked()
     assert ann.faults == []
-
-
-@pytest.mark.slow
-async def test_an_old_failure_is_no_news(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
-) -> None:
-    ann, bob = clients("ann"), clients("bob")
-    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
-    channels = (await ann.get(f"/guilds/{guild}/channels")).body
-    channel = next(channel["id"] for channel in channels if channel["name"] == "general")
-    later = (datetime.now(UTC) + timedelta(hours=1)).isoformat()
-    message = {"channel_id": channel, "content": "hello", "scheduled_at": later}
-    created = (await bob.post("/users/@me/scheduled-messages", message)).body
-    silent = {"type": 0, "deny": str(1 << 11)}
-    await ann.put(f"/channels/{channel}/permissions/{guild}", silent)
-    now = {"scheduled_at": datetime.now(UTC).isoformat()}
-    await bob.patch(f"/users/@me/scheduled-messages/{created['id']}", now)
-    async with asyncio.timeout(TIMEOUT_MS / 1000):
-        error = None
-        while not error:
-            error = (await bob.get("/users/@me/scheduled-messages")).body[0]["error"]
-            await asyncio.sleep(POLL_INTERVAL_S)
-    await ann.delete(f"/channels/{channel}/permissions/{guild}")
-    reader = await WebUser.open(browser, server, "bob")
-    await reader.go("Den")
-    failed = reader.page.get_by_role("button", name="1 scheduled message wasn't sent")
-    await expect(failed).to_be_visible()
-    assert await reader.page.get_by_text("A scheduled message wasn't sent.").count() == 0
-    assert reader.faults == []

@@ -35,7 +35,6 @@ from tests.support.sfu.listener import ALL_PERMISSIONS, RecordingListener
 from tests.support.sfu.network import LossyRelay
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(FIREFOX is None, reason="firefox-esr is not installed"),
 ]
 

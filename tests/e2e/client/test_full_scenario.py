@@ -11,9 +11,10 @@ import pytest_asyncio
 from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.support.conformance.discord_py import point_library_at
-from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.browser import WebUser, visitor, wait_for_history, wait_indexed
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
+from tests.support.sizes import pick
 
 Bots = Callable[[str], Awaitable["Ponger"]]
 
@@ -67,7 +68,7 @@ async def _moderate(page: Page, name: str, action: str, reason: str) -> None:
     await expect(_profile_of(page, name)).to_have_count(0)
 
 
-@pytest.mark.parametrize("width", [pytest.param(1440, marks=pytest.mark.slow), 390])
+@pytest.mark.parametrize("width", pick([1440, 390], "full scenario"))
 async def test_a_new_server_becomes_a_community_with_a_bot(
     server: Server, browser: Browser, clients: Callable[[str], Client], bots: Bots, width: int
 ) -> None:
@@ -80,7 +81,7 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
             await page.get_by_role("button", name="Channels and communities").click()
 
     # The claim link creates the first account. The owner creates a community and an invite.
-    owner = WebUser(await (await browser.new_context(**screen)).new_page())
+    owner = await visitor(browser, **screen)
     await owner.page.goto(server.admin_call("create_claim_link")["link"])
     await owner.log_in("olga")
     await owner.page.get_by_label("Name", exact=True).fill("Clay & Fire")

@@ -35,7 +35,6 @@ async def _status(page: Page, path: str) -> int:
     return answer.status
 
 
-@pytest.mark.slow
 async def test_the_client_opens_without_a_server(server: Server, browser: Browser) -> None:
     """Pages of the client come from the worker, and all others from the server alone."""
     reader = await _open(browser, server, "ann")
@@ -136,7 +135,6 @@ GONE = """async () => {
 """Wait until the browser has deleted the kept images."""
 
 
-@pytest.mark.slow
 async def test_images_are_shown_without_a_server(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -201,7 +199,6 @@ FILES = """async (names) => {
 """Wait until the browser keeps exactly these files."""
 
 
-@pytest.mark.slow
 async def test_the_oldest_file_leaves_the_browser_if_there_is_no_more_room(
     server: Server, browser: Browser
 ) -> None:
@@ -243,7 +240,6 @@ async def test_an_answer_ends_the_pause_between_two_attempts_to_connect(
     await reader.expect_messages(["back again"])
 
 
-@pytest.mark.slow
 async def test_one_notice_at_a_time_says_that_messages_are_missing(
     server: Server, browser: Browser
 ) -> None:
@@ -266,7 +262,6 @@ async def test_one_notice_at_a_time_says_that_messages_are_missing(
     await reader.expect_messages(["one"])
 
 
-@pytest.mark.slow
 async def test_users_learn_what_they_lost_while_away(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -294,7 +289,6 @@ async def test_users_learn_what_they_lost_while_away(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_texts_leave_a_browser_whose_session_somebody_ended(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -83,8 +83,7 @@ class Opener:
             await expect(shown).to_have_count(before)
 
 
-@pytest.mark.parametrize("width", [1440, pytest.param(390, marks=pytest.mark.slow)])
-@pytest.mark.slow
+@pytest.mark.parametrize("width", [1440, 390])
 async def test_pop_ups_open_beside_their_button(
     server: Server, browser: Browser, clients: Callable[[str], Client], width: int
 ) -> None:

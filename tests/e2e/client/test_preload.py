@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Page, Route, WebSocket, expect
 
 from tests.support.e2e.browser import SENT_MESSAGES, WebUser
@@ -57,7 +56,6 @@ async def test_changes_during_the_load_are_shown(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_changes_before_the_connection_are_shown(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

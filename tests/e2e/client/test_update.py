@@ -77,7 +77,6 @@ IS_BACK = (
 
 
 @pytest.mark.parametrize("workers", ["allow", "block"])
-@pytest.mark.slow
 async def test_an_update_keeps_everything_typed(
     server: Server, browser: Browser, clients: Callable[[str], Client], tmp_path: Path, workers: str
 ) -> None:

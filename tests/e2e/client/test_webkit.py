@@ -3,8 +3,6 @@
 from collections.abc import Callable
 from pathlib import Path
 
-import pytest
-
 from tests.support.e2e.webkit import ARROW_UP, ENTER, ESCAPE, WebKit, launch_webkit
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 
@@ -13,7 +11,6 @@ EDITOR = "[data-edit]"
 COLLECT_ERRORS = "window.errors = [], addEventListener('error', (e) => errors.push(e.message))"
 
 
-@pytest.mark.slow
 async def test_chat_works_in_webkit(
     server: Server, clients: Callable[[str], Client], tmp_path: Path
 ) -> None:

@@ -19,7 +19,6 @@ from tests.support.services.proxies import Proxy, ProxyCommand, haproxy, nginx
 from tests.support.services.s3 import S3Server
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.timeout(400),
 ]
 

@@ -5,9 +5,11 @@ from collections.abc import Callable
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import PASSWORD, Client, Server
 
 
+@scenario
 async def test_a_newcomer_applies_chooses_a_role_and_is_welcomed(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

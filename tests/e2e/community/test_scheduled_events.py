@@ -3,12 +3,12 @@
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import AXE, violations
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
@@ -24,6 +24,7 @@ async def choose(page: Page, more: str, item: str) -> None:
     await page.get_by_role("menuitem", name=item).click()
 
 
+@scenario
 async def test_a_series_is_planned_attended_and_started(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -74,7 +75,7 @@ async def test_a_series_is_planned_attended_and_started(
     assert [fault for fault in ann.faults if "status of 400" not in fault] == []
 
 
-@pytest.mark.slow
+@scenario
 async def test_a_community_is_listed_copied_and_shown_elsewhere(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -15,6 +15,7 @@ from tests.support.e2e.browser import WebUser, wait_for_history
 from tests.support.e2e.console_data import LONG_NAME, seed_console
 from tests.support.e2e.setup_page import visit
 from tests.support.harness import PASSWORD, Client, Server
+from tests.support.sizes import pick
 
 TOO_WIDE = "main => main.scrollWidth > main.clientWidth"
 
@@ -114,12 +115,7 @@ async def enter(
 
 
 @pytest.mark.parametrize(
-    ("width", "scheme"),
-    [
-        (390, "light"),
-        pytest.param(1024, "light", marks=pytest.mark.slow),
-        pytest.param(1440, "dark", marks=pytest.mark.slow),
-    ],
+    ("width", "scheme"), [(390, "light"), *pick([(1024, "light"), (1440, "dark")], "console pages")]
 )
 async def test_every_page_opens_by_keyboard_without_a_violation(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
@@ -130,8 +126,9 @@ async def test_every_page_opens_by_keyboard_without_a_violation(
     assert tour.faults + ann.faults == []
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1440, "light")])
+@pytest.mark.parametrize(
+    ("width", "scheme"), pick([(390, "dark"), (1440, "light")], "console users")
+)
 async def test_an_operator_manages_users_and_communities(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
 ) -> None:
@@ -233,8 +230,9 @@ async def test_an_operator_manages_users_and_communities(
     assert tour.faults + [fault for fault in ann.faults if "status of 40" not in fault] == []
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1024, "light")])
+@pytest.mark.parametrize(
+    ("width", "scheme"), pick([(390, "dark"), (1024, "light")], "console links")
+)
 async def test_operator_links_obstacles_bots_and_private_messages(
     browser: Browser, server: Server, clients: Callable[[str], Client], width: int, scheme: str
 ) -> None:
@@ -291,7 +289,6 @@ async def test_operator_links_obstacles_bots_and_private_messages(
     assert tour.faults + [fault for fault in ann.faults if "status of 40" not in fault] == []
 
 
-@pytest.mark.slow
 async def test_long_lists_appeals_and_a_second_factor(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:
@@ -341,7 +338,6 @@ async def test_long_lists_appeals_and_a_second_factor(
     assert tour.faults == []
 
 
-@pytest.mark.slow
 async def test_forms_say_what_a_choice_means(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:

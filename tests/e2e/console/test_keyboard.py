@@ -20,8 +20,6 @@ from tests.support.harness import Client, Server
 from tests.support.integration.console_restore import back_up
 from tests.support.samples.dce_export import write_export
 
-pytestmark = pytest.mark.slow
-
 
 async def import_as_bob(browser: Browser, server: Server, folder: Path) -> None:
     write_export(folder, messages=4, channels=2, people=2)

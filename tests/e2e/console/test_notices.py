@@ -24,8 +24,6 @@ from tests.support.samples.dce_export import (
     write_channel,
 )
 
-pytestmark = pytest.mark.slow
-
 
 async def test_a_spent_operator_link_says_so_when_it_opens(
     server: Server, browser: Browser

@@ -14,8 +14,6 @@ from tests.support.harness import PASSWORD, Server
 from tests.support.integration.console_restore import back_up
 from tests.support.services.oidc import provider
 
-pytestmark = pytest.mark.slow
-
 
 class Typist(Walker):
     """Does a task by keyboard alone, and goes through all controls on the way."""

@@ -4,7 +4,6 @@ import asyncio
 import re
 from pathlib import Path
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from hearth import __version__
@@ -16,8 +15,6 @@ from tests.support.harness import PASSWORD, Server
 from tests.support.integration.console_restore import back_up
 from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
-
-pytestmark = pytest.mark.slow
 
 
 async def test_an_owner_restores_a_lost_server(

@@ -7,7 +7,6 @@ from contextlib import closing
 from math import sin
 from pathlib import Path
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from hearth.core.operator.statistics import SLOT_COUNTS
@@ -49,7 +48,6 @@ def give_history(server: Server) -> None:
                 sql.execute("REPLACE INTO figures VALUES (?,?,?,?,?,?,?,?,?,?,?)", row)
 
 
-@pytest.mark.slow
 async def test_an_owner_sets_up_backups_and_restarts(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:

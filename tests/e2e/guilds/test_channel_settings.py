@@ -3,7 +3,6 @@
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
 from hearth.core.permissions import P
@@ -22,7 +21,6 @@ async def submit(page: Page, label: str) -> None:
     await expect(page.get_by_role("dialog")).to_have_count(0)
 
 
-@pytest.mark.slow
 async def test_a_moderator_creates_edits_and_duplicates_a_dm(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -83,7 +81,6 @@ async def test_a_moderator_creates_edits_and_duplicates_a_dm(
     assert bob.faults == inspector.faults == []
 
 
-@pytest.mark.slow
 async def test_roles_and_community_settings(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

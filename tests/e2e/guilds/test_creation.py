@@ -4,7 +4,6 @@ import asyncio
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from hearth.core.permissions import P
@@ -14,7 +13,6 @@ from tests.support.harness import PASSWORD, Client, Server
 SHARING = "navigator.share = async (data) => { window.shared = data.url }"
 
 
-@pytest.mark.slow
 async def test_a_starter_set_becomes_a_community_with_a_checklist(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -116,7 +114,6 @@ async def test_the_invite_and_the_welcome_channel_show_what_holds(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_the_last_operator_learns_why_the_account_stays(
     server: Server, browser: Browser
 ) -> None:

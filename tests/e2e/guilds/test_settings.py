@@ -3,7 +3,6 @@
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
@@ -186,7 +185,6 @@ async def test_stickers_are_created_sent_and_deleted(
     assert [fault for fault in other.faults if "404" not in fault] == []
 
 
-@pytest.mark.slow
 async def test_the_audit_log_bans_and_invites_can_be_searched(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -99,7 +99,6 @@ async def test_a_personal_link_leads_through_account_and_claim(
     assert dan.faults == []
 
 
-@pytest.mark.slow
 async def test_every_proof_and_the_page_of_administrators(
     server: Server, browser: Browser, discord: FakeDiscord
 ) -> None:
@@ -205,7 +204,6 @@ async def test_every_proof_and_the_page_of_administrators(
     await expect(page.locator("article", has_text="Tea at five")).to_have_count(0)
 
 
-@pytest.mark.slow
 async def test_an_operator_manages_authors_in_the_console(
     server: Server, browser: Browser, discord: FakeDiscord
 ) -> None:

@@ -6,7 +6,6 @@ import zipfile
 from pathlib import Path
 from shutil import copytree
 
-import pytest
 from playwright.async_api import Browser, Page, Route, expect
 from yarl import URL
 
@@ -59,7 +58,6 @@ async def test_an_uploaded_export_becomes_a_community(
     assert _faults(ann) == []
 
 
-@pytest.mark.slow
 async def test_an_operator_erases_an_author_and_the_uploaded_export(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
@@ -101,7 +99,6 @@ async def test_an_operator_erases_an_author_and_the_uploaded_export(
     assert _faults(ann) == eye.faults == []
 
 
-@pytest.mark.slow
 async def test_hidden_channels_are_opened_after_the_import(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
@@ -141,7 +138,6 @@ async def test_hidden_channels_are_opened_after_the_import(
     assert _faults(ann) == eye.faults == []
 
 
-@pytest.mark.slow
 async def test_an_import_by_bot_pauses_follows_and_is_undone(
     browser: Browser, seeded_data: Path, tmp_path: Path
 ) -> None:
@@ -209,7 +205,6 @@ async def test_an_import_by_bot_pauses_follows_and_is_undone(
             assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_an_owner_exports_a_community_and_another_server_imports_it(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
@@ -254,7 +249,6 @@ async def test_an_owner_exports_a_community_and_another_server_imports_it(
     assert _faults(ann) == eye.faults == []
 
 
-@pytest.mark.slow
 async def test_an_upload_survives_a_lost_answer_and_a_closed_tab(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:
@@ -305,7 +299,6 @@ _RECORD_VIDEO = """async () => {
 }"""
 
 
-@pytest.mark.slow
 async def test_an_imported_gif_plays_and_an_old_link_leads_here(
     server: Server, browser: Browser, tmp_path: Path
 ) -> None:

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
@@ -135,7 +134,6 @@ async def test_uploads_wait_with_their_message(
     await expect(described).to_be_visible()
 
 
-@pytest.mark.slow
 async def test_typed_and_pasted_text_is_sent_unchanged(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -87,7 +86,6 @@ async def test_mentions_keep_their_identity(
     assert inspector.faults + reader.faults == []
 
 
-@pytest.mark.slow
 async def test_enter_paste_and_shorthand(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -149,7 +147,6 @@ async def test_enter_paste_and_shorthand(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_a_phone_keeps_its_keyboard(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -5,7 +5,6 @@ from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from shutil import copytree
 
-import pytest
 import pytest_asyncio
 from playwright.async_api import Browser, expect
 
@@ -90,7 +89,6 @@ async def test_search_star_and_send_without_third_parties(
     assert [url for url in requests if not url.startswith((searching_server.url, "data:"))] == []
 
 
-@pytest.mark.slow
 async def test_gifs_on_a_phone_without_a_provider(
     server: Server, browser: Browser, clients: Callable[[str], Client], site: GifSite
 ) -> None:
@@ -141,7 +139,6 @@ async def test_gifs_on_a_phone_without_a_provider(
     assert (site.requests, reader.faults) == ([], [])
 
 
-@pytest.mark.slow
 async def test_external_images_of_an_embed_come_from_the_server(
     searching_server: Server, browser: Browser, site: GifSite
 ) -> None:

@@ -97,7 +97,6 @@ async def test_files_show_a_preview_or_the_reason_for_none(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_expired_urls_are_renewed(server: Server, browser: Browser, clients: Clients) -> None:
     await post(clients("bob"), {"old.png": still()})
     ann = await WebUser.open(browser, server, "ann")
@@ -114,7 +113,6 @@ async def test_expired_urls_are_renewed(server: Server, browser: Browser, client
     await expect(ann.page.get_by_alt_text("old.png")).to_have_js_property("naturalWidth", 40)
 
 
-@pytest.mark.slow
 async def test_twenty_photos_load_under_five_megabytes(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -136,7 +134,6 @@ async def test_twenty_photos_load_under_five_megabytes(
     assert 1_000_000 < total_bytes < 5_000_000
 
 
-@pytest.mark.slow
 async def test_cropping_by_keyboard_mouse_and_touch(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -204,7 +201,6 @@ async def test_cropping_by_keyboard_mouse_and_touch(
     assert (icon.width, icon.getpixel((9, 9))[3]) == pytest.approx((100, 128), abs=2)
 
 
-@pytest.mark.slow
 async def test_uploads_and_previews_survive_a_proxy(server: Server, browser: Browser) -> None:
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page

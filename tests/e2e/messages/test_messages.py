@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_for_history
@@ -236,7 +235,6 @@ async def test_saving_an_edit_does_not_move_the_focus(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_pickers_open_beside_their_button(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -3,13 +3,13 @@
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import wait_for_history
 from tests.support.e2e.calls import Speaker
 from tests.support.e2e.messages import button
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.audio_video import wav
 
@@ -23,13 +23,6 @@ NOTE_SOUNDS = """() => {
   };
 }"""
 """Records the volume of each file that the page has begun to play."""
-
-
-class NullInspector(Inspector):
-    """Checks nothing: axe takes longer than all other steps together."""
-
-    async def look(self, page: Page, where: str) -> None:
-        pass
 
 
 async def choose(page: Page, text: str, item: str) -> None:
@@ -147,11 +140,11 @@ async def play_a_sound(ann: Speaker, eye: Inspector) -> None:
     await eye.look(page, "soundboard")
 
 
-@pytest.mark.parametrize("kind", [NullInspector, pytest.param(Inspector, marks=pytest.mark.slow)])
+@scenario
 async def test_polls_copies_and_sounds(
-    server: Server, browser: Browser, clients: Callable[[str], Client], kind: type[Inspector]
+    server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
-    owner, eye = clients("ann"), kind()
+    owner, eye = clients("ann"), Inspector()
     guild = (await owner.get("/users/@me/guilds")).body[0]["id"]
     general = (await owner.get(f"/guilds/{guild}")).body["system_channel_id"]
     for name, channel_type in (("news", 5), ("Kitchen", 2)):
@@ -161,6 +154,5 @@ async def test_polls_copies_and_sounds(
     await hold_a_poll(ann.page, clients("bob"), general, eye)
     await spread_news(ann, eye)
     assert (await owner.get(f"/channels/{general}/webhooks")).body == []
-    if kind is Inspector:  # Joining a voice channel takes long too.
-        await play_a_sound(ann, eye)
+    await play_a_sound(ann, eye)
     assert ann.faults == eye.faults == []

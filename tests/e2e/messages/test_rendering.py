@@ -5,7 +5,6 @@ import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -59,7 +58,6 @@ async def test_a_topic_is_rendered_and_its_masked_link_asks_first(
     assert inspector.faults + bob.faults == []
 
 
-@pytest.mark.slow
 async def test_every_form_renders_every_kind_of_markup(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -102,7 +100,6 @@ async def test_every_form_renders_every_kind_of_markup(
     assert inspector.faults + bob.faults == []
 
 
-@pytest.mark.slow
 async def test_badges_and_times_stay_right_on_an_open_page(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

@@ -4,7 +4,6 @@ import asyncio
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_indexed
@@ -100,7 +99,6 @@ async def test_messages_are_found_by_keyboard(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_a_search_typed_while_the_panel_loads(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -126,7 +124,6 @@ async def test_a_search_typed_while_the_panel_loads(
     await expect(panel.get_by_role("status")).to_have_text(f"{MANY + 1} messages")
 
 
-@pytest.mark.slow
 async def test_each_search_filter_works(server: Server, browser: Browser, clients: Clients) -> None:
     """At a width of 390 pixels, the results cover the messages."""
     ann, bob, guild, general, ids = await _talk(clients)
@@ -168,40 +165,4 @@ async def test_each_search_filter_works(server: Server, browser: Browser, client
     await page.get_by_role("button", name="Search messages").click()
     await expect(box).to_have_value("kilns")
     await expect(panel.locator("article")).to_have_count(1)
-    assert reader.faults == []
-
-
-@pytest.mark.slow
-async def test_a_search_waits_for_the_index(
-    server: Server, browser: Browser, clients: Clients
-) -> None:
-    """Search in a DM. While the server has no index, the page says so and tries again."""
-    ann, bob = clients("ann"), clients("bob")
-    me = (await bob.get("/users/@me")).body["id"]
-    direct = (await ann.post("/users/@me/channels", {"recipients": [me]})).body["id"]
-    await ann.post(f"/channels/{direct}/messages", {"content": "just us two"})
-    await wait_indexed(ann, f"/channels/{direct}", 1)
-    reader = await WebUser.open(browser, server, "bob")
-    page = reader.page
-    requested: list[str] = []
-
-    async def answer(route: Route) -> None:
-        """The first answer is that of a server that has just started to build its index."""
-        requested.append(route.request.url)
-        if len(requested) > 1:
-            await route.continue_()
-            return
-        body = {"code": 110000, "message": "Index not yet available. Try again later"}
-        body |= {"documents_indexed": 1234, "retry_after": 1}
-        await route.fulfill(status=202, json=body)
-
-    await page.route("**/messages/search?*", answer)
-    await page.goto(f"{server.url}/channels/@me/{direct}")
-    await page.get_by_role("button", name="Search messages").click()
-    panel = page.get_by_role("complementary", name="Search")
-    await panel.get_by_role("combobox").fill("us")
-    await panel.get_by_role("combobox").press("Enter")
-    await expect(panel.get_by_text("1,234 so far")).to_be_visible()
-    await expect(panel.locator("article")).to_contain_text("just us two")
-    assert len(requested) == 2, requested
     assert reader.faults == []

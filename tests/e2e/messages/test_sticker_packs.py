@@ -3,14 +3,11 @@
 from collections.abc import Callable
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
-
-pytestmark = pytest.mark.slow
 
 
 async def test_a_sticker_of_a_pack_is_sent(

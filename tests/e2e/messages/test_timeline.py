@@ -2,7 +2,6 @@
 
 from typing import Any
 
-import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WebUser
@@ -102,7 +101,6 @@ async def test_loading_older_messages_does_not_move_the_visible_ones(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_replies_and_links_jump_to_their_message(server: Server, browser: Browser) -> None:
     """The target can be anywhere in the channel."""
     bob, path, ids = await _talk(server)

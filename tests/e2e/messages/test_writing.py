@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Callable
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, Route, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -85,7 +84,6 @@ async def test_emoji_keep_their_skin_tone(server: Server, browser: Browser) -> N
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_text_written_after_a_slow_send_later_stays(server: Server, browser: Browser) -> None:
     """Closing the dialog does not stop the request. Its end leaves later text and dialogs alone."""
     reader = await WebUser.open(browser, server, "ann")
@@ -115,7 +113,6 @@ async def test_text_written_after_a_slow_send_later_stays(server: Server, browse
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_a_lost_answer_schedules_nothing_twice(server: Server, browser: Browser) -> None:
     """The second attempt finds the message, and gives it the time that was chosen last."""
     reader = await WebUser.open(browser, server, "ann")
@@ -175,7 +172,6 @@ async def test_messages_are_sent_later(server: Server, browser: Browser) -> None
     assert reader.faults + eye.faults == []
 
 
-@pytest.mark.slow
 async def test_files_and_stickers_are_sent_later(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -86,7 +86,6 @@ async def test_a_long_press_opens_a_sheet_with_reactions(
     assert inspector.faults + ann.faults == []
 
 
-@pytest.mark.slow
 async def test_settings_and_dialogs_work_in_landscape(server: Server, browser: Browser) -> None:
     phone: Any = {**PHONE, "viewport": {"width": 844, "height": 390}, "user_agent": IPHONE}
     ann = await WebUser.open(browser, server, "ann", **phone)
@@ -136,7 +135,6 @@ async def test_settings_and_dialogs_work_in_landscape(server: Server, browser: B
     assert inspector.faults + ann.faults == []
 
 
-@pytest.mark.slow
 async def test_an_iphone_is_not_scrolled_under_the_finger(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -163,7 +161,6 @@ async def test_an_iphone_is_not_scrolled_under_the_finger(
     assert await _edge(last, "top") == pytest.approx(before, abs=1)
 
 
-@pytest.mark.slow
 async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
     server: Server, browser: Browser
 ) -> None:

@@ -9,6 +9,7 @@ import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
 from tests.support.e2e.browser import TIMEOUT_MS, WITHOUT_PUSH, WebUser, wait_for_history
+from tests.support.e2e.offline import skip_precache
 from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -46,13 +47,13 @@ async def _say(page: Page, text: str) -> None:
 
 
 @pytest.mark.whole_browser
-@pytest.mark.slow
 async def test_hints_come_once(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     """An iPhone is told how to install the app, and anybody who missed a mention is asked."""
     phone: Any = {"user_agent": IPHONE, "service_workers": "allow", **PHONE}
     ann = await WebUser.open(browser, server, "ann", WITHOUT_PUSH, **phone)
+    await skip_precache(ann.page.context)
     page = ann.page
     install = page.get_by_role("region", name="Install Hearth")
     notify = page.get_by_role("region", name="Get notified about mentions?")
@@ -108,13 +109,13 @@ async def test_the_browser_installs_the_app(server: Server, browser: Browser) ->
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_other_apps_share_with_a_channel(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     """The share sheet of a phone posts the form that the manifest describes."""
     phone: Any = {"service_workers": "allow", **PHONE}
     ann = await WebUser.open(browser, server, "ann", **phone)
+    await skip_precache(ann.page.context)
     page = ann.page
     manifest = await page.evaluate("async () => (await fetch('/manifest.webmanifest')).json()")
     target, fields = manifest["share_target"], manifest["share_target"]["params"]

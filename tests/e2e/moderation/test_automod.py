@@ -6,6 +6,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 
 
@@ -13,6 +14,7 @@ def button(page: Page, name: str) -> Locator:
     return page.get_by_role("button", name=name, exact=True)
 
 
+@scenario
 async def test_a_rule_a_report_and_an_appeal(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -4,16 +4,17 @@ import sqlite3
 from collections.abc import Callable
 from contextlib import closing
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_indexed
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 
 VIEW = 1 << 10
 
 
+@scenario
 async def test_a_moderator_finds_users_and_checks_permissions(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -97,7 +98,7 @@ async def test_a_moderator_finds_users_and_checks_permissions(
     assert reader.faults == inspector.faults == []
 
 
-@pytest.mark.slow
+@scenario
 async def test_each_change_of_permissions_has_a_dry_run(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -151,7 +152,6 @@ async def test_each_change_of_permissions_has_a_dry_run(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_actions_of_the_members_page_can_be_undone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -43,7 +43,6 @@ async def ask_twice(page: Page, button: Locator, title: str, action: str) -> Loc
 
 
 @pytest.mark.parametrize("width", [1440, 390])
-@pytest.mark.slow
 async def test_a_double_click_deletes_nothing(
     server: Server, browser: Browser, clients: Clients, width: int
 ) -> None:
@@ -103,7 +102,6 @@ async def test_a_double_click_deletes_nothing(
     assert reader.faults == []
 
 
-@pytest.mark.slow
 async def test_a_category_dialog_lists_the_affected_channels(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

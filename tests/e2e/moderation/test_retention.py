@@ -3,7 +3,6 @@
 import os
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -13,7 +12,6 @@ from tests.support.harness import PASSWORD, Client, Server
 IMAGES = os.environ.get("HEARTH_PICTURES")
 
 
-@pytest.mark.slow
 async def test_rules_are_previewed_and_shown_to_members(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

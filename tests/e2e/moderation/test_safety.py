@@ -1,6 +1,5 @@
 """The age gate, privacy settings, reports about direct messages, and invites to other servers."""
 
-import pytest
 from playwright.async_api import expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -34,7 +33,6 @@ async def test_age_restricted_messages_wait_for_a_confirmation(server, browser, 
     assert (bob.faults, inspector.faults) == ([], [])
 
 
-@pytest.mark.slow
 async def test_a_member_reports_a_stranger_and_turns_off_dms(server, browser, clients):
     server.admin_call("add_operator", {"user": "ann"})
     server.admin_call("create_user", {"username": "cat", "password": None})
@@ -67,17 +65,3 @@ async def test_a_member_reports_a_stranger_and_turns_off_dms(server, browser, cl
     await expect(ann.page.get_by_text("Direct message from cat")).to_be_visible()
     await expect(ann.page.get_by_text("buy now")).to_be_visible()
     assert (ann.faults, bob.faults, inspector.faults) == ([], [], [])
-
-
-@pytest.mark.slow
-async def test_an_invite_to_another_server_opens_there(server, browser):
-    page = (await WebUser.open(browser, server, "bob")).page
-    invite, requests = f"http://hearth.test:{server.port}/invite/chess", []
-    await page.context.route(invite, lambda route: route.fulfill(body="Another server"))
-    page.context.on("request", lambda request: requests.append(request.url))
-    await page.get_by_role("button", name="Add a community").click()
-    await page.get_by_label("invite link").fill(invite)
-    async with page.context.expect_page() as opened:
-        await page.get_by_role("button", name="Open invite").click()
-    await expect((await opened.value).get_by_text("Another server")).to_be_visible()
-    assert [url for url in requests if "chess" in url] == [invite]

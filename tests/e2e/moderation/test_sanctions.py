@@ -2,15 +2,12 @@
 
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.calls import Speaker
 from tests.support.e2e.messages import button
 from tests.support.harness import Client, Server
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_verification_level_is_set_and_explained(

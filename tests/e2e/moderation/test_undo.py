@@ -6,9 +6,11 @@ from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 
 
+@scenario
 async def test_an_owner_takes_back_what_a_moderator_did(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -8,6 +8,7 @@ import pytest
 from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.browser import WITHOUT_PUSH, WebUser
+from tests.support.e2e.offline import skip_precache
 from tests.support.harness import Client, Server, wait_until
 
 pytestmark = pytest.mark.whole_browser
@@ -46,6 +47,7 @@ async def _open(server: Server, browser: Browser) -> WebUser:
     """Return ann, who wants notifications on this device."""
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
     ann = await WebUser.open(browser, server, "ann", **allowed)
+    await skip_precache(ann.page.context)
     await ann.page.context.add_init_script(WITHOUT_PUSH)
     await ann.page.evaluate("localStorage['hearth.alerts.on'] = 'true'")
     await ann.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
@@ -56,7 +58,6 @@ async def _open(server: Server, browser: Browser) -> WebUser:
     return ann
 
 
-@pytest.mark.slow
 async def test_the_worker_shows_pushes(server: Server, browser: Browser) -> None:
     """Check that the worker replaces notifications by tag, and closes those that were read."""
     ann = await _open(server, browser)
@@ -93,7 +94,6 @@ JOINED = """async () => {
 }"""
 
 
-@pytest.mark.slow
 async def test_one_of_two_windows_notifies(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -131,7 +131,6 @@ async def test_one_of_two_windows_notifies(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.slow
 async def test_many_channels_share_a_notification(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -158,7 +157,6 @@ async def test_many_channels_share_a_notification(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_messages_read_elsewhere_do_not_count(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -188,7 +186,6 @@ async def test_messages_read_elsewhere_do_not_count(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) -> None:
     allowed: Any = {"permissions": ["notifications"], "service_workers": "allow"}
     ann = await WebUser.open(browser, server, "ann", WITHOUT_PUSH, **allowed)
@@ -225,7 +222,6 @@ async def test_a_user_chooses_what_notifies(server: Server, browser: Browser) ->
     assert ann.faults == other.faults == []
 
 
-@pytest.mark.slow
 async def test_a_muted_channel_is_silent_for_an_hour(server: Server, browser: Browser) -> None:
     ann = await _open(server, browser)
     await ann.page.clock.install()

@@ -17,7 +17,6 @@ SHOWN = """async () => {
 }"""
 
 
-@pytest.mark.slow
 async def test_firefox_shows_a_notification_of_a_closed_tab(tmp_path: Path) -> None:
     service = PushService()
     async with serve_app(service.app, 0) as service.url:

@@ -170,9 +170,9 @@ async def test_files_are_chosen_pasted_dropped_and_cancelled(
     await expect(bob.page.get_by_role("link", name="pasted.txt")).to_be_visible()
     # A running upload over a slow connection can be cancelled.
     line = await page.context.new_cdp_session(page)
-    slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 50_000}
+    slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 5_000}
     await line.send("Network.emulateNetworkConditions", slow)
-    long = {"name": "long.bin", "mimeType": "application/octet-stream", "buffer": bytes(5_000_000)}
+    long = {"name": "long.bin", "mimeType": "application/octet-stream", "buffer": bytes(500_000)}
     async with page.expect_event("requestfailed", lambda request: request.method == "PUT"):
         async with page.expect_event("request", lambda request: request.method == "PUT"):
             await picker.set_input_files(files=[long])

@@ -8,6 +8,7 @@ from playwright.async_api import Browser, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_history, wait_indexed
+from tests.support.e2e.scenarios import scenario
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
 
@@ -146,6 +147,7 @@ async def walk(
     assert ann.faults == []
 
 
+@scenario
 async def test_threads_and_a_forum_are_used(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -155,7 +157,8 @@ async def test_threads_and_a_forum_are_used(
     await walk(server, browser, clients, pass_by)
 
 
-@pytest.mark.slow
+# This walk always runs in a cluster, whichever variants the commit selects for the scenarios.
+@pytest.mark.parametrize("server", ["cluster"], indirect=True)
 async def test_the_screens_are_accessible_at_each_width(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -171,7 +174,6 @@ async def test_the_screens_are_accessible_at_each_width(
     assert inspector.faults == []
 
 
-@pytest.mark.slow
 async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
@@ -232,7 +234,6 @@ async def test_links_search_and_inbox_lead_into_archived_threads_on_a_phone(
     assert bob.faults == []
 
 
-@pytest.mark.slow
 async def test_a_media_channel_can_hide_downloads(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -31,7 +31,6 @@ def started(server: SetupServer) -> Iterator[SetupServer]:
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.slow
 async def test_two_users_talk_at_a_domain(browser: Browser, tmp_path: Path) -> None:
     with (
         pebbles.run_pebble(tmp_path / "pebble") as pebble,
@@ -77,7 +76,6 @@ async def test_a_taken_port_leads_to_the_config_for_a_proxy(
         await expect(page.get_by_role("heading", name="Start your tunnel")).to_be_visible()
 
 
-@pytest.mark.slow
 async def test_devices_on_the_local_network_learn_to_trust_the_server(
     browser: Browser, tmp_path: Path
 ) -> None:

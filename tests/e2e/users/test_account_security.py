@@ -96,7 +96,6 @@ async def test_a_passkey_logs_in_and_confirms(browser: Browser, server: Server) 
     assert faults_of(ann) == []
 
 
-@pytest.mark.slow
 async def test_a_user_without_a_password_comes_and_goes(
     browser: Browser, server: Server, clients: Callable[[str], Client]
 ) -> None:
@@ -151,7 +150,6 @@ async def test_a_user_without_a_password_comes_and_goes(
     assert faults_of(dan) == []
 
 
-@pytest.mark.slow
 async def test_an_account_is_linked_and_unlinked(browser: Browser, server: Server) -> None:
     page = (await WebUser.open(browser, server, "bob")).page
     await page.goto(f"{server.url}/login/sso/club?code=a&state=b")

@@ -78,7 +78,7 @@ async def test_a_forgotten_password_is_reset_by_mail(
     await _look(inspector, page, "address")
 
     # The link may be opened in another browser, where nobody is logged in.
-    visitor = WebUser(await (await browser.new_context()).new_page())
+    visitor = WebUser(await (await browser.new_context(service_workers="block")).new_page())
     other = visitor.page
     confirm = link_in(await box.next("Confirm"))
     await other.goto(confirm)

@@ -105,7 +105,6 @@ async def test_communities_are_sorted_into_folders(
 
 
 @pytest.mark.parametrize("theme", ["Midnight", "High contrast"])
-@pytest.mark.slow
 async def test_each_theme_is_readable(server: Server, browser: Browser, theme: str) -> None:
     context: dict[str, Any] = {"reduced_motion": "reduce", "bypass_csp": True}
     ann = await WebUser.open(browser, server, "ann", **context)

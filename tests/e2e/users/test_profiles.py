@@ -3,7 +3,6 @@
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -81,7 +80,6 @@ async def test_the_user_menu_opens_wherever_a_user_appears(
     assert ann.faults == []
 
 
-@pytest.mark.slow
 async def test_activities_mutuals_and_the_rail(
     server: Server, browser: Browser, clients: Clients
 ) -> None:
@@ -138,7 +136,6 @@ async def choose_image(page: Page, label: str) -> None:
     await apply_crop(page)
 
 
-@pytest.mark.slow
 async def test_a_long_press_leads_to_the_profile_editor(
     server: Server, browser: Browser, clients: Clients
 ) -> None:

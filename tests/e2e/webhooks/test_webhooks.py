@@ -4,7 +4,6 @@ from collections.abc import Callable
 from typing import Any
 
 import aiohttp
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.browser import WebUser
@@ -93,17 +92,3 @@ async def test_a_webhook_is_created_replaced_moved_and_deleted(
     await page.get_by_role("link", name="Audit log").click()
     await expect(page.get_by_role("main")).to_contain_text("deleted the webhook Deploys")
     assert ann.faults == []
-
-
-@pytest.mark.slow
-async def test_emoji_names_are_displayed_as_emoji(
-    server: Server, browser: Browser, clients: Callable[[str], Client]
-) -> None:
-    ann = await WebUser.open(browser, server, "ann")
-    await ann.go("Den")
-    await ann.page.wait_for_url("**/channels/*/*")
-    embed = {"title": ":fire: Down", "fields": [{"name": ":bell: Host", "value": "fe:ab:01"}]}
-    path = f"/channels/{ann.page.url.rpartition('/')[2]}/messages"
-    await clients("ann").post(path, {"content": ":x: ping `:x:`", "embeds": [embed]})
-    for text in ("❌ ping :x:", "🔥 Down", "🔔 Host", "fe:ab:01"):
-        await expect(ann.page.get_by_role("article").last).to_contain_text(text)

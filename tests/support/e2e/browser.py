@@ -118,7 +118,9 @@ class WebUser:
 
         `host` is another name for the server's, and `url` the address of a proxy.
         `service_workers="allow"` starts the service worker, which loads all files of the client.
+        Animations are off unless `reduced_motion="no-preference"`, because the CPU draws them.
         """
+        context.setdefault("reduced_motion", "reduce")
         context.setdefault("service_workers", "block")
         url = url or (f"http://{host}:{server.port}" if host else server.url)
         token = server.admin_call("create_token", {"user": name})["token"]
@@ -223,17 +225,21 @@ async def befriend(one: Client, other: Client) -> None:
 
 
 async def ann_and_bob(browser: Browser, server: Server) -> tuple[WebUser, WebUser]:
-    """Return ann and bob, both in the guild's channel."""
-    ann = await WebUser.open(browser, server, "ann")
+    """Return ann and bob, both in the guild's channel. Ann's page has animations."""
+    ann = await WebUser.open(browser, server, "ann", reduced_motion="no-preference")
     bob = await WebUser.open(browser, server, "bob")
     for reader in (ann, bob):
         await reader.go("Den")
     return ann, bob
 
 
-async def visitor(browser: Browser) -> WebUser:
-    """Return a user with a new browser profile."""
-    return WebUser(await (await browser.new_context(service_workers="block")).new_page())
+async def visitor(browser: Browser, **context: Any) -> WebUser:
+    """Return a user with a new browser profile, and no service worker unless one is requested.
+
+    The worker's download of the whole client costs as much CPU time as ten page loads.
+    """
+    context.setdefault("service_workers", "block")
+    return WebUser(await (await browser.new_context(**context)).new_page())
 
 
 async def create_invite(ann: Client) -> str:

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser, visitor
 from tests.support.e2e.crop_dialog import apply_crop
 
 DOMAIN = "hearth.test"
@@ -41,9 +41,7 @@ def _install(root: Path, store: Path) -> None:
 
 async def visit(browser: Browser, link: str, **context: Any) -> WebUser:
     """Open a link on a device that has never seen this server."""
-    reader = WebUser(
-        await (await browser.new_context(service_workers="block", **context)).new_page()
-    )
+    reader = await visitor(browser, **context)
     await reader.page.goto(link)
     return reader
 

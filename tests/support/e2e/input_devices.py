@@ -1,27 +1,17 @@
-"""Repeats the chat and moderation scenarios by keyboard alone, and by touch.
+"""Replaces Playwright's mouse with the keyboard or with touch.
 
-The fixtures replace Playwright's mouse. A click becomes keys or a tap, and a right click becomes
-the menu key or a long press.
+A click becomes keys or a tap, and a right click becomes the menu key or a long press.
 """
 
 from collections.abc import Awaitable, Callable
-from functools import partial, partialmethod
+from functools import partialmethod
 from typing import Any
 
 import pytest
 from playwright.async_api import Browser, Locator, expect
 
-from tests.e2e.community import test_onboarding, test_scheduled_events
-from tests.e2e.messages import test_polls
-from tests.e2e.moderation import test_automod, test_members, test_undo
-from tests.e2e.threads import test_threads
-from tests.support.e2e import accessibility
-from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.phone import Finger
-from tests.support.harness import Client, Server
-
-pytestmark = pytest.mark.slow
 
 FURTHEST = 150
 """Maximum keys to reach an element."""
@@ -108,49 +98,16 @@ def after_reaching(action: Callable[..., Awaitable[Any]]) -> Callable[..., Await
     return act
 
 
-def skip_axe(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Leave axe out of a repeated scenario, whose first run has checked the same screens."""
-
-    async def no_violations(*_: Any) -> list[str]:
-        return []
-
-    for module in (accessibility, test_scheduled_events):
-        monkeypatch.setattr(module, "violations", no_violations)
-
-
-@pytest.fixture(params=["keyboard", "touch"])
-def hand(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Replace the mouse."""
-    click, check = (press, toggle) if request.param == "keyboard" else (touch, tap_until)
+def replace_mouse(device: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make all pages use "keyboard" or "touch" until the test ends."""
+    click, check = (press, toggle) if device == "keyboard" else (touch, tap_until)
     monkeypatch.setattr(Locator, "click", click)
     monkeypatch.setattr(Locator, "check", partialmethod(check, on=True))
     monkeypatch.setattr(Locator, "uncheck", partialmethod(check, on=False))
-    if request.param == "keyboard":
-        skip_axe(monkeypatch)
+    if device == "keyboard":
         for name in ("fill", "select_option", "press"):
             monkeypatch.setattr(Locator, name, after_reaching(getattr(Locator, name)))
     else:
         tablet = partialmethod(Browser.new_context, has_touch=True, is_mobile=True)
         monkeypatch.setattr(Browser, "new_context", tablet)
         monkeypatch.setattr(WebUser, "say", send)
-
-
-SCENARIOS = {
-    "threads": test_threads.test_threads_and_a_forum_are_used,
-    "polls": partial(test_polls.test_polls_copies_and_sounds, kind=Inspector),
-    "events": test_scheduled_events.test_a_series_is_planned_attended_and_started,
-    "discovery": test_scheduled_events.test_a_community_is_listed_copied_and_shown_elsewhere,
-    "welcome": test_onboarding.test_a_newcomer_applies_chooses_a_role_and_is_welcomed,
-    "members": test_members.test_a_moderator_finds_users_and_checks_permissions,
-    "dry-runs": test_members.test_each_change_of_permissions_has_a_dry_run,
-    "automod": test_automod.test_a_rule_a_report_and_an_appeal,
-    "undo": test_undo.test_an_owner_takes_back_what_a_moderator_did,
-}
-
-
-@pytest.mark.parametrize("name", SCENARIOS)
-@pytest.mark.usefixtures("hand")
-async def test_a_scenario_needs_no_mouse(
-    server: Server, browser: Browser, clients: Callable[[str], Client], name: str
-) -> None:
-    await SCENARIOS[name](server, browser, clients)

@@ -1,0 +1,71 @@
+// @vitest-environment happy-dom
+// Single components with the real stores and a scripted server. Whatever needs layout belongs in a browser test.
+import { cleanup, configure, fireEvent, render, screen } from "@solidjs/testing-library";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import ScheduledLine from "../src/parts/Composer/ScheduledLine.tsx";
+import AddGuild from "../src/parts/dialogs/AddGuild.tsx";
+import { Embeds } from "../src/parts/Embeds.tsx";
+import { Markdown } from "../src/parts/Markdown.tsx";
+import Search from "../src/parts/Search/Search.tsx";
+import { connectionIs } from "../src/store/session.ts";
+import * as toasts from "../src/ui/toast.tsx";
+import { GROUP, logIn, M1, message, receive, storedChannel, TEXT } from "./support/session.ts";
+
+// Lazy imports are compiled on first use, which is slow on a busy machine.
+configure({ asyncUtilTimeout: 30_000 });
+
+const server = vi.fn<(url: string) => Promise<Response>>();
+const respond = (body: object, status = 200) => server.mockResolvedValueOnce(new Response(JSON.stringify(body), { status }));
+const requestedPaths = () => server.mock.calls.map(([url]) => url.split("?")[0]);
+
+beforeEach(() => {
+  vi.stubGlobal("fetch", server.mockReset());
+  logIn();
+  connectionIs("ready");
+});
+
+afterEach(async () => {
+  cleanup();
+  await vi.dynamicImportSettled();
+  vi.restoreAllMocks();
+});
+
+test("emoji names are displayed as emoji, except in code and inside words", async () => {
+  const embed = { title: ":fire: Down", fields: [{ name: ":bell: Host", value: "fe:ab:01" }] };
+  const { container } = render(() => [<Markdown text=":x: ping `:x:`" />, <Embeds list={[embed]} />]);
+  await screen.findByText(/🔥/);
+  for (const text of ["❌ ping :x:", "🔥 Down", "🔔 Host", "fe:ab:01"]) expect(container.textContent).toContain(text);
+});
+
+test("a search shows the progress of the index, and retries", async () => {
+  const results = Promise.withResolvers<Response>();
+  respond({ code: 110000, documents_indexed: 1234, retry_after: 0.05 }, 202).mockReturnValueOnce(results.promise);
+  render(() => <Search channel={storedChannel(GROUP)} />);
+  fireEvent.input(screen.getByRole("combobox"), { target: { value: "kiln" } });
+  fireEvent.keyDown(screen.getByRole("combobox"), { key: "Enter" });
+  await screen.findByText(/1,234 so far/);
+  results.resolve(new Response(JSON.stringify({ total_results: 1, messages: [[message(M1, { channel_id: GROUP, content: "my kiln" })]] })));
+  expect((await screen.findByRole("article")).textContent).toContain("my kiln");
+  expect(requestedPaths()).toEqual(Array(2).fill(`/api/v10/channels/${GROUP}/messages/search`));
+});
+
+test("only a new failure of a scheduled message shows a toast", async () => {
+  const say = vi.spyOn(toasts, "say");
+  const failure = (id: string) => ({ id, channel_id: TEXT, scheduled_at: "2020", error: { code: 50013, message: "Missing Permissions" } });
+  respond([failure("1")]);
+  render(() => <ScheduledLine channelId={TEXT} />);
+  await screen.findByRole("button", { name: "1 scheduled message wasn't sent" });
+  expect(say).not.toHaveBeenCalled();
+  receive("SCHEDULED_MESSAGE_REFUSED", failure("2"));
+  expect(say).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("A scheduled message wasn't sent."), true);
+});
+
+test("an invite to another server opens there, and this server never sees its code", () => {
+  const open = vi.spyOn(window, "open").mockReturnValue(null);
+  const invite = "http://hearth.test/invite/chess";
+  render(() => <AddGuild onClose={() => {}} />);
+  fireEvent.input(screen.getByLabelText(/invite link/i), { target: { value: invite } });
+  fireEvent.click(screen.getByRole("button", { name: "Open invite" }));
+  expect(open.mock.calls.map(([url]) => String(url))).toEqual([invite]);
+  expect(requestedPaths().join()).not.toContain("chess");
+});

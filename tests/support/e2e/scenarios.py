@@ -1,0 +1,34 @@
+"""Runs a scenario with several input devices and deployments, of which the commit selects one."""
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.cluster.outages import three_nodes
+from tests.support.harness import PASSWORD, Server
+from tests.support.services.s3 import S3Server
+from tests.support.sizes import pick
+
+VARIANTS = [("mouse", "cluster"), ("keyboard", "standalone"), ("touch", "standalone")]
+"""Parameters of the `input_device` and `server` fixtures."""
+
+
+def scenario(test: Callable[..., Any]) -> Callable[..., Any]:
+    """Parametrize a test with one variant, or with all if `HEARTH_FULL_MATRIX=1`."""
+    variants = pick(VARIANTS, test.__name__)
+    test = pytest.mark.usefixtures("input_device")(test)
+    return pytest.mark.parametrize(("input_device", "server"), variants, indirect=True)(test)
+
+
+def cluster_server(folder: Path, s3: S3Server) -> Iterator[Server]:
+    """Yield a node that cannot become the leader, on PostgreSQL, Cassandra and S3."""
+    roles = "jobs", "voice", "gateway,rest,voice"
+    with three_nodes(folder, s3, roles=roles, front=2) as nodes:
+        node = nodes[2]
+        for name in ("ann", "bob"):
+            node.admin_call("create_user", {"username": name, "password": PASSWORD})
+        node.join(node.guild("Den", "ann")[0], "bob")
+        yield node
+        assert not any("Traceback" in node.log.read_text() for node in nodes)
