@@ -230,7 +230,7 @@ class MediaProcess:
             self.send(request(number))
             return await response
         except UnicodeEncodeError:
-            raise ValueError("The offer is no text.") from None
+            raise ValueError("The offer is not valid text.") from None
         finally:
             self._pending.pop(number, None)
 
@@ -242,7 +242,7 @@ class MediaProcess:
         try:
             socket.send_fds(self._handover_socket, [number.to_bytes(8, "big"), data], [descriptor])
         except OSError as error:  # The process is backlogged or exiting.
-            logger.info("connection not handed over process=%d reason=%s", self.index, error)
+            logger.info("connection handover failed process=%d reason=%s", self.index, error)
             return False
         self._handed_over[number] = on_close
         return True

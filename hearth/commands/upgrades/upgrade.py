@@ -40,7 +40,7 @@ def upgrade(file: Path, config: Path | None, data: str | None) -> None:
         if path is None:
             _verify(settings, file, file)
             raise click.ClickException(
-                f"The signature of {file} is valid, but only the single executable can replace"
+                f"The signature of {file} is valid, but only the standalone executable can replace"
                 f" itself. {upgrade_instructions()}"
             )
         program = Executable(path)
@@ -69,7 +69,7 @@ def _verify(config: Config, file: Path, content: Path) -> None:
             " updates.public_key to the key that signs your releases."
         )
     if not signature.is_file():
-        raise click.ClickException(f"{signature} is missing. Download it into the same folder.")
+        raise click.ClickException(f"{signature} is missing. Download it to the same directory.")
     try:
         with signature.open("rb") as opened:
             verify_signature(content, opened.read(_MAX_SIGNATURE_BYTES), key)

@@ -148,7 +148,7 @@ def _try_carry_over(data: Path, carry: Callable[[str, Path], bool]) -> bool:
         finally:
             os.close(lock_fd)
     except (AlreadyRunningError, OSError) as error:
-        logger.warning("newer data not carried over reason=%s", error)
+        logger.warning("could not carry over newer data reason=%s", error)
         return False
 
 

@@ -380,7 +380,7 @@ class BackupScheduler:
         self._sent_bytes += report.sent_bytes
         if (record := report.backup) is not None:
             logger.info(
-                "backup sent name=%s files=%d bytes=%d removed=%d",
+                "backup uploaded name=%s files=%d bytes=%d removed=%d",
                 *(record.name, report.sent_files, report.sent_bytes, len(report.removed)),
             )
             if record.is_verified:
