@@ -9,6 +9,7 @@ from hearth.actions.imports.job import ImportJob, closing_source
 from hearth.actions.imports.throttle import ImportThrottle
 from hearth.core.imports.models import ImportCounts, ImportStatus
 from hearth.core.imports.ports import ImportSource, ImportSourceError
+from hearth.core.ports.errors import ConflictError
 
 MAX_CONCURRENT_CHANNELS = 4
 """Channels that a bot reads concurrently. Each channel has its own rate limit."""
@@ -27,6 +28,11 @@ async def run_import(job: ImportJob) -> None:
             try:
                 await _sync_once(job, source, throttle, is_first=is_first)
                 is_first = False
+            except ConflictError as error:
+                # If the guild is deleted in the middle of a batch, its foreign keys fail first.
+                if (await job.runtime.load_aggregate(job.run.guild_id or 0)).snapshot is None:
+                    raise ImportSourceError("community_deleted") from error
+                raise
             except ImportSourceError as failure:
                 if (
                     job.run.state != ImportStatus.FOLLOWING
