@@ -14,7 +14,7 @@ from tests.mutation.guards import FOLDERS, PERMISSION_RULES, Mutant, instrument
 from tests.mutation.runner import Runner
 from tests.mutation.switches import write_build
 
-FIRST_BATCH_SIZE = 3
+BATCHES = slice(3), slice(3, 40), slice(40, None)
 """Most mutants fail at once, so collecting all of their tests would take longer than the run."""
 
 
@@ -43,7 +43,7 @@ def build(directory: Path, sources: list[Path]) -> list[Mutant]:
 
 def is_caught(runner: Runner, number: int, tests: list[str]) -> bool:
     """Return whether one of the tests fails with a mutant, and passes without it."""
-    for batch in filter(None, (tests[:FIRST_BATCH_SIZE], tests[FIRST_BATCH_SIZE:])):
+    for batch in filter(None, (tests[part] for part in BATCHES)):
         results = runner.run(["-x", "--timeout=60", *sorted(batch)], active=number)
         if failed := [test for test, result in results.items() if result["failed"]]:
             if not any(result["failed"] for result in runner.run(failed).values()):

@@ -29,6 +29,8 @@ _ACCESS = re.compile(
     r"\bP\.[A-Z]|\b_?(can_\w+|has_permission|has_message_access|outranks|is_blocked|is_visible"
     r"|is_read_only|is_suspended|matches_token)\b"
 )
+_RESTRICTION = re.compile(r"_?is_(blocked|full|read_only|suppressed|suspended)$")
+"""Predicates that deny by returning True."""
 _TIME = re.compile(r"_m?s\b|\b(wall|now)\b", re.IGNORECASE)
 """Moving a deadline by one tick weakens nothing, so these comparisons are only dropped."""
 _EXPLANATION = re.compile(r"trace is not None|explain_|_describe_")
@@ -108,7 +110,7 @@ class _Instrumenter(ast.NodeTransformer):
 
     def visit_Return(self, node: ast.Return) -> ast.AST:
         if self._in_predicate and node.value and not isinstance(node.value, ast.Constant):
-            node.value = self._weaken(node.value, denies=False)
+            node.value = self._weaken(node.value, denies=bool(_RESTRICTION.match(self._function)))
         return self.generic_visit(node)
 
     def visit_Expr(self, node: ast.Expr) -> ast.AST:

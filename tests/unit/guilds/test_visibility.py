@@ -260,6 +260,7 @@ def test_members_with_equal_roles_share_a_key_with_few_exceptions():
     assert len(set(alone)) == len(alone)
 
 
+@pytest.mark.slow
 def test_calculating_200_channels_for_500_members_is_fast():
     rng = random.Random(1)
     roles = [role(GUILD, VIEW), *(role(1000 + i, some(rng)) for i in range(50))]
