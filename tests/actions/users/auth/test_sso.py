@@ -324,3 +324,18 @@ def test_providers_come_from_the_file_and_the_environment(tmp_path: Path) -> Non
         file.write_text(text)
         with pytest.raises(ConfigError, match=reported):
             load(file, {})
+
+
+async def test_a_second_signup_ticket_for_one_identity_is_rejected(
+    app: AppHarness, idp: OidcProvider
+) -> None:
+    use(app, idp)
+    spare = await newcomer(app, idp, "dan") | {"username": "ray"}
+    await member(app, idp)
+    assert await field_error(app, None, REGISTER, spare) == "INVALID_TICKET"
+
+
+async def test_an_unlinked_identity_proves_nothing(app: AppHarness, idp: OidcProvider) -> None:
+    token = await member(app, idp)
+    body = await mine(app, idp, token, "proof", "eve")
+    assert await field_error(app, token, "prove_with_sso", body) == "OTHER_IDENTITY"

@@ -1,0 +1,157 @@
+"""An operation checks again after it has waited, because access can end at any `await`."""
+
+from hearth.core import errors
+from hearth.core.permissions import P
+from tests.support.actions.console import ConsoleClient
+from tests.support.actions.guards import (
+    CLICK_BUTTON,
+    DELETE_BOT,
+    DELETE_CHANNEL,
+    DELETE_GUILD,
+    HIDE_CHANNEL,
+    KICK,
+    Case,
+    Scene,
+    before,
+    change_roles,
+    deny,
+    rejects,
+    set_account,
+    table,
+)
+from tests.support.sweeps.recipes import (
+    BY_INTERACTION,
+    INTERACTION,
+    OF_BOT,
+)
+from tests.support.sweeps.requests import Request
+from tests.support.sweeps.samples import RUN
+
+NO_HISTORY = deny(P.READ_MESSAGE_HISTORY)
+RUN_COMMAND = Request("create_interaction", INTERACTION | {"type": 2, "data": RUN})
+SHOW_GUILD = Request("show_guild", {"guild": "{guild}"})
+FORUM_WEBHOOK = {"webhook_id": "{forum_webhook}", "webhook_token": "{forum_webhook.token}"}
+CATCH_UP = "messages.search:prepare_search"
+LOAD = "hearth.runtime.dispatch:_load_aggregate"
+EPHEMERAL = BY_INTERACTION | {"message_id": "{ephemeral}"}
+
+
+@table(
+    rejects(
+        "MISSING_ACCESS",
+        CLICK_BUTTON,
+        before("bots.interactions.create:_appears_offline", HIDE_CHANNEL),
+    ),
+    rejects("MISSING_ACCESS", RUN_COMMAND, before("metadata.get_command", HIDE_CHANNEL)),
+    rejects(
+        "MISSING_PERMISSIONS", Request("create_pin"), before("log.preload", deny(P.PIN_MESSAGES))
+    ),
+    rejects(
+        "MISSING_PERMISSIONS",
+        Request("channel_search", given="indexed"),
+        before(CATCH_UP, NO_HISTORY),
+    ),
+    rejects("MISSING_ACCESS", Request("guild_search", given="indexed"), before(CATCH_UP, KICK)),
+    rejects(
+        "MISSING_ACCESS",
+        Request("get_active_guild_threads"),
+        before("threads.lists:update_thread_counters", KICK),
+    ),
+    rejects(
+        "INVALID_WEBHOOK_TOKEN",
+        Request("execute_webhook", {"avatar_url": "http://localhost/a.png"}),
+        before("webhooks.execute:resolve_avatar_url", Request("replace_webhook_token")),
+    ),
+    rejects("UNAUTHORIZED", Request("create_application", {"name": "Made"}), Request("logout")),
+    rejects("UNAUTHORIZED", Request("create_voice_remote_code"), Request("logout")),
+    rejects(
+        "THREAD_LOCKED",
+        Request(
+            "create_message",
+            {"message_reference": {"message_id": "{reply}"}},
+            channel_id="{thread}",
+        ),
+        change_roles(revoke=P.MANAGE_THREADS),
+        before(
+            "log.preload",
+            Request("update_channel", {"locked": True}, by="owner", channel_id="{thread}"),
+        ),
+    ),
+)
+async def test_access_that_ends_during_a_call_is_noticed(scene: Scene, case: Case) -> None:
+    await case.check(scene)
+
+
+@table(
+    rejects(
+        "UNKNOWN_CHANNEL",
+        Request("execute_webhook", {"thread_name": "x"}, **FORUM_WEBHOOK),
+        before(
+            "webhooks.execute:dispatch",
+            Request("update_webhook", {"channel_id": "{channel}"}, webhook_id="{forum_webhook}"),
+        ),
+    ),
+    rejects(
+        "UNKNOWN_CHANNEL",
+        Request(
+            "summarize_missed",
+            {"user_id": "{user}", "message_ids": ["{message}"]},
+            by="system",
+            channel_id="{channel}",
+        ),
+        before("log.preload", DELETE_CHANNEL),
+    ),
+    rejects(
+        "UNKNOWN_CHANNEL",
+        Request("create_message", channel_id="{thread}"),
+        before(
+            "messages.create:prepare_thread_for_message",
+            Request("delete_channel", channel_id="{thread}"),
+        ),
+    ),
+    rejects(
+        "UNKNOWN_GUILD_TEMPLATE",
+        Request("get_guild_template", code="{template.code}"),
+        before("load_membership", DELETE_GUILD),
+    ),
+    rejects("UNKNOWN_INVITE", Request("invite_resolve"), before("load_aggregate", DELETE_GUILD)),
+    rejects("UNKNOWN_INVITE", Request("accept_invite", by="stranger"), before(LOAD, DELETE_GUILD)),
+    rejects("UNKNOWN_INVITE", Request("invite_revoke"), before(LOAD, Request("invite_revoke"))),
+    rejects(
+        "UNKNOWN_INVITE", Request("get_invite_target_users"), before(LOAD, Request("invite_revoke"))
+    ),
+    rejects("UNKNOWN_APPLICATION", Request("get_application", **OF_BOT), before(LOAD, DELETE_BOT)),
+    rejects(
+        "UNKNOWN_CHANNEL",
+        Request("get_original_webhook_message", **BY_INTERACTION),
+        before(LOAD, DELETE_CHANNEL),
+    ),
+    rejects("UNKNOWN_GUILD", SHOW_GUILD, before("load_aggregate", DELETE_GUILD)),
+    rejects("UNKNOWN_GUILD", SHOW_GUILD, before("metadata.guilds_after", DELETE_GUILD)),
+    rejects(
+        "UNKNOWN_GUILD", SHOW_GUILD, "owned_guild", before("metadata.guilds_after", DELETE_GUILD)
+    ),
+    rejects(
+        "UNKNOWN_GUILD",
+        Request("export_guild", {"guild": "{guild}"}),
+        before("imports.export_writer:write_guild_export", DELETE_GUILD),
+    ),
+    rejects("UNKNOWN_MESSAGE", Request("create_pin"), before("append", Request("delete_message"))),
+    rejects(
+        "UNKNOWN_MESSAGE",
+        Request("update_webhook_message", **EPHEMERAL),
+        before(
+            "bots.interactions.responses:edit_response",
+            Request("delete_webhook_message", **EPHEMERAL),
+        ),
+    ),
+)
+async def test_an_object_that_disappears_during_a_call_is_unknown(scene: Scene, case: Case) -> None:
+    await case.check(scene)
+
+
+async def test_a_console_call_notices_a_removed_operator(scene: Scene) -> None:
+    await scene.run(set_account("user", operator=True))
+    console = await ConsoleClient.of(scene.app, (await scene.get("user"))["token"])
+    await scene.run(before("console.routes:require_active_session", set_account("user")))
+    await console.expect_error(errors.NOT_AN_OPERATOR, "list_alerts")
