@@ -79,10 +79,10 @@ class CassandraSession:
         location = self.location
         try:
             self._cluster = _create_cluster(location)
-            self._connecting = asyncio.ensure_future(self._cluster.create_session())
+            task: asyncio.Future[Any] = asyncio.ensure_future(self._cluster.create_session())
+            self._connecting = task
             # Canceling would free the session while it connects, which hangs the whole process.
-            connecting = asyncio.shield(self._connecting)
-            self._session = await _with_deadline(connecting, self._connect_timeout_s)
+            self._session = await _with_deadline(asyncio.shield(task), self._connect_timeout_s)
         except (DriverError, OSError) as error:
             await self.close()
             is_login = isinstance(error, _driver.errors.CassErrorServerBadCredentials)
