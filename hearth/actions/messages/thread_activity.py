@@ -90,6 +90,8 @@ def eligible_thread_members(
 
 async def prepare_thread_for_message(scope: ChannelScope, message: Message) -> None:
     """Prepare a thread for a message. This takes the guild's lock only if the thread changes."""
+    if message.id == message.channel_id:
+        return  # A new post already has its members, and its creator still holds the lock.
     require_unlocked(scope)
     thread = scope.thread
     user_ids = (await users_added_by(scope, thread.channel, message))[
