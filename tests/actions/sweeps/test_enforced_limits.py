@@ -74,7 +74,10 @@ async def fits(tenant: Tenant, limit: Limit, value: int) -> bool:
             return False
     if limit.read:
         response = await tenant.send(limit.read)
-    return limit.count is None or limit.count(response) >= limit.amount
+    if limit.count is None:
+        return True
+    assert limit.count(response) == value
+    return value == limit.amount
 
 
 def test_every_limit_has_a_case_or_a_reason() -> None:

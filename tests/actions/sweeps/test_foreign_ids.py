@@ -31,6 +31,14 @@ from tests.support.sweeps.tenant import Tenant
 
 IN_DMS = {"channel", "target", "message", "target_message", "attachment", "poll"}
 PERSONAL = {"upload", "forum_upload", "scheduled", "modal"}
+NAMED_PARENTS = {"bot", "channel", "stage", "thread"}
+"""Parents that a request can also name through its body, query or caller."""
+LOOKUPS = (
+    "refresh_attachment_urls|request_(last_messages|guild_members)|act_on_guild_members",
+    "guild_search query.channel_id|ack_bulk body.read_states.channel_id",
+    "invite_resolve query.guild_scheduled_event_id",
+)
+"""These succeed with any ID, so the control must also have a different outcome."""
 
 BY_MODULE = defaultdict[str, list[str]](list)
 for _name in client_operations():
@@ -92,6 +100,7 @@ def swaps(home: Tenant, request: Request) -> Iterator[Swap]:
         earlier = path[: path.index(slot)] if slot in path else path
         parents = {other.kind for other in earlier}
         parents |= {"guild", "channel"} & {a for p in parents for a in ancestors[p]}
+        parents |= NAMED_PARENTS & {request.by, *(o.kind for o in slots if o.kind != slot.kind)}
         sources += sorted(parents & ancestors[slot.kind])
         family = [other for other in slots if other != slot and slot.kind in ancestors[other.kind]]
         for source in sources:
@@ -156,6 +165,10 @@ class Sweep:
         unknown = await self._observe(request, {s: unknown_like(v) for s, v in values.items()})
         if outcome.outline() != unknown.outline():
             return f"differs from an unknown ID: {outcome.response}, {unknown.response}"
+        if is_listed(LOOKUPS, label):
+            control = await self._observe(request, {})
+            if control.outline() == unknown.outline():
+                return "the sample's own ID is ignored too"
         return None
 
     async def _neighbor(self, request: Request, source: str) -> Tenant:

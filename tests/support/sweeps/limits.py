@@ -270,7 +270,14 @@ LIMITS = [
         2,
         R("count_messages"),
         MESSAGES,
-        lambda found: 0 if found["capped"] else found["count"],
+        lambda found: 2 - found["capped"],
+    ),
+    Limit(
+        "messages.unread_counts count_messages MAX_COUNT",
+        2,
+        R("count_messages"),
+        MESSAGES,
+        lambda found: found["count"],
     ),
     Limit(
         "messages.gifs.picker add_favorite_gif MAX_FAVORITES",
@@ -491,7 +498,7 @@ LIMITS = [
         "users.voice_remotes send_voice_remote_signal MAX_SIGNAL_AGE_MS",
         5000,
         R("send_voice_remote_signal", {"token": "{pairing.token}", "sent_at_ms": NOW_MS - 5000}),
-        count=lambda receipt: 5000 * receipt["on_time"],
+        count=lambda receipt: 4999 + receipt["on_time"],
     ),
     Limit("users.image_conversion convert_image MAX_IMAGE_BYTES", IMAGE_BYTES, R("convert_image")),
     *(
@@ -504,6 +511,7 @@ LIMITS = [
         for body, key in [
             (BOTH, "user_ids"),
             ({"query": "u"}, "user_ids"),
+            ({"query": "u", "limit": 5}, "user_ids"),
             ({"user_ids": [5, 6]}, "not_found"),
         ]
     ),
@@ -511,7 +519,7 @@ LIMITS = [
         "users.gateway sanitize_nonce MAX_NONCE_BYTES",
         2,
         R("request_guild_members", IN_GUILD | BOTH | {"nonce": "é"}, **IN_GUILD),
-        count=lambda chunk: len((chunk["nonce"] or "").encode()),
+        count=lambda chunk: 1 + bool(chunk["nonce"]),
     ),
     Limit(
         "notifications.saved_messages save_message MAX_SAVED_MESSAGES",
@@ -520,9 +528,9 @@ LIMITS = [
     ),
     Limit(
         "notifications.push.devices register_device MAX_DEVICES",
-        2,
+        3,
         R("register_device"),
-        [R("register_device", {"token": "y"})],
+        [R("register_device", {"token": token}) for token in "yz"],
         length("devices"),
         R("list_devices"),
     ),

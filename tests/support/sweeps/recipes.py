@@ -332,6 +332,7 @@ RECIPES |= {
     "kicked": after("member", "delete_guild_member"),
     "appeal": result("appeal_ban", {"text": "{name}"}, by="banned"),
     "report": result("report_message", by="owner", message_id="{member_message}"),
+    "member_report": result("report_member", by="owner"),
     "note": result("create_moderator_note", TEXT),
     "deleted": after("member_message", "delete_message", message_id="{member_message}"),
     "action": result("list_moderator_actions", pick="actions.0", given="deleted"),
@@ -347,6 +348,7 @@ RECIPES |= {
         "follow_channel", {"webhook_channel_id": "{target}"}, "webhook_id", channel_id="{news}"
     ),
     "application_emoji": result("create_application_emoji", NAMED | {"image": IMAGE}),
+    "bot_emoji": result("create_application_emoji", NAMED | {"image": IMAGE}, **OF_BOT),
     "command": result("create_application_command", _COMMAND, **OF_BOT),
     "file_command": result(
         "create_application_command",

@@ -129,6 +129,7 @@ add("schedule_message", LATER, LATER | UPLOAD)
 add("list_messages", query={"around": "{message}"})
 add("bulk_delete_messages", {"messages": ["{message}", "{member_message}"]})
 add("add_my_message_reaction", emoji_name="xx:{emoji}")
+add("add_my_message_reaction", emoji_name="xx:{bot_emoji}", by="bot")
 add("create_poll_vote|get_answer_voters|poll_expire", message_id="{poll}")
 add("crosspost_message", channel_id="{news}", message_id="{news_message}")
 add("report_message", message_id="{member_message}")
@@ -138,10 +139,11 @@ add("delete_saved_message", message_id="{saved}")
 add(".*delete_pin", message_id="{pinned}")
 add(
     "refresh_attachment_urls",
-    {"attachment_urls": ["http://localhost/attachments/{channel}/{attachment}/a.png"]},
+    {"attachment_urls": ["http://localhost/cdn/attachments/{channel}/{attachment}/a.png"]},
 )
 add("ack_bulk", {"read_states": [{"channel_id": "{channel}", "message_id": "{message}"}]})
 add("channel_search", channel_id="{indexed}")
+add("guild_search", given="indexed")
 add("guild_search", query={"channel_id": "{indexed}"})
 
 # Channels and threads
@@ -258,6 +260,8 @@ add(
 # Moderation
 add("get_guild_ban|unban_user_from_guild", user_id="{banned}")
 add("delete_recent_messages", {"user_id": "{member}"}, given="member_message")
+add("decide_report")
+add("decide_report", report_id="{member_report}")
 add("appeal_ban", by="banned")
 add("bulk_ban_users_from_guild", {"user_ids": ["{member}"]})
 add("act_on_guild_members", {"action": "give_role", "user_ids": ["{member}"], "role_id": "{role}"})
@@ -344,6 +348,8 @@ add(
     },
     **OF_BOT,
 )
+add("get_application")
+add("get_application|list_guild_application_command(s|_permissions)", by="bot", **OF_BOT)
 add("(get|take_over)_guild_bot", user_id="{bot}")
 add(
     "create_interaction",
