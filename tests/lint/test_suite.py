@@ -87,3 +87,9 @@ def test_the_workflow_jobs_add_up_to_all_of_ci(ci: Checkout) -> None:
     assert (check[0], fast[0]) == ("check", "test")
     assert slow
     assert slow == [["test-slow", f"SHARD={n + 1}/{len(slow)}"] for n in range(len(slow))]
+
+
+def test_no_with_statement_leaves_an_sqlite_connection_open() -> None:
+    """Use `closing`. Python 3.13 warns about the leak, but CI runs the slow tier on 3.11."""
+    files = [*functions(), *ROOT.glob("hearth/**/*.py")]
+    assert [path for path in files if re.search(r"with sqlite3\.connect", path.read_text())] == []
