@@ -322,6 +322,7 @@ RECIPES |= {
     "on_stage": joined("user", "{stage}"),
     "live_stage": after("stage", "create_stage_instance", {"channel_id": "{stage}"}),
     "event": result("create_guild_scheduled_event", NAMED | IN_VOICE),
+    "external_event": result("create_guild_scheduled_event", NAMED),
     "stage_event": result(
         "create_guild_scheduled_event", IN_VOICE | {"entity_type": 1, "channel_id": "{stage}"}
     ),
