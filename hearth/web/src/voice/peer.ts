@@ -3,7 +3,7 @@ import type { Encoders, EncoderSettings } from "../core/call/quality.ts";
 import { type Carried, Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import type { Counted } from "./quality.ts";
-import { askForStereo, receivesOnly } from "./sdp.ts";
+import { askForStereo, receivesOnly, setDirection } from "./sdp.ts";
 
 export interface PeerListener {
   /** Send this offer. The answer goes to `answer`. */
@@ -38,6 +38,8 @@ export class Peer {
   private readonly told = new Set<string>();
   private readonly microphone: RTCRtpTransceiver;
   private readonly camera: RTCRtpTransceiver;
+  /** Only the server sees this section as inactive. Firefox would drop all but the smallest layer for good. */
+  private cameraOff = false;
   private screen: RTCRtpTransceiver | null = null;
   private screenSound: RTCRtpTransceiver | null = null;
   private pending: string | null = null;
@@ -92,6 +94,7 @@ export class Peer {
       return this.listener.failed();
     }
     this.pending = this.pc.localDescription?.sdp ?? "";
+    if (this.cameraOff) this.pending = setDirection(this.pending, this.camera.mid, "inactive");
     this.listener.offer(this.pending);
   }
 
@@ -104,7 +107,7 @@ export class Peer {
     if (!this.pending || this.pc.signalingState !== "have-local-offer") return;
     this.pending = "";
     try {
-      await this.pc.setRemoteDescription({ type: "answer", sdp });
+      await this.pc.setRemoteDescription({ type: "answer", sdp: setDirection(sdp, this.camera.mid, "recvonly") });
     } finally {
       this.pending = null;
     }
@@ -157,7 +160,7 @@ export class Peer {
   shown(): { type: "video" | "screen"; mid: string; active: boolean }[] {
     const found: { type: "video" | "screen"; mid: string; active: boolean }[] = [];
     for (const [type, one] of [["video", this.camera], ["screen", this.screen]] as const) {
-      if (one?.mid) found.push({ type, mid: one.mid, active: one.direction === "sendonly" });
+      if (one?.mid) found.push({ type, mid: one.mid, active: one === this.camera ? !this.cameraOff : one.direction === "sendonly" });
     }
     return found;
   }
@@ -256,7 +259,8 @@ export class Peer {
       if (track) await this.obey(one);
       await one.sender.replaceTrack(track);
     }
-    one.direction = track ? "sendonly" : "inactive";
+    if (one === this.camera) this.cameraOff = !track;
+    else one.direction = track ? "sendonly" : "inactive";
   }
 
   /** Apply changes one after the other: browsers reject parameters that are out of date. */

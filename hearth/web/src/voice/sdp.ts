@@ -15,3 +15,11 @@ export function askForStereo(sdp: string, chosen: (section: string, number: numb
 }
 
 export const receivesOnly = (section: string): boolean => /^a=recvonly\r?$/m.test(section);
+
+/** Return a description in which one section has another direction. */
+export function setDirection(sdp: string, mid: string | null, direction: RTCRtpTransceiverDirection): string {
+  return sdp
+    .split(/(?=^m=)/m)
+    .map((section) => (section.includes(`\na=mid:${mid}\r`) ? section.replace(/^a=(sendonly|recvonly|inactive)/m, `a=${direction}`) : section))
+    .join("");
+}
