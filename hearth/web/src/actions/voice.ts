@@ -15,7 +15,7 @@ import { obstacle } from "../voice/features.ts";
 import type { Failure } from "../voice/machine.ts";
 import type { TalkListener } from "../voice/talk.ts";
 import { command, connection } from "./session.ts";
-import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, wishes } from "./voiceTalk.ts";
+import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, sendFlags, wishes } from "./voiceTalk.ts";
 import { hide } from "./voiceVideo.ts";
 
 const ASK_MS = 10_000;
@@ -138,7 +138,7 @@ export function setDeafened(on: boolean): void {
 function tellFlags(off: boolean): void {
   if (store.own.phase === "none" || store.own.phase === "failed") return;
   playSound(off ? "mute" : "unmute");
-  if (store.own.phase !== "asking") ask(store.own.channelId, store.own.guildId);
+  if (store.own.phase !== "asking") sendFlags();
 }
 
 /** Mute, deafen, move or disconnect another person. */

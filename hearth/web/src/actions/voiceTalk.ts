@@ -14,6 +14,7 @@ let talk: Talk | null = null;
 let held = false;
 /** Separate from `held`, which ends when the window loses focus. */
 let remoteUntil = 0;
+let sentFlags = "";
 
 export const currentTalk = (): Talk | null => talk;
 
@@ -62,9 +63,16 @@ export function playSound(which: Sound): void {
 
 /** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */
 export function ask(channelId: Id | null, guildId: Id | null): void {
-  const { selfMute, selfDeaf, camera } = own;
-  command(4, { guild_id: guildId, channel_id: channelId, self_mute: selfMute || selfDeaf, self_deaf: selfDeaf, self_video: camera !== null });
+  sentFlags = JSON.stringify(flags());
+  command(4, { guild_id: guildId, channel_id: channelId, ...flags() });
 }
+
+/** Send the flags if they have changed. The server takes a repeated request as a wish to reconnect. */
+export function sendFlags(): void {
+  if (JSON.stringify(flags()) !== sentFlags) ask(own.channelId, own.guildId);
+}
+
+const flags = () => ({ self_mute: own.selfMute || own.selfDeaf, self_deaf: own.selfDeaf, self_video: own.camera !== null });
 
 /** Return whether the server's voice state is out of date. */
 export function differs(voice: VoiceState): boolean {

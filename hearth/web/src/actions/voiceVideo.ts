@@ -7,7 +7,7 @@ import { isStage, myChannel, own, ownIs, silenced } from "../store/voice.ts";
 import { camera, setStreamQuality, streamQuality } from "../store/voiceDevice.ts";
 import { popped, setNotice, setPopped, setWatched, watched, watchNothing } from "../store/voiceRoom.ts";
 import type { Shows } from "../voice/talk.ts";
-import { ask, currentTalk } from "./voiceTalk.ts";
+import { currentTalk, sendFlags } from "./voiceTalk.ts";
 
 const loadDevices = () => import("../voice/devices.ts");
 /** The size of each video on the page in pixels, by SSRC. */
@@ -64,7 +64,7 @@ async function show(what: keyof Shows, media: MediaStream | null): Promise<void>
   }
   const talk = currentTalk();
   if (!talk) return;
-  if (what === "camera") ask(own.channelId, own.guildId);
+  if (what === "camera") sendFlags();
   await talk.show(what, media);
 }
 
