@@ -14,9 +14,10 @@ from hearth.sfu.rtp import (
     TRANSPORT_CC,
 )
 
-MAX_OFFER_BYTES = 64 << 10
+MAX_OFFER_BYTES = 192 << 10
+"""Chromium needs about 140 KB to offer all slots of the web client."""
 MAX_SECTIONS = 64
-_MAX_LINES = 4000
+_MAX_LINES = 8000
 _MAX_LAYERS = 3
 _TOKEN = re.compile(r"[A-Za-z0-9+/_.{}-]{1,64}")
 _RID = re.compile(r"[A-Za-z0-9_-]{1,16}")

@@ -70,8 +70,8 @@ def test_stereo_is_requested_only_for_chosen_sections(stereo: tuple[str, ...]):
         ("a=rid:h send", "a=rid:q send"),
         ("a=rid:h send", "a=rid:! send"),
         ("m=audio 9 UDP/TLS/RTP/SAVPF 111 63", "m=audio 9"),
-        ("s=-", "s=" + "x" * 65_536),
-        ("s=-", "\r\n".join(["a=x"] * 4000)),
+        pytest.param("s=-", "s=" + "x" * sdp.MAX_OFFER_BYTES, id="bytes"),
+        pytest.param("s=-", "\r\n".join(["a=x"] * 8000), id="lines"),
         ("a=mid:3", "a=mid:3\r\n" + "m=audio 9 A 1\r\n" * 65),
     ],
 )

@@ -31,7 +31,7 @@ IDENTIFY_TIMEOUT_S = 15.0
 
 RATE_LIMIT, RATE_WINDOW_S = 120, 60.0
 MAX_MESSAGE_BYTES = 16 * 1024
-MAX_SDP_BYTES = 64 * 1024
+MAX_SDP_BYTES = 192 * 1024
 
 MAX_UNSENT_BYTES = 1536 * 1024
 """A connection is closed if its write buffer exceeds this. A full video backlog must fit."""
