@@ -302,6 +302,7 @@ class VoiceGateway:
         """Remove a participant and its peer. Idempotent."""
         if self.participants.get(participant.session_id) is not participant:
             return
+        self.events.broadcast_switch(participant)
         # Closing the peer still causes messages about the participant.
         participant.peer.close()
         self._participants.remove(participant)

@@ -89,7 +89,7 @@ class RoomNotifier:
                 other.send(VIDEO, self._video_payload(other, publisher))
 
     def broadcast_switch(self, publisher: Participant) -> None:
-        """Tell viewers that a user's video will continue on another transport, with new SSRCs."""
+        """Tell viewers that a user's video may continue on another connection, with new SSRCs."""
         for other in self._participants.others(publisher):
             if other.is_browser and (payload := self._video_payload(other, publisher))["streams"]:
                 for stream in payload["streams"]:
