@@ -26,6 +26,26 @@ UNPLUG = """label => {
 
 SENDERS = "connections.at(-1).getSenders()"
 
+SIDES = """async () => {
+  const loud = [0, 0];
+  for (const { track } of connections.at(-1).getReceivers()) {
+    if (track.kind !== 'audio') continue;
+    const source = ears.createMediaStreamSource(new MediaStream([track]));
+    const sides = new ChannelSplitterNode(ears, { numberOfOutputs: 2 });
+    source.connect(sides);
+    const analysers = loud.map(() => new AnalyserNode(ears, { fftSize: 4096 }));
+    analysers.forEach((one, side) => sides.connect(one, side));
+    await new Promise((done) => setTimeout(done, 200));
+    analysers.forEach((one, side) => {
+      const samples = new Float32Array(4096);
+      one.getFloatTimeDomainData(samples);
+      loud[side] = Math.max(loud[side], ...samples);
+    });
+  }
+  return loud[0] > 0.1 && loud[1] < 0.02;
+}"""
+"""Return whether there is sound only on the left channel."""
+
 
 async def test_one_click_watches_a_stream_that_follows_the_viewer(
     server: Server, browser: Browser
@@ -111,7 +131,12 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await bob.until("peaks().length === 0")
     await page.get_by_role("button", name="Watch ann's live stream").click()
     await page.get_by_role("slider", name="Stream volume").fill("50")
-    await hears_level(bob, 0.45, 0.55)
+    # Its audio is stereo, so the level is the mean of a loud and a silent channel.
+    await hears_level(bob, 0.22, 0.28)
+    await bob.until(SIDES)
+    # Recorded system audio must not contain the voices of the call.
+    for options in ("screenOptions.audio", "navigator.mediaDevices.getSupportedConstraints()"):
+        assert await ann.page.evaluate(f"{options}.restrictOwnAudio")
 
     await page.get_by_role("button", name="Full screen").click()
     await expect(page.locator("li[data-large]")).to_have_css("width", "1280px")

@@ -173,6 +173,7 @@ async def test_an_unavailable_microphone_is_explained(
     await expect(received).to_have_count(1)
     await eye.look(bob.page, "refused")
     await bob.hears(440)
+    await ann.hears()
     again = room.get_by_role("button", name="Retry microphone")
     for rejection, words in (
         ("NotReadableError", "Another app is using your microphone."),
@@ -299,63 +300,3 @@ async def test_users_without_https_can_only_listen(
     await expect(verdict).to_contain_text("You can listen here, but not speak.")
     # The browser itself reports that the page is not secure.
     assert ann.faults == [fault for fault in bob.faults if "Opener-Policy" not in fault] == []
-
-
-LEFT = """() => {
-  navigator.mediaDevices.getDisplayMedia = async (wanted) => {
-    window.wanted = wanted;
-    const context = new AudioContext();
-    const tone = new OscillatorNode(context, { frequency: 660 });
-    const sides = new ChannelMergerNode(context, { numberOfInputs: 2 });
-    const out = new MediaStreamAudioDestinationNode(context, { channelCount: 2 });
-    tone.connect(sides, 0, 0).connect(out);
-    tone.start();
-    const canvas = document.createElement('canvas');
-    canvas.getContext('2d').fillRect(0, 0, 9, 9);
-    return new MediaStream([...canvas.captureStream(5).getTracks(), ...out.stream.getTracks()]);
-  };
-}"""
-"""Simulates a shared screen whose audio is a tone of 660 Hz on the left channel."""
-
-SIDES = """async () => {
-  const loud = [0, 0];
-  for (const { track } of connections.at(-1).getReceivers()) {
-    if (track.kind !== 'audio') continue;
-    const source = ears.createMediaStreamSource(new MediaStream([track]));
-    const sides = new ChannelSplitterNode(ears, { numberOfOutputs: 2 });
-    source.connect(sides);
-    const analysers = loud.map(() => new AnalyserNode(ears, { fftSize: 4096 }));
-    analysers.forEach((one, side) => sides.connect(one, side));
-    await new Promise((done) => setTimeout(done, 200));
-    analysers.forEach((one, side) => {
-      const samples = new Float32Array(4096);
-      one.getFloatTimeDomainData(samples);
-      loud[side] = Math.max(loud[side], ...samples);
-    });
-  }
-  return loud[0] > 0.1 && loud[1] < 0.02;
-}"""
-"""Return whether there is sound only on the left channel."""
-
-
-@pytest.mark.slow
-async def test_the_audio_of_a_shared_screen_is_stereo(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    ann = await Speaker.come(browser, server, "ann", 440, LEFT)
-    bob = await Speaker.come(browser, server, "bob", 880)
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
-    await bob.hears(440)
-    # Muting the microphone does not mute the screen.
-    await ann.page.keyboard.press("Control+Shift+M")
-    room = ann.page.get_by_role("region", name="Call in Kitchen")
-    await room.get_by_role("button", name="Share your screen").click()
-    await bob.hears(660)
-    await bob.until(f"({SIDES})()")
-    # Recorded system audio must not contain the voices of the call.
-    assert await ann.page.evaluate("wanted.audio.restrictOwnAudio")
-    assert await ann.page.evaluate(
-        "navigator.mediaDevices.getSupportedConstraints().restrictOwnAudio"
-    )
-    assert ann.faults == bob.faults == []

@@ -19,6 +19,7 @@ from tests.support.e2e.calls import (
     shared_code,
 )
 from tests.support.harness import Client, Server
+from tests.support.sizes import pick
 
 __all__ = ["rooms"]
 
@@ -94,20 +95,6 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
 
 
 @pytest.mark.slow
-async def test_users_without_a_microphone_can_listen(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 0)
-    await bob.join("Kitchen")
-    await expect(bob.page.get_by_text("Microphone access is blocked.")).to_be_visible()
-    await ann.join("Kitchen")
-    await bob.hears(440)
-    await ann.hears()
-    assert ann.faults == bob.faults == []
-
-
-@pytest.mark.slow
 async def test_push_to_talk_and_volume_per_user(
     clients: Callable[[str], Client], server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -165,42 +152,7 @@ async def test_push_to_talk_and_volume_per_user(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.slow
-async def test_a_camera_is_sent_only_to_viewers(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880)
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
-    await ann.hears(880)
-    await ann.page.get_by_role("button", name="Turn on camera").click()
-    picture = bob.page.get_by_role("region", name="Call in Kitchen").locator("video")
-    await expect(picture).to_have_count(1, timeout=TIMEOUT_MS)
-    await bob.sees(picture)
-    await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(
-        re.compile("^ann ?, camera on$")
-    )
-    # Without viewers, no video is sent. A new viewer sees moving video.
-    tree = bob.page.get_by_role("navigation", name="Channels")
-    await tree.get_by_role("link", name="general", exact=True).click()
-    await bob.page.get_by_role("button", name="Hide video").click()
-    await ann.until(f"{LAYERS_SENT} === 0")
-    await bob.join("Kitchen")
-    await ann.until(f"{LAYERS_SENT} > 0")
-    await bob.until(
-        "document.querySelector('section[aria-label=\"Call in Kitchen\"] video')"
-        "?.getVideoPlaybackQuality().totalVideoFrames > 0"
-    )
-    await ann.page.get_by_role("button", name="Turn off camera").click()
-    await expect(picture).to_have_count(0, timeout=TIMEOUT_MS)
-    await bob.hears(440)
-    assert ann.faults == bob.faults == []
-
-
-@pytest.mark.parametrize(
-    ("width", "scheme"), [(1440, "light"), pytest.param(390, "dark", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize(("width", "scheme"), pick([(1440, "light"), (390, "dark")], "screen"))
 @pytest.mark.slow
 async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
@@ -363,8 +315,8 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
 async def test_voice_reconnects_after_disconnects_and_restarts(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
-    """Lose the voice gateway, restart the server normally, and crash it. Audio, videos and watched
-    screens return each time, also in a separate window.
+    """Lose the voice gateway, restart the server, crash it, and crash its voice process. Audio,
+    videos and watched screens return each time, also in a separate window.
     """
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
@@ -398,6 +350,8 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     for end in (server.stop, server.kill):
         before = [await item.connections() for item in (ann, bob)]
         await asyncio.to_thread(end)
+        if end == server.kill:
+            server.env["HEARTH_VOICE_PROCESSES"] = "1"
         await asyncio.to_thread(server.start)
         await ann.hears(880)
         await bob.hears(440)
@@ -415,6 +369,15 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
         words: list[str] = await item.page.evaluate("[...words]")
         assert "Reconnecting…" in words
         assert not {"Joining…", "Connecting…"} & set(words), words
+    (voice,) = server.admin_call("show_stats")["voice"]
+    before = [await item.connections() for item in (ann, bob)]
+    os.kill(voice["pid"], signal.SIGKILL)
+    for item, connections, tone in zip((ann, bob), before, (880, 440), strict=True):
+        await item.sees_again(connections)
+        await item.hears(tone)
+        await item.connected()
+    (now,) = server.admin_call("show_stats")["voice"]
+    assert (now["pid"] != voice["pid"], now["restarts"]) == (True, 1)
     await ann.join("Kitchen")
     await expect(seen.get_by_role("button", name="Stop watching")).to_have_count(1)
     # A screen share that has ended does not return, and its presenter is notified.
@@ -427,41 +390,6 @@ async def test_voice_reconnects_after_disconnects_and_restarts(
     await bob.hears()
     await expect(bob.page.get_by_role("button", name="Share your screen")).to_be_visible()
     await ann.until("!document.pictureInPictureElement")
-    assert ann.faults == bob.faults == []
-
-
-@pytest.mark.slow
-async def test_calls_continue_after_a_crash_of_the_voice_process(
-    server: Server, browser: Browser, rooms: tuple[str, str]
-) -> None:
-    """Text chat continues, and nobody has to click."""
-    assert await asyncio.to_thread(server.stop) == 0
-    server.env["HEARTH_VOICE_PROCESSES"] = "1"
-    await asyncio.to_thread(server.start)
-    ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880)
-    await ann.join("Kitchen")
-    await bob.join("Kitchen")
-    await ann.hears(880)
-    await ann.page.get_by_role("button", name="Turn on camera").click()
-    room = bob.page.get_by_role("region", name="Call in Kitchen")
-    await expect(room.locator("video")).to_have_count(1, timeout=TIMEOUT_MS)
-    await expect(bob.voice("Kitchen", "ann")).to_have_accessible_name(
-        re.compile("camera on$"), timeout=TIMEOUT_MS
-    )
-    (voice,) = server.admin_call("show_stats")["voice"]
-    before = await bob.connections()
-    os.kill(voice["pid"], signal.SIGKILL)
-    await bob.hears(440)
-    await ann.hears(880)
-    await bob.sees_again(before)
-    (now,) = server.admin_call("show_stats")["voice"]
-    assert (now["pid"] != voice["pid"], now["restarts"]) == (True, 1)
-    for item in (ann, bob):
-        await expect(item.page.locator("[data-connection]")).to_have_attribute(
-            "data-connection", "ready"
-        )
-        await item.is_in()
     assert ann.faults == bob.faults == []
 
 

@@ -28,9 +28,8 @@ def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:
     assert "Traceback" not in running.log.read_text()
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=["crash", "restart"])
 async def test_users_return_to_their_call_after_the_end_of_the_leader(
-    server: Server, browser: Browser, clients: Callable[[str], Client], number: int
+    server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     await clients("ann").post(f"/guilds/{guild}/channels", {"name": "Kitchen", "type": 2})
@@ -39,12 +38,13 @@ async def test_users_return_to_their_call_after_the_end_of_the_leader(
     await ann.join("Kitchen")
     await bob.join("Kitchen")
     await ann.hears(880)
-    before = {item: await item.connections() for item in (ann, bob)}
-    os.kill(leader_pid(server), number)
-    for item, count in before.items():
-        await item.until(f"connections.length > {count}")
-        await item.is_in()
-    await ann.hears(880)
-    await bob.hears(440)
-    await shared_code(ann, bob)
-    await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)
+    for number in (signal.SIGTERM, signal.SIGKILL):
+        before = {item: await item.connections() for item in (ann, bob)}
+        os.kill(leader_pid(server), number)
+        for item, count in before.items():
+            await item.until(f"connections.length > {count}")
+            await item.is_in()
+        await ann.hears(880)
+        await bob.hears(440)
+        await shared_code(ann, bob)
+        await expect(ann.voice("Kitchen", "bob")).to_be_visible(timeout=TIMEOUT_MS)

@@ -297,18 +297,18 @@ SOUNDING_SCREEN = """hertz => {
   const devices = navigator.mediaDevices;
   const silent = devices.getDisplayMedia;
   devices.getDisplayMedia = async (wanted) => {
-    const screen = await silent(wanted);
+    const screen = await silent(window.screenOptions = wanted);
     const context = new AudioContext();
     const tone = new OscillatorNode(context, { frequency: hertz });
     const out = context.createMediaStreamDestination();
-    tone.connect(out);
+    tone.connect(new ChannelMergerNode(context, { numberOfInputs: 2 })).connect(out);
     tone.start();
     screen.getAudioTracks().forEach((one) => screen.removeTrack(one));
     screen.addTrack(out.stream.getAudioTracks()[0]);
     return screen;
   };
 }"""
-"""A shared screen whose audio is a tone."""
+"""A shared screen whose audio is a tone on the left channel."""
 
 
 async def choose(who: Speaker, on: bool) -> None:
