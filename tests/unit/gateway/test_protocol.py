@@ -175,7 +175,8 @@ def test_an_unknown_opcode_is_rejected(op: int) -> None:
         b'{"op":2,"d":',
         b'{"op":40,"d":null}',
         b'{"op":2,"d":' + b'{"properties":' * 20_000 + b"}" * 20_001,
-        b'{"op":2,"d":{"token":"t","properties":{"x":' + b"[" * 20_000 + b"]" * 20_000 + b"}}}",
+        # Python 3.14 limits nesting only by the size of the stack.
+        b'{"op":2,"d":{"token":"t","properties":{"x":' + b"[" * 500_000 + b"]" * 500_000 + b"}}}",
     ],
 )
 def test_invalid_payloads_are_rejected(text: bytes) -> None:
