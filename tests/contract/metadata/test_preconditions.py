@@ -49,6 +49,7 @@ async def race(
         await loser
 
 
+@pytest.mark.slow
 async def test_only_one_of_two_overlapping_writes_succeeds() -> None:
     address, stores = server().create(), list[SqlMetadataStore]()
     cluster = await PostgresClusterStore.open(address)
