@@ -43,6 +43,8 @@ def parse_page(data: bytes, content_type: str, url: str) -> PageMetadata:
     """Parse the metadata of a page, which may be truncated at any byte."""
     head = _HeadParser()
     head.feed(re.split(r"<body[\s>]", _decode_html(_decompress(data), content_type), maxsplit=1)[0])
+    if head.cdata_elem == "title":  # Newer Pythons hold back a title that has no end tag.
+        head.close()
     tags = head.tags
 
     def first(*names: str) -> str:
