@@ -9,6 +9,7 @@ import pytest
 from perf.support import chart, comparison, harness, report
 from perf.support.metrics import METRICS
 from perf.support.registry import Result
+from tests.support.requirements import require_program
 
 
 def test_the_generated_files_are_current() -> None:
@@ -56,6 +57,7 @@ def test_a_comparison_shows_both_commits_and_a_busy_machine() -> None:
 
 
 def test_a_comparison_needs_a_commit() -> None:
+    require_program("git")
     with pytest.raises(harness.BenchmarkError, match="no-such-branch is not a commit"):
         comparison.prepare("no-such-branch")
 
