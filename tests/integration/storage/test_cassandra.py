@@ -232,7 +232,7 @@ async def test_messages_move_there_and_back(tmp_path: Path) -> None:
     assert "hearth messages copy" in refusal(data, url)
     there = on_cassandra("messages", "copy", "--to", "cassandra", "--data", data, url=url)
     assert "4 messages copied. Content hash: " in there
-    assert "are in Cassandra already" in on_cassandra(
+    assert "are already in Cassandra" in on_cassandra(
         "messages", "copy", "--to", url, "--data", data
     )
     assert "Set storage.messages to" in refusal(data, None)

@@ -157,7 +157,7 @@ async def test_a_failed_renewal_waits_and_alerts_near_the_end(
             await wait_until(lambda: len(alerts(server)) >= count)  # noqa: B023
             assert shown(server, None).serial_number == 7
         assert len(alerts(server)) == count
-    assert "Its renewal has failed. Check that chat.example.org leads to" in alerts(server)[0]
+    assert "Its renewal has failed. Check that chat.example.org resolves to" in alerts(server)[0]
     failure = read_failure(data)
     assert failure is not None
     assert "could not verify this server" in failure.text
