@@ -468,8 +468,8 @@ class MediaConfig(Struct, frozen=True, kw_only=True):
     size."""
 
     user_bytes_per_hour: Bytes = 2 << 30
-    """Maximum size of all files that one user or bot uploads within an hour. A `scale` above 1 in
-    `[limits]` raises it.
+    """Maximum size of all files that one user or bot uploads within an hour. A `limits.scale`
+    above 1 raises it.
     """
 
     user_bytes: Bytes = 0
@@ -507,9 +507,9 @@ class VoiceConfig(Struct, frozen=True, kw_only=True):
     """Voice and video, which need a UDP port that clients can reach."""
 
     udp: UdpAddress | None = None
-    """Address and port for media. If it is not set, media uses the first TCP address of `listen` in
-    `[http]` with the same port number: open this port for UDP too. Behind a proxy, set an address
-    that users can reach directly.
+    """Address and port for media. If it is not set, media uses the first TCP address of
+    `http.listen` with the same port number: open this port for UDP too. Behind a proxy, set an
+    address that users can reach directly.
     """
 
     addresses: tuple[MediaIp, ...] = ()
@@ -576,8 +576,8 @@ class PushConfig(Struct, frozen=True, kw_only=True):
 
     contact: ContactAddress | None = None
     """Your email address, which push services get with each notification. They write to it if this
-    server causes problems. Apple rejects notifications without a contact. If `public_url` in
-    `[http]` is an `https` address with a domain, that address is the default.
+    server causes problems. Apple rejects notifications without a contact. If `http.public_url`
+    is an `https` address with a domain, that address is the default.
     """
 
     content: Literal["always", "encrypted", "never"] = "encrypted"
@@ -646,7 +646,7 @@ class InteractionsConfig(Struct, frozen=True, kw_only=True):
     by_http: Boolean = False
     """Whether applications can receive interactions at an HTTP endpoint instead of through the
     gateway. Any application owner can then make Hearth send requests. Endpoints in your own network
-    must be in `allowed_hosts` of `[outside]`.
+    must be in `outside.allowed_hosts`.
     """
 
     answer_seconds: ResponseSeconds = 3
@@ -764,8 +764,8 @@ class ClusterConfig(Struct, frozen=True, kw_only=True):
     """[Several machines](../scale/cluster.md) that serve one Hearth.
 
     If `address` is set, this machine is a node of a cluster. All nodes serve users and share the
-    writes. If one fails, the others take over within seconds. All nodes need the same `metadata`,
-    `messages`, `counters` and `files` in `[storage]`.
+    writes. If one fails, the others take over within seconds. All nodes need the same
+    `storage.metadata`, `storage.messages`, `storage.counters` and `storage.files`.
     """
 
     address: NodeAddress | None = None
@@ -819,7 +819,7 @@ class SsoConfig(Struct, frozen=True, kw_only=True):
 
     new_accounts: Literal["registration", "open", "invite", "closed"] = "registration"
     """The users of this provider who can create an account. `open` means all of them, `invite`
-    those with an invite, and `closed` no one. `registration` means the `mode` in `[registration]`.
+    those with an invite, and `closed` no one. `registration` means `registration.mode`.
     Choose `open` only if you decide who has an account at the provider.
     """
 

@@ -19,7 +19,7 @@ in that order. Some operations also check the role hierarchy or per-field permis
 parameters are rejected by name.
 
 Rate limits apply per caller and channel or guild, or per IP address without a token. Operators can
-raise them with `[limits] scale`.
+raise them with `limits.scale`.
 
 Without the `MESSAGE_CONTENT` intent, guild messages have no content or embeds, over HTTP or the
 Gateway, unless your bot sent them or is mentioned.

@@ -39,7 +39,7 @@ export const signIn = texts("signIn", {
   passkeys: {
     title: "Passkeys",
     intro: "Log in with your fingerprint, face or device PIN, without typing a name or a password.",
-    noDomain: "Passkeys require a domain and HTTPS. On a home network, a name such as hearth.lan works: the server operator adds it to the router and lists it first in [tls] names.",
+    noDomain: "Passkeys require a domain and HTTPS. On a home network, a name such as hearth.lan works: the server operator adds it to the router and lists it first in tls.names.",
     noBrowser: "This browser doesn't support passkeys.",
     otherDomain: "No longer works here. It was created for {domain}.",
     added: "Added on {date}",
