@@ -93,3 +93,10 @@ def test_no_with_statement_leaves_an_sqlite_connection_open() -> None:
     """Use `closing`. Python 3.13 warns about the leak, but CI runs the slow tier on 3.11."""
     files = [*functions(), *ROOT.glob("hearth/**/*.py")]
     assert [path for path in files if re.search(r"with sqlite3\.connect", path.read_text())] == []
+
+
+def test_no_file_imports_a_test_module() -> None:
+    """Shared helpers belong in `tests/support/`."""
+    pattern = re.compile(r"^ *(from|import) tests\b.*\b(test_\w+|conftest)\b", re.MULTILINE)
+    files = [*functions(), *ROOT.glob("perf/**/*.py")]
+    assert [path for path in files if pattern.search(path.read_text())] == []

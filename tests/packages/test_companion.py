@@ -3,14 +3,11 @@
 import os
 from pathlib import Path
 
-import pytest
-
 from hearth import __version__
 from tests.packages.chroot import output, require_programs
 from tests.support.companion import build_companion
 from tests.support.paths import ROOT
 
-pytestmark = pytest.mark.slow
 SOURCES = ROOT / "packaging/companion"
 
 

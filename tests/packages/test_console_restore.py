@@ -20,7 +20,6 @@ from tests.support.packages.formats import executable
 from tests.support.services.sftp import SftpServer
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "kind"), [("1", "folder"), ("2", "sftp")])
 async def test_the_executable_restores_and_starts_itself_anew(
     release: Release, place: Path, workers: str, kind: str

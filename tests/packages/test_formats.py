@@ -12,9 +12,7 @@ from tests.packages.chroot import Chroot, ChrootServer, Release, output, require
 from tests.support.packages.formats import deb, dpkg, executable, image, use
 
 
-@pytest.mark.parametrize(
-    "install", [executable, *(pytest.param(each, marks=pytest.mark.slow) for each in (deb, image))]
-)
+@pytest.mark.parametrize("install", [executable, deb, image])
 async def test_a_package_works_in_an_empty_root(
     release: Release, tree: Path, place: Path, install: Callable[[Release, Chroot], ChrootServer]
 ) -> None:

@@ -117,7 +117,6 @@ def test_starts_at_once_share_one_tree_and_remove_old_ones(
     assert {path.name for path in place.iterdir()} == {tree.name, running, previous, "notes"}
 
 
-@pytest.mark.slow
 def test_kills_never_leave_half_a_tree(release: Release, tree: Path, place: Path) -> None:
     chance, env = random.Random(16), {"HEARTH_UNPACKED": str(place)}
     place.chmod(0o700)

@@ -22,7 +22,6 @@ AUDIBLE = 0.2
 """Half the volume of the sent tone."""
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(not CHROMIUM.exists(), reason="chromium is not installed"),
 ]
 

@@ -106,7 +106,6 @@ def test_a_distant_browser_joins_a_call(signaling_s: float, delay_s: float, jitt
     scenario()
 
 
-@pytest.mark.slow
 async def test_handshakes_survive_reordered_datagrams(rig: SfuRig) -> None:
     call = Call(rig.sfu, rig.told)
     _, speaker = await rig.join(1, 1)

@@ -2,14 +2,10 @@
 
 import asyncio
 
-import pytest
-
 from hearth.sfu import rtcp
 from tests.support.sfu.call import Call, virtual
 from tests.support.sfu.peer import TestPeer
 from tests.support.sfu.video import RATES
-
-pytestmark = pytest.mark.slow
 
 SETTLED_S = 12.0
 """Longer than one attempt at a higher bitrate and the pause after it, in seconds."""

@@ -1,6 +1,6 @@
 """Sizes of random and repeated tests: a seeded part for each run, and all in `make soak`.
 
-`make soak` runs the test files that import from this module.
+`make soak` runs the test files that import `size`, `seeds` or `SOAK`.
 """
 
 import os

@@ -164,4 +164,5 @@ def _is_selected(item: pytest.Item, config: pytest.Config) -> bool:
 @cache
 def _scales(file: Path) -> bool:
     """Return whether a file has random tests that take more rounds in `make soak`."""
-    return "\nfrom tests.support.sizes import " in file.read_text(encoding="utf-8")
+    pattern = rb"\nfrom tests.support.sizes import .*\b(SOAK|seeds|size)\b"
+    return re.search(pattern, file.read_bytes()) is not None

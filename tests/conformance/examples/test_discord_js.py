@@ -2,12 +2,8 @@
 
 import shutil
 
-import pytest
-
 from tests.conformance.examples.members import text
 from tests.support.conformance.sandbox import BotSandbox, require_installed
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_project_template(stage: BotSandbox) -> None:

@@ -3,13 +3,10 @@
 import asyncio
 import signal
 
-import pytest
-
 from tests.conformance.examples.members import component, is_ephemeral, text
 from tests.support.conformance.sandbox import BotSandbox, Program, require_installed
 from tests.support.samples import images
 
-pytestmark = pytest.mark.slow
 EXAMPLES = "discordgo-0.29.0"
 
 

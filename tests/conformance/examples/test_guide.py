@@ -52,7 +52,6 @@ async def test_hikari(stage: BotSandbox) -> None:
     await order(stage)
 
 
-@pytest.mark.slow
 async def test_hikari_by_http(stage: BotSandbox) -> None:
     stage.python("hikari", BOTS / "with_hikari_by_http.py")
     endpoint = {"interactions_endpoint_url": stage.publish(8080)}
@@ -64,14 +63,12 @@ async def test_hikari_by_http(stage: BotSandbox) -> None:
     await order(stage, gateway=False)
 
 
-@pytest.mark.slow
 async def test_pycord(stage: BotSandbox) -> None:
     python = require_installed("py-cord-2.8.0") / "bin" / "python"
     stage.python("Pycord", BOTS / "with_pycord.py", python=python)
     await order(stage)
 
 
-@pytest.mark.slow
 async def test_jda(stage: BotSandbox) -> None:
     source = stage.fill(BOTS / "WithJda.java", {"// ADDRESSES": stage.addresses("JDA")})
     jars = require_installed("jda-6.4.2") / "*"

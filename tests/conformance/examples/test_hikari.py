@@ -4,14 +4,12 @@ import shutil
 from urllib.parse import urlencode, urlsplit
 
 import aiohttp
-import pytest
 
 from tests.conformance.examples.members import is_ephemeral, text
 from tests.support.conformance.sandbox import BotSandbox, require_installed
 from tests.support.harness import PASSWORD
 from tests.support.samples import images
 
-pytestmark = pytest.mark.slow
 EXAMPLES = "hikari-2.7.0"
 
 

@@ -19,7 +19,6 @@ from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, Program, req
 from tests.support.harness import Server
 from tests.support.requirements import unsupported
 
-pytestmark = pytest.mark.slow
 DURATION_S = 60 * float(os.environ.get("HEARTH_RED_MINUTES", "60"))
 REST_S = 15.0
 """Pause between two rounds, in seconds."""

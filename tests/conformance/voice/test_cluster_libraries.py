@@ -17,7 +17,6 @@ from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(not VOICE, reason="@discordjs/voice is not installed"),
 ]
 

@@ -10,7 +10,6 @@ from tests.support.conformance.voice import Room
 from tests.support.dave.library_bots import Library, LibraryBot, library_bot, opus_tone
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(240)
 async def test_three_libraries_are_heard_through_every_change(room: Room) -> None:
     admin = room.accounts[0]

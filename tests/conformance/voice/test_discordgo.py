@@ -5,12 +5,9 @@ import subprocess
 from pathlib import Path
 
 import discord
-import pytest
 
 from tests.support.conformance.sandbox import require_installed
 from tests.support.conformance.voice import CONNECT_S, AudioRecorder, Room, until
-
-pytestmark = pytest.mark.slow
 
 
 def frames_in(file: Path) -> list[bytes]:

@@ -149,7 +149,6 @@ async def workers(room: Room, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[
     await asyncio.to_thread(room.server.stop)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_bots_go_on_after_a_crash_of_the_owner(workers: Room) -> None:
     bot, client, ear, node = await connect_both(workers)
@@ -164,7 +163,6 @@ def _worker_of(room: Room, socket: aiohttp.ClientWebSocketResponse) -> int:
     return max(held, key=held.__getitem__)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_bots_stay_in_their_call_after_a_new_log_in(workers: Room) -> None:
     """All workers crash but one. discord.py gives a call up whose voice socket ends too."""

@@ -21,7 +21,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 @pytest_asyncio.fixture(
     loop_scope="session",
-    params=[(1440, "light"), pytest.param((390, "dark"), marks=pytest.mark.slow)],
+    params=[(1440, "light"), (390, "dark")],
     ids=["wide", "narrow"],
 )
 async def page(

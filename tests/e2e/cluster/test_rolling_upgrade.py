@@ -149,7 +149,6 @@ class Round:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.slow
 async def test_clients_notice_only_resumes(
     browser: Browser, cluster: tuple[list[Node], Proxy]
 ) -> None:

@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -90,7 +89,6 @@ async def test_one_click_watches_a_stream_that_follows_the_viewer(
     assert ann.faults == bob.faults == inspector.faults == []
 
 
-@pytest.mark.slow
 async def test_volume_quality_and_reloads_on_a_phone(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:

@@ -22,7 +22,7 @@ from tests.support.sizes import SOAK, seeds, size
 Step = Callable[[Caller], Awaitable[None]]
 
 SEEDS = [int(os.environ["HEARTH_SEED"])] if "HEARTH_SEED" in os.environ else seeds(1, 5)
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600), pytest.mark.parametrize("seed", SEEDS)]
+pytestmark = [pytest.mark.timeout(600), pytest.mark.parametrize("seed", SEEDS)]
 
 VIDEO: list[Step] = [steps.camera, steps.watched_screen]
 TOGGLES: list[Step] = [*VIDEO, steps.mute, steps.deafen, steps.watch, steps.mute_stream]

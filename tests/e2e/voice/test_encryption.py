@@ -26,8 +26,6 @@ from tests.support.e2e.calls import (
 from tests.support.harness import Client, Server
 from tests.support.sfu.network import LossyRelay
 
-pytestmark = pytest.mark.slow
-
 RECORD_ALERTS = """() => {
   window.notes = [];
   window.OscillatorNode = class extends OscillatorNode {

@@ -6,7 +6,6 @@ import asyncio
 import re
 from collections.abc import Callable
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
@@ -85,7 +84,6 @@ async def level(person: Speaker, wanted: Callable[[float], bool]) -> float:
     return last
 
 
-@pytest.mark.slow
 async def test_noise_suppression_keeps_the_voice(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -141,7 +139,6 @@ REFUSES = """() => {
 """A microphone that cannot be opened, for the reason in `refusal`."""
 
 
-@pytest.mark.slow
 async def test_an_unavailable_microphone_is_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -224,7 +221,6 @@ If all are blocked, long timeouts last a second.
 """
 
 
-@pytest.mark.slow
 async def test_blocked_routes_are_avoided_or_explained(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -277,7 +273,6 @@ VOLUME_IS_FIXED = """() => {
 """Simulates a device on which pages cannot set the volume, such as an iPhone."""
 
 
-@pytest.mark.slow
 async def test_users_without_https_can_only_listen(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

@@ -199,7 +199,6 @@ ONLY_SERVER = """connections.slice(1).every((one) => one.connectionState === 'cl
 """Whether the call has returned to the server's connection."""
 
 
-@pytest.mark.slow
 async def test_a_direct_call_switches_to_the_server_without_gaps(
     server: Server,
     browser: Browser,

@@ -15,8 +15,6 @@ from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser
 from tests.support.e2e.calls import NEAR_HZ, WAIT_S, Speaker, pitch, set_mode, shared_code
 from tests.support.harness import Client, Server, reserve_port
 
-pytestmark = pytest.mark.slow
-
 SILENT = "tones().length === 0"
 PASSPHRASE = "no keyring here"
 

@@ -52,7 +52,6 @@ def server(tmp_path: Path, relay: int) -> Iterator[Server]:
         assert running.stop() == 0
 
 
-@pytest.mark.slow
 async def test_the_relay_is_used_if_no_other_route_works(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

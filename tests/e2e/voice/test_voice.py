@@ -94,7 +94,6 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.slow
 async def test_push_to_talk_and_volume_per_user(
     clients: Callable[[str], Client], server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
@@ -153,7 +152,6 @@ async def test_push_to_talk_and_volume_per_user(
 
 
 @pytest.mark.parametrize(("width", "scheme"), pick([(1440, "light"), (390, "dark")], "screen"))
-@pytest.mark.slow
 async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     server: Server, browser: Browser, rooms: tuple[str, str], width: int, scheme: str
 ) -> None:
@@ -216,7 +214,6 @@ async def test_a_shared_screen_is_sent_only_to_users_who_watch(
     assert eye.faults == []
 
 
-@pytest.mark.slow
 async def test_listeners_ask_to_speak_on_a_stage(
     server: Server, browser: Browser, clients: Callable[[str], Client], rooms: tuple[str, str]
 ) -> None:
@@ -272,7 +269,6 @@ async def test_listeners_ask_to_speak_on_a_stage(
     assert ann.faults == bob.faults == eye.faults == []
 
 
-@pytest.mark.slow
 async def test_a_voice_message_is_recorded_and_played(server: Server, browser: Browser) -> None:
     """The sender can listen to the recording before sending it."""
     ann = await Speaker.come(
@@ -311,7 +307,6 @@ async def test_a_voice_message_is_recorded_and_played(server: Server, browser: B
     assert ann.faults == bob.faults == eye.faults == []
 
 
-@pytest.mark.slow
 async def test_voice_reconnects_after_disconnects_and_restarts(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:

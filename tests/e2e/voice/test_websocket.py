@@ -1,6 +1,5 @@
 """Calls without a reachable media port, which fall back to a WebSocket."""
 
-import pytest
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.calls import (
@@ -61,7 +60,6 @@ HOLD_PROBES = """() => {
 """Delays the first probe until `unblock()`, so that the test needn't wait out a backoff."""
 
 
-@pytest.mark.slow
 async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     server: Server, browser: Browser
 ) -> None:
@@ -115,7 +113,6 @@ async def test_a_call_falls_back_to_a_websocket_and_returns_to_webrtc(
     assert ann.faults == bob.faults == []
 
 
-@pytest.mark.slow
 async def test_call_controls_work_on_a_websocket(server: Server, browser: Browser) -> None:
     def script(*parts: str) -> str:
         return f"() => [{NO_MEDIA_PORT}, {', '.join(parts)}].forEach((run) => run())"

@@ -14,8 +14,6 @@ from tests.support.e2e.calls import Speaker, shared_code
 from tests.support.harness import Client, Server
 from tests.support.integration.workers import leader_pid
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def server(tmp_path: Path, seeded_data: Path) -> Iterator[Server]:

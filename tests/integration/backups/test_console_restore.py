@@ -116,7 +116,6 @@ def test_a_cluster_is_rejected(tmp_path: Path) -> None:
         find_rollback_target(config)
 
 
-@pytest.mark.slow
 async def test_data_on_a_storage_server_are_rejected(
     start: Start, tmp_path: Path, s3: S3Server
 ) -> None:
@@ -161,7 +160,6 @@ def test_the_newer_log_wins_in_data_of_any_version(tmp_path: Path, is_early: boo
     assert not carry_operator_log(immutable_uri(new), old)
 
 
-@pytest.mark.slow
 def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> None:
     old, new = (tmp_path / name / "metadata.db" for name in "ab")
     good(hearth("admin", "--data", old.parent, "user", "create", "ann", "--link"))
@@ -177,7 +175,6 @@ def test_the_carried_log_names_a_missing_operator_only_by_id(tmp_path: Path) -> 
         assert summaries[7] == f"Read (by account {bob})"
 
 
-@pytest.mark.slow
 def test_the_stored_form_of_an_order_is_unchanged(tmp_path: Path) -> None:
     golden = GOLDEN_FORMATS / "order-v1.json"
     entry = OperatorLogEntry(
@@ -252,7 +249,6 @@ async def test_a_backup_replaces_the_data_of_a_running_server(
     assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_a_server_without_a_destination_restores_twice_from_a_copy_with_damage(
     start: Start, tmp_path: Path
 ) -> None:
@@ -283,7 +279,6 @@ async def test_a_server_without_a_destination_restores_twice_from_a_copy_with_da
         assert files_in(copy) == archived
 
 
-@pytest.mark.slow
 async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     start: Start, tmp_path: Path
 ) -> None:
@@ -331,7 +326,6 @@ async def test_a_new_machine_restores_and_leaves_the_destination_alone(
     assert len(server.admin_call("show_server")["machine"]["backups"]["kept"]) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", ["1", "2"])
 async def test_a_server_from_the_setup_page_restores_from_a_bucket(
     start: Start, tmp_path: Path, s3: S3Server, workers: str
@@ -403,7 +397,6 @@ def test_a_killed_swap_leaves_the_old_or_the_new_data(tmp_path: Path) -> None:
     assert (outcomes[0], outcomes[-1], sorted(outcomes)) == (False, True, outcomes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("workers", "migration"), [(1, MIGRATION), (2, MIGRATION), (1, "")])
 async def test_the_console_rolls_an_upgrade_back(
     tmp_path: Path, workers: int, migration: str
@@ -451,7 +444,6 @@ async def test_the_console_rolls_an_upgrade_back(
         assert server.stop() == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("killed", ["before", "within", "after", "by hand"])
 async def test_a_start_completes_a_killed_rollback_of_the_console(
     tmp_path: Path, killed: str

@@ -24,8 +24,6 @@ from tests.support.services.sftp import SftpServer
 
 __all__ = ["start"]
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def sftp(tmp_path: Path) -> AsyncIterator[SftpServer]:

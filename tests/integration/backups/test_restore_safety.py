@@ -88,7 +88,6 @@ def test_a_kept_objection_warns_only_if_its_author_is_back(tmp_path: Path) -> No
     assert find_revived(*stores, key)[1]
 
 
-@pytest.mark.slow
 def test_a_rollback_keeps_objections(tmp_path: Path) -> None:
     machine = Machine(tmp_path)
     good(machine.run("admin", "user", "create", "ann", "--link"))
@@ -154,7 +153,6 @@ async def test_a_start_marks_an_abandoned_order_as_failed(tmp_path: Path, is_don
         assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_a_restore_survives_a_wrong_key_and_keeps_accounts_deleted(
     start: Start, tmp_path: Path
 ) -> None:

@@ -207,7 +207,6 @@ async def test_a_start_without_the_destination_raises_an_alert_until_it_is_clear
     assert backup_env.alerts() == {}
 
 
-@pytest.mark.slow
 def test_the_command_that_a_restore_prints_takes_the_destination_over(
     backup_env: BackupEnv,
 ) -> None:
@@ -292,7 +291,6 @@ async def test_a_backup_that_hangs_ends_with_its_server(backup_env: BackupEnv) -
     assert not (server.data / "backups" / "work").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(1, 4))
 async def test_kills_at_any_moment_leave_whole_backups(backup_env: BackupEnv, seed: int) -> None:
     chance = random.Random(seed)
@@ -318,7 +316,6 @@ async def test_kills_at_any_moment_leave_whole_backups(backup_env: BackupEnv, se
     assert len(list(backup_env.place.glob("files/*/*"))) == 81
 
 
-@pytest.mark.slow
 async def test_a_small_disk_for_backups_is_not_filled(backup_env: BackupEnv) -> None:
     backup_env.place.mkdir()
     mount = 'mount -t tmpfs -o size=1m tmpfs "$0" && exec "$@"'
@@ -341,7 +338,6 @@ async def test_a_small_disk_for_backups_is_not_filled(backup_env: BackupEnv) -> 
     await send(backup_env.ann, backup_env.channel, None)
 
 
-@pytest.mark.slow
 async def test_postgres_and_several_workers(backup_env: BackupEnv) -> None:
     database = postgres.server().create()
     await backup_env.begin(HEARTH_STORAGE_METADATA=database, HEARTH_SERVER_WORKERS="2")
@@ -350,7 +346,6 @@ async def test_postgres_and_several_workers(backup_env: BackupEnv) -> None:
     assert backup_env.server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_only_the_owner_of_a_cluster_makes_backups(
     backup_env: BackupEnv, s3: S3Server
 ) -> None:

@@ -196,7 +196,6 @@ async def hasty(tmp_path: Path) -> AsyncIterator[GuildEnv]:
     assert running.stop() == 0
 
 
-@pytest.mark.slow
 async def test_a_rejected_answer_is_not_logged_as_silence(hasty: GuildEnv) -> None:
     bot = hasty.bot()
     await bot.connect(intents=0)

@@ -207,7 +207,6 @@ async def test_a_password_that_a_server_repeats_is_hidden(server: Server) -> Non
     assert "Not with …" in found["mail"][0]["text"]
 
 
-@pytest.mark.slow
 def test_each_node_of_a_cluster_is_examined_and_shows_alerts(tmp_path: Path, s3: S3Server) -> None:
     roles = "jobs,gateway,rest", "jobs,gateway,rest,voice", "gateway,rest,voice"
     with three_nodes(tmp_path, s3, roles=roles) as nodes:

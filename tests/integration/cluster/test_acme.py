@@ -17,8 +17,6 @@ from tests.support.integration.tls import NAME, careless, ending_in, store
 from tests.support.services import pebble as pebbles
 from tests.support.services.s3 import S3Server
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def nodes(tmp_path: Path, s3: S3Server) -> AsyncIterator[list[Node]]:

@@ -19,7 +19,6 @@ from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(300)
 async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Server) -> None:
     old, new, backup = tmp_path / "old", tmp_path / "new", tmp_path / "backup"
@@ -88,7 +87,6 @@ async def test_a_backup_comes_back_in_empty_databases(tmp_path: Path, s3: S3Serv
         await guild_env.ann.close()
 
 
-@pytest.mark.slow
 def test_a_backup_pauses_all_leaders_and_gives_way_to_a_frozen_one() -> None:
     address, write = postgres.server().create(), "UPDATE hearth_writers SET n = n + 1"
     engine = PostgresEngine(address, "", new=False, readonly=True)

@@ -32,9 +32,6 @@ from tests.support.requirements import unsupported
 from tests.support.services.proxies import Proxy, haproxy
 from tests.support.services.s3 import S3Server
 
-pytestmark = pytest.mark.slow
-
-
 RUN_S = 120.0
 """Timeout for one run, in seconds."""
 

@@ -48,8 +48,6 @@ from tests.support.samples.components import button, row
 from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 
-pytestmark = pytest.mark.slow
-
 _names = count()
 
 

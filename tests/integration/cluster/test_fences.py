@@ -13,7 +13,7 @@ from tests.support.cluster.leader_faults import Leaders, check_faults
 from tests.support.services import cassandra
 from tests.support.sizes import SOAK
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600 if SOAK else 900)]
+pytestmark = [pytest.mark.timeout(3600 if SOAK else 900)]
 
 
 @pytest.fixture

@@ -22,7 +22,7 @@ from tests.support.integration.personal_data import download_export, has_indexed
 from tests.support.samples.images import still
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.timeout(300)]
 
 
 @pytest.fixture

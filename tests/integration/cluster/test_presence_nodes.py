@@ -14,7 +14,7 @@ from tests.support.cluster.outages import kill, three_nodes
 from tests.support.harness import Client
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.timeout(300)]
 
 
 @pytest.fixture

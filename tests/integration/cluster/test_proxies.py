@@ -42,7 +42,6 @@ def proxies(nodes: list[Node]) -> Iterator[list[Proxy]]:
         yield created
 
 
-@pytest.mark.slow
 async def test_a_node_that_stops_costs_no_request_and_no_session(
     nodes: list[Node], proxies: list[Proxy]
 ) -> None:

@@ -20,7 +20,7 @@ from tests.support.services.s3 import S3Server
 from tests.support.sizes import size
 from tests.support.voice_bot import VoiceBot
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="class")

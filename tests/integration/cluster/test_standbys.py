@@ -17,7 +17,7 @@ from tests.support.cluster.standbys import (
 from tests.support.harness import Client, poll_until, wait_until
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.timeout(300)]
 
 
 @pytest.fixture

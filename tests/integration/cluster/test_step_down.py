@@ -13,7 +13,7 @@ from tests.support.cluster.outages import kill, start_all
 from tests.support.harness import poll_until
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.timeout(300)]
 
 
 async def test_a_node_without_postgresql_or_valkey_steps_down(tmp_path: Path, s3: S3Server) -> None:

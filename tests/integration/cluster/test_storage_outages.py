@@ -26,7 +26,7 @@ from tests.support.requirements import unsupported
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.timeout(300)]
 
 OUTAGE_S = LEASE_S + REMOTE_GRACE_S + 3.0
 """Duration of an outage. A leader that was cut off alone would be replaced in this time."""

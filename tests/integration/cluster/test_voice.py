@@ -28,7 +28,7 @@ REGIONS = ["east", "north", "west"]
 ATTEMPT_S = 90.0
 """Time for one attempt of a test, which takes a few seconds on a quiet machine."""
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.timeout(400)]
 
 
 @pytest.fixture(scope="module")

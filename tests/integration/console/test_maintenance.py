@@ -168,7 +168,6 @@ async def test_damaged_settings_keep_no_server_from_starting(tmp_path: Path) -> 
         assert runtime.settings.name == "Club again"
 
 
-@pytest.mark.slow
 async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -> None:
     async with mailbox() as box:
         mail = {"server": "127.0.0.1", "port": box.port, "tls": "none", "sender": "h@example.org"}
@@ -187,7 +186,8 @@ async def test_the_checks_run_with_the_settings_of_the_console(server: Server) -
     ("kind", "workers"),
     [
         (SocketActivatedServer, 1),
-        *(pytest.param(Server, count, marks=pytest.mark.slow) for count in (2, 1)),
+        (Server, 2),
+        (Server, 1),
     ],
     ids=["systemd", "workers", "alone"],
 )
@@ -215,7 +215,6 @@ async def test_a_restart_applies_the_settings_that_wait(
             server.socket.close()
 
 
-@pytest.mark.slow
 async def test_a_restored_server_knows_its_destination_and_takes_it_over(tmp_path: Path) -> None:
     first, second = Server(tmp_path / "first").start(), Server(tmp_path / "second")
     first.create_user("ann")

@@ -18,7 +18,7 @@ from tests.support.services.s3 import S3Server
 
 __all__ = ["sides"]
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.timeout(600)]
 
 
 class ClaimEnv:

@@ -225,7 +225,6 @@ async def test_a_community_comes_over_through_a_revocation_and_follows(
     assert_clean(server, first_token, discord.token)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(1800)
 async def test_many_messages_come_over_through_errors_and_a_kill(tmp_path: Path) -> None:
     count = size(20_000, 100_000)
@@ -254,7 +253,6 @@ async def test_many_messages_come_over_through_errors_and_a_kill(tmp_path: Path)
         assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_another_hearth_is_a_source(tmp_path: Path) -> None:
     it = sample(80, seed=3)
     with fake_discord_thread(it) as discord:

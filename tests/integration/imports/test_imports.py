@@ -97,9 +97,9 @@ def storage(request: pytest.FixtureRequest) -> Iterator[dict[str, str]]:
 @pytest.mark.parametrize(
     ("storage", "messages", "kills"),
     [
-        pytest.param("local", size(5_000, 12_000), size(3, 15), marks=pytest.mark.slow),
-        pytest.param("postgres", 5_000, 3, marks=pytest.mark.slow),
-        pytest.param("cassandra", 5_000, 3, marks=pytest.mark.slow),
+        ("local", size(5_000, 12_000), size(3, 15)),
+        ("postgres", 5_000, 3),
+        ("cassandra", 5_000, 3),
     ],
     indirect=["storage"],
 )
@@ -132,7 +132,6 @@ def test_a_killed_import_goes_on_by_itself(
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("storage", ["local", "workers", "cassandra"], indirect=True)
 async def test_users_post_through_an_import_and_a_kill(
@@ -167,7 +166,6 @@ async def test_users_post_through_an_import_and_a_kill(
     assert "Traceback" not in server.log.read_text()
 
 
-@pytest.mark.slow
 async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path: Path) -> None:
     async with fake_discord(sample(messages=300)) as discord:
         server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS="2", **discord.settings())
@@ -196,7 +194,6 @@ async def test_a_bot_follows_until_the_finish_and_every_worker_shows_it(tmp_path
     assert not any(item in log for item in (first_token, token, "Traceback"))
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 async def test_the_guilds_next_leader_resumes_its_import(tmp_path: Path, s3: S3Server) -> None:
     counts = write_export(tmp_path / "export", 8_000, channels=5, people=30, file_every=500)
@@ -230,7 +227,6 @@ async def test_the_guilds_next_leader_resumes_its_import(tmp_path: Path, s3: S3S
                 node.kill()
 
 
-@pytest.mark.slow
 def test_an_objection_takes_a_number_or_a_member_id_of_slack(server: Server) -> None:
     args = "admin", "--data", server.data, "author", "object", "--yes"
     for id in ("123", "U012AB3CD"):

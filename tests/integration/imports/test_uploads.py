@@ -5,8 +5,6 @@ import io
 import shutil
 from pathlib import Path
 
-import pytest
-
 from hearth.core.imports.forms import MAX_CHUNK_BYTES
 from tests.support.cluster.nodes import cluster, coordinator, wait_balanced
 from tests.support.harness import PASSWORD, Client, Server
@@ -75,7 +73,6 @@ async def test_an_upload_goes_through_any_worker(tmp_path: Path) -> None:
         await asyncio.to_thread(server.stop)
 
 
-@pytest.mark.slow
 async def test_a_cluster_keeps_an_upload_on_its_coordinator(tmp_path: Path, s3: S3Server) -> None:
     data, nodes = packed(tmp_path / "export"), (await cluster(tmp_path, s3))[:3]
     try:

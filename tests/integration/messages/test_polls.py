@@ -5,11 +5,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.harness import Server, poll_until
-
-pytestmark = pytest.mark.slow
 
 
 async def test_polls_and_copies_survive_a_kill(tmp_path: Path) -> None:

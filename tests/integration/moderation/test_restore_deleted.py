@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 import aiohttp
-import pytest
 
 from tests.support.cli import hearth
 from tests.support.cluster.outages import three_nodes
@@ -76,7 +75,6 @@ class DeletionEnv:
         await self.bob.close()
 
 
-@pytest.mark.slow
 async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     wreck = DeletionEnv(server)
@@ -104,7 +102,6 @@ async def test_deleted_things_survive_a_crash_and_a_backup(tmp_path: Path) -> No
         server.stop()
 
 
-@pytest.mark.slow
 async def test_a_kill_during_a_deletion_or_restore_loses_nothing(tmp_path: Path) -> None:
     server = Server(tmp_path / "data").start()
     wreck = DeletionEnv(server)
@@ -128,7 +125,6 @@ async def test_a_kill_during_a_deletion_or_restore_loses_nothing(tmp_path: Path)
         server.stop()
 
 
-@pytest.mark.slow
 async def test_deleted_things_move_to_cassandra(tmp_path: Path, sides: tuple[Path, Path]) -> None:
     server = Server(tmp_path / "data").start()
     wreck = DeletionEnv(server)
@@ -148,7 +144,6 @@ async def test_deleted_things_move_to_cassandra(tmp_path: Path, sides: tuple[Pat
         server.stop()
 
 
-@pytest.mark.slow
 async def test_another_node_learns_of_a_restored_channel(tmp_path: Path, s3: S3Server) -> None:
     with three_nodes(tmp_path, s3) as nodes:
         wreck = DeletionEnv(nodes[0])

@@ -26,7 +26,6 @@ def count_expired(server: Server) -> int:
     return server.admin_call("preview_server_retention", RULE)["messages"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["lmdb", "cassandra"])
 async def test_a_sweep_survives_a_crash_and_waits_after_a_restore(
     tmp_path: Path, engine: str

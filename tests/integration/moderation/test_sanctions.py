@@ -7,7 +7,7 @@ import pytest
 from tests.support.harness import Server
 
 
-@pytest.mark.parametrize("workers", ["1", pytest.param("2", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("workers", ["1", "2"])
 async def test_a_bot_pauses_with_its_owner(tmp_path: Path, workers: str) -> None:
     server = Server(tmp_path / "data", HEARTH_SERVER_WORKERS=workers).start()
     ann, bob = server.create_user("ann"), server.create_user("bob")

@@ -4,8 +4,6 @@ import os
 import signal
 from pathlib import Path
 
-import pytest
-
 from tests.support.fakes.push_service import PushService, SubscriptionKeys, serve_app
 from tests.support.harness import Server, is_running, poll_until, wait_until
 
@@ -60,7 +58,6 @@ def push_process(server: Server) -> list[int]:
     ]
 
 
-@pytest.mark.slow
 async def test_notifications_survive_the_end_of_their_process(tmp_path: Path) -> None:
     service, browser = PushService(), SubscriptionKeys()
     async with serve_app(service.app, 0) as service.url:

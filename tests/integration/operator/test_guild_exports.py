@@ -19,7 +19,6 @@ from tests.support.services import cassandra, postgres
 PASSWORD = "correct horse"
 
 
-@pytest.mark.slow
 async def test_a_community_moves_to_another_server(tmp_path: Path) -> None:
     old = Server(tmp_path / "old", HEARTH_SERVER_WORKERS="2").start()
     ann = old.create_user("ann", PASSWORD)
@@ -94,7 +93,6 @@ def passed_through(folder: Path, sources: list[Path], **storage: str) -> list[di
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 def test_postgres_and_cassandra_convert_and_export_alike(tmp_path: Path) -> None:
     write_export(tmp_path / "export", 500, channels=2, people=5, file_every=100)

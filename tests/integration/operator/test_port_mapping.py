@@ -18,8 +18,6 @@ from tests.support.harness import Server
 from tests.support.paths import SITECUSTOMIZE_DIR
 from tests.support.services.router import HOME, NEXT_WAN, WAN, HomeNetwork
 
-pytestmark = pytest.mark.slow
-
 PORT = 8443
 
 

@@ -16,8 +16,6 @@ from tests.support.services import cassandra, postgres
 from tests.support.services.oidc import provider
 from tests.support.services.valkey import Valkey, address
 
-pytestmark = pytest.mark.slow
-
 
 async def alert(server: Server, key: str) -> str:
     """Wait for an alert, and return its text."""

@@ -202,7 +202,6 @@ async def test_inherited_sockets_can_be_combined_with_addresses(tmp_path: Path) 
     server.socket.close()
 
 
-@pytest.mark.slow
 async def test_a_session_resumes_on_an_inherited_socket(held: SocketActivatedServer) -> None:
     ann = held.create_user("ann")
     await ann.connect()

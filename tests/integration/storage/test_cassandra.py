@@ -27,8 +27,6 @@ from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
 from tests.support.sizes import size
 
-pytestmark = pytest.mark.slow
-
 AWAY = 503
 WITHIN_S = 60.0
 """Maximum time until messages are stored again."""

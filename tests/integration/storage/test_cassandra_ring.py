@@ -20,7 +20,7 @@ from tests.support.services import cassandra
 from tests.support.services.coturn import free_port
 from tests.support.sizes import SOAK, size
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600 if SOAK else 900)]
+pytestmark = [pytest.mark.timeout(3600 if SOAK else 900)]
 
 HOSTS = ["127.0.0.21", "127.0.0.22", "127.0.0.23"]
 

@@ -90,7 +90,6 @@ async def test_the_schedule_retries_and_remembers_its_last_run(
     assert not compaction.is_due(never, 1e9)
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(600)
 async def test_a_kill_at_any_step_loses_nothing(tmp_path: Path):
     server = Server(tmp_path / "data").start()
@@ -114,7 +113,6 @@ async def test_a_kill_at_any_step_loses_nothing(tmp_path: Path):
     server.stop()
 
 
-@pytest.mark.slow
 async def test_workers_outlive_an_owner_that_dies_during_the_swap(tmp_path: Path):
     kill = {
         crash_injection.STEP_VARIABLE: "1",

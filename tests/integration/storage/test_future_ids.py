@@ -91,7 +91,6 @@ async def test_the_documented_recovery_from_future_ids_works(
             assert state.last_message_id <= int(created.id), "what comes now is unread"
 
 
-@pytest.mark.slow
 async def test_a_leader_recovers_only_the_partitions_that_it_takes_over() -> None:
     wall_ms = 1_800_000_000_000
     skewed, future = first_id(wall_ms + 5_000), first_id(wall_ms + int(1000 * YEAR_S))

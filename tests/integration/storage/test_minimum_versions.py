@@ -8,8 +8,6 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
-import pytest
-
 from tests.support.cli import hearth
 from tests.support.services import cassandra, postgres, valkey
 
@@ -50,7 +48,6 @@ async def test_an_old_postgresql_stops_the_start(tmp_path: Path) -> None:
     assert "change storage.metadata" in error
 
 
-@pytest.mark.slow
 async def test_an_old_cassandra_stops_the_start(tmp_path: Path) -> None:
     address, version = cassandra.reset_keyspace(), rb"(?<=\0\0\0\x05)5\.\d\.\d"
     error = await refusal(tmp_path, "MESSAGES", address, cassandra.port(), version, b"4.1.9")

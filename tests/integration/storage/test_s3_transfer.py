@@ -10,7 +10,6 @@ from contextlib import asynccontextmanager, suppress
 from pathlib import Path
 
 import aiohttp
-import pytest
 
 from hearth.store.backups import age
 from hearth.store.transfer.file_state import is_backend_in_use, is_transferring, lock_backend
@@ -134,7 +133,6 @@ async def test_a_move_survives_kills_in_both_directions(s3: S3Server, tmp_path: 
     await guild_env.close()
 
 
-@pytest.mark.slow
 async def test_a_move_waits_for_a_bucket_and_can_be_taken_back(
     s3: S3Server, tmp_path: Path
 ) -> None:
@@ -200,7 +198,6 @@ async def test_no_backup_lacks_files_that_have_not_moved_yet(s3: S3Server, tmp_p
     await guild_env.close()
 
 
-@pytest.mark.slow
 async def test_files_move_between_two_buckets(s3: S3Server, tmp_path: Path) -> None:
     guild_env = TransferEnv(s3, tmp_path)
     first, second = guild_env.place, s3.place()
@@ -225,7 +222,6 @@ def test_a_worker_reports_which_backend_it_uses(tmp_path: Path) -> None:
     assert not is_backend_in_use(server.data, "disk")
 
 
-@pytest.mark.slow
 async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path: Path) -> None:
     guild_env = TransferEnv(s3, tmp_path, workers=3)
     old, new = "disk", guild_env.place.name
@@ -246,7 +242,6 @@ async def test_workers_move_there_and_back_without_a_stop(s3: S3Server, tmp_path
     await guild_env.close()
 
 
-@pytest.mark.slow
 async def test_kills_at_random_moments_lose_no_file(s3: S3Server, tmp_path: Path) -> None:
     """Repeat a failure with HEARTH_SEED."""
     guild_env, chance = TransferEnv(s3, tmp_path), random.Random(SEED)

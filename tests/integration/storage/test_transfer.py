@@ -58,7 +58,6 @@ def refusal(server: Server, settings: Path) -> str:
     return done.stderr
 
 
-@pytest.mark.slow
 async def test_a_server_moves_into_a_cluster_and_back(
     tmp_path: Path, sides: tuple[Path, Path]
 ) -> None:
@@ -126,7 +125,6 @@ SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(1, 30
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.slow
 async def test_a_killed_move_continues(tmp_path: Path, sides: tuple[Path, Path], seed: int) -> None:
     """The server runs between the attempts. Each move goes the other way than the one before."""
     chance = random.Random(seed)
@@ -173,7 +171,6 @@ async def test_a_killed_move_continues(tmp_path: Path, sides: tuple[Path, Path],
     assert done.stdout == "All is well.\n", done
 
 
-@pytest.mark.slow
 async def test_wrong_settings_are_rejected(tmp_path: Path, s3: S3Server) -> None:
     data, now, later = tmp_path / "data", written(tmp_path / "now.toml"), tmp_path / "later.toml"
     assert not hearth("admin", "user", "create", "ann", "--link", "--data", data).returncode

@@ -15,8 +15,6 @@ from tests.support.harness import Server, reserve_port, wait_until
 from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import SECRET, S3Server, settings
 
-pytestmark = pytest.mark.slow
-
 SETTINGS = "metadata", "messages", "s3_endpoint"
 
 

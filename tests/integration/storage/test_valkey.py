@@ -71,7 +71,6 @@ async def test_counters_survive_a_crash(
     ] == "8"
 
 
-@pytest.mark.slow
 async def test_counters_survive_a_takeover(tmp_path: Path, s3: S3Server, valkey: Valkey) -> None:
     nodes = await cluster(tmp_path, s3, count=2, counters=address(valkey.port))
     try:

@@ -56,7 +56,6 @@ def alerts(server: Server) -> list[str]:
     return [line for line in server.log.read_text().splitlines() if "alert key=certificate" in line]
 
 
-@pytest.mark.slow
 def test_port_443_is_enough_and_a_restart_keeps_the_certificate(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -75,7 +74,6 @@ def test_port_443_is_enough_and_a_restart_keeps_the_certificate(
         assert shown(server, pebble.trust(), "www.example.org") != first
 
 
-@pytest.mark.slow
 async def test_port_80_is_enough_and_sends_visitors_to_https(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -99,7 +97,6 @@ async def test_port_80_is_enough_and_sends_visitors_to_https(
 
 
 @pytest.mark.parametrize("workers", [2, 1])
-@pytest.mark.slow
 async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> None:
     with (
         pebbles.run_pebble(tmp_path / "pebble", valid_s=4) as pebble,
@@ -119,7 +116,6 @@ async def test_a_renewal_disturbs_no_visitor(tmp_path: Path, workers: int) -> No
         assert alerts(server) == []
 
 
-@pytest.mark.slow
 def test_every_worker_answers_a_challenge_that_comes_in_pieces(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -144,7 +140,6 @@ def test_every_worker_answers_a_challenge_that_comes_in_pieces(
             assert client.selected_alpn_protocol() == ALPN_PROTOCOL
 
 
-@pytest.mark.slow
 async def test_a_failed_renewal_waits_and_alerts_near_the_end(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -170,7 +165,6 @@ async def test_a_failed_renewal_waits_and_alerts_near_the_end(
     assert read_failure(data) is None
 
 
-@pytest.mark.slow
 async def test_a_failure_ends_when_the_former_names_return(tmp_path: Path, pebble: Pebble) -> None:
     data = tmp_path / "data"
     store(data, ending_in(80, pebble.directory))
@@ -193,7 +187,6 @@ async def test_a_certificate_from_files_alerts_until_it_is_renewed(tmp_path: Pat
     assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_profiles_and_the_wish_for_an_early_renewal(tmp_path: Path) -> None:
     data, address = (
         tmp_path / "data",
@@ -214,7 +207,6 @@ async def test_profiles_and_the_wish_for_an_early_renewal(tmp_path: Path) -> Non
         assert "is a replacement of" in pebble.log.read_text()
 
 
-@pytest.mark.slow
 async def test_the_console_renews_before_the_time_but_not_twice(
     tmp_path: Path, pebble: Pebble
 ) -> None:
@@ -229,7 +221,7 @@ async def test_the_console_renews_before_the_time_but_not_twice(
         assert shown(server, pebble.trust()) == renewed
 
 
-@pytest.mark.parametrize("workers", ["1", pytest.param("2", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("workers", ["1", "2"])
 async def test_the_own_authority_follows_more_names_at_once(tmp_path: Path, workers: str) -> None:
     env = {"HEARTH_TLS_NAMES": "127.0.0.1", "HEARTH_SERVER_WORKERS": workers}
     server = Server(tmp_path / "data", port=reserve_port(), **env).start()

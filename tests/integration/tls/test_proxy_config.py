@@ -88,7 +88,6 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
     assert running.stop() == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("recipe", [nginx, caddy, apache2, traefik])
 async def test_requests_and_the_gateway_pass(
     recipe: ProxyCommand, server: Server, tmp_path: Path

@@ -16,7 +16,6 @@ from tests.support.integration.tls import connect
 from tests.support.services.proxies import Proxy, ProxyCommand, caddy, haproxy, nginx, program
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(shutil.which("openssl") is None, reason="the openssl command is missing"),
 ]
 

@@ -18,7 +18,7 @@ from tests.support.paths import ROOT
 from tests.support.services import cassandra
 from tests.support.services.s3 import S3Server
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.timeout(600)]
 
 
 @pytest.fixture(scope="module")

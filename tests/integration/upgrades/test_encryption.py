@@ -30,8 +30,6 @@ from tests.support.services import postgres
 from tests.support.services.s3 import S3Server
 from tests.support.services.smtp import mailbox
 
-pytestmark = pytest.mark.slow
-
 Prefix = tuple[str, ...]
 
 AEAD, LEGACY = 33, 48

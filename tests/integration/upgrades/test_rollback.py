@@ -207,7 +207,6 @@ def test_the_snapshot_is_a_backup(data: Path, tmp_path: Path) -> None:
     assert content_hashes(tmp_path / "other") == old
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("commit", sample(earlier_versions.COMMITS))
 async def test_the_earlier_program_opens_the_data_again(tmp_path: Path, commit: str) -> None:
@@ -297,7 +296,6 @@ class UpgradeRoundTrip:
         return done.returncode == -signal.SIGKILL
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_kills_from_start_to_end_lose_nothing(data: Path) -> None:
     trip = UpgradeRoundTrip(data)

@@ -43,7 +43,7 @@ from tests.support.services import cassandra, postgres
 from tests.support.services.s3 import S3Server
 from tests.support.sizes import size
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.timeout(1800)]
 
 FIRST_WITH_CASSANDRA = "df2394a5"
 MAP_BYTES = 1 << 30

@@ -153,7 +153,8 @@ def test_a_killed_upgrade_leaves_one_whole_program(machine: Machine) -> None:
     ("kind", "workers"),
     [
         (SocketActivatedServer, 1),
-        *(pytest.param(Server, count, marks=pytest.mark.slow) for count in (2, 1)),
+        (Server, 2),
+        (Server, 1),
     ],
     ids=["systemd", "workers", "alone"],
 )
@@ -183,7 +184,6 @@ async def test_a_running_server_goes_to_the_new_version_and_back(
     assert "bob" not in good(machine.run("admin", "user", "list"))
 
 
-@pytest.mark.slow
 def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machine) -> None:
     server = machine.serve(Server(machine.data))
     server.create_user("ann")
@@ -198,7 +198,6 @@ def test_a_version_that_fails_in_its_migration_can_be_taken_back(machine: Machin
     assert "ann" in good(machine.run("admin", "user", "list"))
 
 
-@pytest.mark.slow
 async def test_a_server_continues_if_it_cannot_start_the_new_program(machine: Machine) -> None:
     server = machine.serve(Server(machine.data))
     machine.program.write_text("#!/bin/sh\necho 'No room.' >&2\nexit 1\n")
@@ -208,7 +207,6 @@ async def test_a_server_continues_if_it_cannot_start_the_new_program(machine: Ma
     assert server.admin_call("show_stats")["version"] == __version__
 
 
-@pytest.mark.slow
 def test_a_release_knows_the_key_that_signed_it(machine: Machine) -> None:
     code = earlier_versions.next_version(machine.folder / "code", "1.0.0")
     (code / "hearth" / "release.pub").unlink(missing_ok=True)
@@ -280,7 +278,6 @@ async def test_doctor_looks_for_a_newer_version(
     assert (found.state, text in found.text, bool(found.todo)) == (state, True, state != "ok")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2])
 async def test_the_console_installs_only_a_signed_release(machine: Machine, workers: int) -> None:
     file = machine.release("9.0.0", MIGRATION)

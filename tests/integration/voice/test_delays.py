@@ -16,7 +16,7 @@ SELECT = {"protocol": "udp", "data": {"mode": GCM}}
 SEVERAL = {"HEARTH_VOICE_PROCESSES": "1", "HEARTH_SERVER_WORKERS": "2"}
 
 
-@pytest.fixture(scope="module", params=[{}, pytest.param(SEVERAL, marks=pytest.mark.slow)])
+@pytest.fixture(scope="module", params=[{}, SEVERAL])
 def server(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[Server]:

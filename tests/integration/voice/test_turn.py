@@ -22,7 +22,6 @@ from tests.support.integration.voice import examine
 from tests.support.services.coturn import COTURN, SECRET, coturn, free_port
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.skipif(COTURN is None, reason="coturn is not installed"),
 ]
 

@@ -209,7 +209,6 @@ async def test_killed_workers_lose_no_event_of_other_sessions(server: Server) ->
     assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_a_killed_leader_loses_no_session(server: Server) -> None:
     assert await run(server, 3, ["kill owner"], 4) == 0
     assert server.stop() == 0

@@ -339,7 +339,6 @@ async def test_the_workers_stay_if_the_new_version_cannot_start(tmp_path: Path) 
     assert server.stop() == 0
 
 
-@pytest.mark.slow
 async def test_a_server_stops_while_it_tries_a_new_version(tmp_path: Path) -> None:
     settings = tmp_path / "config.toml"
     server = started_with(settings)

@@ -317,7 +317,6 @@ async def test_faults_and_a_loss_in_valkey(
         assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "again"
 
 
-@pytest.mark.slow
 async def test_messages_are_replayed_from_cassandra(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

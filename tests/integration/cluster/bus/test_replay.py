@@ -87,9 +87,7 @@ def message_events(client: MemoryClient) -> list[tuple[str, Any]]:
     return [each for each in events if each[0] != "MESSAGE_ACK"]
 
 
-@pytest.mark.parametrize(
-    "setup", ["shared", "hosted", pytest.param("cassandra", marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize("setup", ["shared", "hosted", "cassandra"])
 async def test_replayed_events_equal_live_ones(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, setup: str
 ) -> None:

@@ -86,7 +86,6 @@ def nodes(tmp_path: Path, s3: S3Server) -> Iterator[tuple[OidcProvider, list[Nod
             yield club, created
 
 
-@pytest.mark.slow
 async def test_each_step_can_reach_another_node(nodes: tuple[OidcProvider, list[Node]]) -> None:
     club, (one, two, three) = nodes
     back = await visit(one, club, "/auth/sso/start")
