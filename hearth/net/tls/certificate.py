@@ -72,7 +72,7 @@ class ServerCertificate:
         try:
             self._load()
         except (CertificateError, OSError) as error:
-            logger.error("could not reload certificate reason=%s", error)
+            logger.error("new certificate not taken into use reason=%s", error)
         else:
             logger.info("certificate reloaded")
             self.warn_if_expiring(datetime.now(UTC))

@@ -463,7 +463,7 @@ class Reconnector:
                 raw = self._open()
             except (psycopg.Error, StorageOpenError) as error:
                 if (reason := describe_error(error)) != self._reason:
-                    logger.warning("database unreachable reason=%s", reason)
+                    logger.warning("database away reason=%s", reason)
                     self._reason = reason
                 temporary = classify(error) is FailureKind.TEMPORARY
                 self._failure = FailureKind.TEMPORARY if temporary else FailureKind.OPERATOR

@@ -126,14 +126,14 @@ async def test_new_certificate_files_are_loaded(
         good = (folder / "certificate.pem").read_bytes()
         for number, bad in enumerate((b"no certificate", (folder / "ca.pem").read_bytes()), 1):
             (folder / "certificate.pem").write_bytes(bad)
-            while secure.log.read_text().count("could not reload certificate") < number:
+            while secure.log.read_text().count("certificate not taken") < number:
                 assert serial(secure, trust) == second
             assert serial(secure, trust) == second
         (folder / "certificate.pem").write_bytes(good)
         # Existing connections stay open.
         await gateway.send_json({"op": 1, "d": None})
         assert (await gateway.receive_json())["op"] == 11
-    assert secure.log.read_text().count("could not reload certificate") == 2
+    assert secure.log.read_text().count("certificate not taken") == 2
 
 
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
