@@ -191,7 +191,7 @@ async def test_every_request_to_a_silent_server_ends(
         with monkeypatch.context() as patch:
             patch.setattr(requests, "REQUEST_TIMEOUT_S", 0.05)
             for call in calls:
-                with pytest.raises(StorageUnavailableError, match="in time"):
+                with pytest.raises(StorageUnavailableError, match="timed out"):
                     await asyncio.wait_for(call(bucket), 30)
     finally:
         s3.thaw()

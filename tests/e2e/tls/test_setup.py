@@ -60,7 +60,7 @@ async def test_a_taken_port_leads_to_the_config_for_a_proxy(
         await page.get_by_role("textbox", name="Domain").fill("chat.example.org")
         await page.keyboard.press("Enter")
         await expect(page.locator("pre")).to_contain_text("server_name chat.example.org;")
-        await expect(page.get_by_role("note")).to_contain_text("set [voice] addresses")
+        await expect(page.get_by_role("note")).to_contain_text("set voice.addresses")
         await page.get_by_role("radio", name="Caddy").check()
         await expect(page.locator("pre")).to_contain_text(f"reverse_proxy 127.0.0.1:{server.port}")
         await page.get_by_role("button", name="Check connection").click()

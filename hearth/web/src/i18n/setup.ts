@@ -84,7 +84,7 @@ export const setup = texts("setup", {
   copy: "Copy",
   voicePort: "For the best call quality, and for voice bots, open UDP port {port} in your firewall.",
   behindRouter: "This machine has a private address. For the best calls from the internet, forward UDP port {port} to it, and set {setting} to your public address.",
-  addresses: "[voice] addresses",
+  addresses: "voice.addresses",
   continueAt: "Continue at {host}",
   back: "Choose another method",
   network: {
