@@ -56,7 +56,7 @@ async def test_the_relay_is_used_if_no_other_route_works(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
     # The voice check, which needs no account, shows whether the relay helps.
-    guest = await (await browser.new_context()).new_page()
+    guest = await (await browser.new_context(service_workers="block")).new_page()
     await guest.goto(f"{server.url}/voice-check")
     row = guest.get_by_role("listitem").filter(has_text="Relay (TURN)")
     await expect(row).to_contain_text("Responded in")

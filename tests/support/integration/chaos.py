@@ -4,5 +4,5 @@ SEEDS = 200
 """Number of random failures in `make soak`."""
 
 PAUSE_S, GAP_S = 5.0, 2.0
-"""Longest pause of text and of sound in `make soak`. `make test` shares the machine, and does not
+"""Longest pause of text and of sound in `make soak`. CI shares the machine, and does not
 check them."""
