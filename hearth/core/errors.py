@@ -219,8 +219,7 @@ REGISTRATION_CLOSED = ErrorSpec(
     20024,
     403,
     "Registration is closed",
-    "Ask the operator for an invite or an account. `registration.mode` decides "
-    "who can register.",
+    "Ask the operator for an invite or an account. `registration.mode` decides who can register.",
 )
 
 # 30xxx: limits reached

@@ -60,13 +60,10 @@ __all__ = ["start"]
 KINDS = pytest.mark.parametrize(
     ("kind", "workers"),
     [
-        pytest.param(*each, marks=() if each == (Server, 2) else pytest.mark.slow)
-        for each in (
-            (SocketActivatedServer, 2),
-            (Server, 2),
-            (SocketActivatedServer, 1),
-            (Server, 1),
-        )
+        (SocketActivatedServer, 2),
+        (Server, 2),
+        (SocketActivatedServer, 1),
+        (Server, 1),
     ],
     ids=["systemd-workers", "workers", "systemd", "alone"],
 )
