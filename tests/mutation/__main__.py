@@ -71,6 +71,7 @@ def main(options: argparse.Namespace, directory: Path) -> None:
         print(*untripped, sep="\n")
         return
     sample = random.Random(options.seed).sample(matching, min(options.count, len(matching)))
+    print(f"Running the sample of --seed {options.seed}.", flush=True)
     caught = 0
     for mutant in sorted(sample):
         tests = tripping[mutant.key]

@@ -1,6 +1,7 @@
 """Each scope and internal operation admits only its kinds of callers."""
 
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -22,7 +23,10 @@ from tests.support.actions.guards import (
     table,
 )
 from tests.support.samples.components import button, row
-from tests.support.sweeps.recipes import IN_GUILD, OF_BOT
+from tests.support.sweeps.recipes import (
+    IN_GUILD,
+    OF_BOT,
+)
 from tests.support.sweeps.requests import Request
 
 ADMITTED = {
@@ -125,6 +129,11 @@ async def test_nobody_has_permissions_outside_a_guild(scene: Scene) -> None:
     ),
     rejects(
         "COMPONENT_SENDER_NOT_ALLOWED", Request("update_message", {"components": [row(button())]})
+    ),
+    rejects(
+        "UNKNOWN_GIF",
+        Request("create_gif_upload", by="bot"),
+        configure("messages.gifs.picker:_media_file", AsyncMock(return_value=object())),
     ),
 )
 async def test_the_wrong_kind_of_caller_is_rejected(scene: Scene, case: Case) -> None:

@@ -136,6 +136,11 @@ EXTRA_KINDS = {"webhook_code": webhook_code}
         ),
         fail("users.read_states:dispatch", OUTAGE),
     ),
+    rejects(
+        "INTERNAL",
+        Request("delete_message_as_operator", {"channel": "{channel}", "message": "{message}"}),
+        fail("messages.delete:remove_message", FAULT),
+    ),
 )
 async def test_a_storage_failure_reaches_the_caller(scene: Scene, case: Case) -> None:
     await case.check(scene)

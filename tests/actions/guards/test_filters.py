@@ -1,15 +1,22 @@
 """Responses omit what the caller may not see, or cannot use."""
 
 import json
+from contextlib import nullcontext
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
 from hearth.actions.guilds.invites import first_open_channel
+from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.previews.unfurl import LinkUnfurler
 from hearth.actions.notifications.evaluator import NotificationEvaluator
 from hearth.actions.notifications.recipients import RecipientCache
 from hearth.core.guilds.members import Hold
+from hearth.core.messages.files.attachments import MediaLimits
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.media_headers import MediaInfo
 from hearth.core.messages.models import Message
 from hearth.core.permissions import P
 from tests.support.actions.attachments import follow
@@ -21,6 +28,8 @@ from tests.support.actions.guards import (
     Case,
     Scene,
     Step,
+    before,
+    configure,
     deny,
     edit,
     hides,
@@ -108,6 +117,12 @@ EXTRA_KINDS = {
         Request("dry_run_auto_moderation_rule", {"trigger_metadata": {"keyword_filter": ["x"]}}),
         NO_CONNECT,
     ),
+    hides("hm=", refresh("voice"), before("load_aggregate", DELETE_GUILD)),
+    hides(
+        "hm=",
+        refresh("voice"),
+        before("load_aggregate", Request("delete_channel", channel_id="{voice}")),
+    ),
 )
 async def test_a_response_omits_what_became_inaccessible(scene: Scene, case: Case) -> None:
     await case.check(scene)
@@ -169,3 +184,25 @@ async def test_no_preview_is_fetched_after_the_author_lost_access(scene: Scene, 
     assert unfurler._can_embed(aggregate, message)
     await scene.run(step)
     assert not unfurler._can_embed(aggregate, message)
+
+
+@pytest.mark.parametrize(
+    ("served", "detected", "denied"),
+    [
+        ("text/html", "video/mp4", ()),
+        ("video/mp4", "audio/ogg", ()),
+        ("video/mp4", "video/mp4", (".mp4",)),
+    ],
+)
+async def test_a_preview_copies_only_permitted_videos(
+    scene: Scene, served: str, detected: str, denied: tuple[str, ...]
+) -> None:
+    stored = SimpleNamespace(size=1, hash=bytes(32)), MediaInfo(content_type=detected)
+    await scene.run(
+        configure("settings.media", MediaLimits(denied=denied)),
+        configure("images.store", AsyncMock(return_value=stored)),
+    )
+    response = Mock(content_type=served, is_truncated=lambda: False)
+    fetcher = PreviewFetcher(scene.runtime, Mock(get=lambda *_: nullcontext(response)))
+    with pytest.raises(InvalidImageError):
+        await fetcher._fetch_video("http://localhost/a.mp4")

@@ -2,12 +2,14 @@
 
 import asyncio
 from types import SimpleNamespace
+from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
 from msgspec.structs import replace
 
 from hearth.actions.imports import throttle
+from hearth.actions.imports.authors import AuthorImporter
 from hearth.actions.imports.converter import ImportConverter
 from hearth.actions.imports.job import ImportJob, can_own_guild, closing_source
 from hearth.actions.imports.remote_source import RemoteSource
@@ -73,6 +75,25 @@ async def bot_author(scene: Scene) -> int:
     return 7 << 40
 
 
+async def delete_after_authors(scene: Scene) -> None:
+    resolve = AuthorImporter.resolve
+
+    async def resolve_and_delete(self: AuthorImporter, users: Any) -> Any:
+        resolved = await resolve(self, users)
+        if users:
+            await scene.run(DELETE_IMPORTED)
+        return resolved
+
+    scene.patch.setattr(AuthorImporter, "resolve", resolve_and_delete)
+
+
+def use_up_quota(name: str) -> Step:
+    return configure(
+        "imports.claims.claim_secrets:try_consume_quota",
+        AsyncMock(side_effect=lambda runtime, key, limit: key[0] != name),
+    )
+
+
 EXTRA_KINDS = {"discord": discord, "bot_author": bot_author}
 
 
@@ -91,6 +112,21 @@ EXTRA_KINDS = {"discord": discord, "bot_author": bot_author}
         configure("settings.discord_login", ("1", "secret")),
     ),
     rejects("AUTHOR_NOT_FOUND", Request("claim_imported_author", {"author_id": "{bot_author}"})),
+    *(
+        rejects(
+            "CODE_TOO_SOON",
+            Request("claim_imported_author", {"step": "send_code", "author_id": "{author}"}),
+            set_bot(),
+            use_up_quota(name),
+        )
+        for name in ("claim codes", "claim messages")
+    ),
+    rejects(
+        "CODE_TOO_SOON",
+        Request("greet_imported_author", {"username": "writer"}),
+        set_bot(),
+        use_up_quota("claim links"),
+    ),
 )
 async def test_invitations_and_claims_need_the_old_service(scene: Scene, case: Case) -> None:
     await case.check(scene)
@@ -99,6 +135,7 @@ async def test_invitations_and_claims_need_the_old_service(scene: Scene, case: C
 @pytest.mark.parametrize(
     ("reason", "step"),
     [
+        ("community_deleted", delete_after_authors),
         ("token_missing", edit_row("get_import_run", "run", token=None)),
         ("other_community", edit_row("get_import_run", "run", guild_id=1)),
         ("community_deleted", edit_row("get_import_run", "run", done=ImportCounts(messages=1))),
@@ -212,3 +249,17 @@ async def test_a_storage_failure_is_not_counted_as_a_lost_file(scene: Scene) -> 
     imported = await ImportedGuild.open(scene.app)
     with pytest.raises(OSError, match=r"^$"):
         await imported.write(ForeignUser(id=7 << 40, username="pat", avatar_url="picture"))
+
+
+async def test_the_number_of_running_checks_is_limited(scene: Scene, move: ImportEnv) -> None:
+    check = Request("check_import", {"kind": "dce", "path": "export"})
+    await rejects(
+        "TOO_MANY_CHECKS", check, configure("imports.operations:MAX_CONCURRENT_CHECKS", 0)
+    ).check(scene)
+
+
+async def test_a_source_needs_a_valid_guild_id(move: ImportEnv) -> None:
+    move.old.community = replace(move.old.community, id=0)
+    run = await move.check()
+    assert run["state"] == "failed"
+    assert run["problem"]["reason"] != "fault"

@@ -3,6 +3,7 @@
 import json
 from datetime import datetime
 from typing import Any
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from msgspec.structs import replace
@@ -11,10 +12,12 @@ from hearth.actions.messages.scheduled import send_due_messages
 from hearth.actions.moderation.undo import revert_roles
 from hearth.actions.moderation.undo.plan import create_draft
 from hearth.actions.moderation.undo.step import UndoStep
+from hearth.core.errors import ApiError
 from hearth.core.guilds.members import Hold
 from hearth.core.messages.files.attachments import MediaLimits
-from hearth.core.operations import BearerGrant
+from hearth.core.operations import OPERATIONS, BearerGrant
 from hearth.core.permissions import P
+from hearth.runtime.dispatch import dispatch
 from hearth.runtime.scopes import GuildScope
 from tests.support.actions.guards import (
     CAP_BOTS,
@@ -27,6 +30,7 @@ from tests.support.actions.guards import (
     configure,
     deny,
     edit,
+    hides,
     rejects,
     set_caller,
     table,
@@ -449,3 +453,30 @@ async def test_moderators_start_threads_despite_slow_mode(scene: Scene) -> None:
         edit("channels", "channel", rate_limit_per_user=60), "thread", Request("create_thread")
     )
     assert len((await scene.call("get_active_guild_threads"))["threads"]) == 2
+
+
+async def test_a_worker_stores_no_file_that_the_caller_may_not_attach(scene: Scene) -> None:
+    await scene.run(deny(P.ATTACH_FILES))
+    caller, params = (
+        scene.app.principals[await scene.id("user")],
+        {"channel_id": await scene.id("channel")},
+    )
+    with scene.patch.context() as patch:
+        patch.setattr(scene.runtime, "placement", Mock(leader_for=lambda _: AsyncMock()))
+        with pytest.raises(ApiError, match="50013"):
+            await dispatch(
+                scene.runtime,
+                OPERATIONS["create_message"],
+                caller,
+                params,
+                read=lambda check: check(P.ATTACH_FILES),
+            )
+
+
+async def test_a_webhook_request_offers_only_guilds_with_a_usable_channel(scene: Scene) -> None:
+    query = {"client_id": "{bot}", "scope": "webhook.incoming", "response_type": "code"}
+    await hides(
+        "{guild}",
+        Request("get_oauth2_request", query=query, given="channel"),
+        deny(P.MANAGE_WEBHOOKS),
+    ).check(scene)

@@ -1,7 +1,10 @@
 """An operation checks again after it has waited, because access can end at any `await`."""
 
+from unittest.mock import AsyncMock
+
 from hearth.core import errors
 from hearth.core.permissions import P
+from hearth.core.ports.errors import ConflictError
 from tests.support.actions.console import ConsoleClient
 from tests.support.actions.guards import (
     CLICK_BUTTON,
@@ -14,7 +17,9 @@ from tests.support.actions.guards import (
     Scene,
     before,
     change_roles,
+    configure,
     deny,
+    fail,
     rejects,
     set_account,
     table,
@@ -144,6 +149,17 @@ async def test_access_that_ends_during_a_call_is_noticed(scene: Scene, case: Cas
             "bots.interactions.responses:edit_response",
             Request("delete_webhook_message", **EPHEMERAL),
         ),
+    ),
+    rejects("UNKNOWN_INVITE", Request("invite_resolve"), before("load_aggregate", DELETE_CHANNEL)),
+    rejects(
+        "NOT_INVITED",
+        Request("accept_invite", by="stranger", code="{targeted_invite.code}"),
+        configure("metadata.invite_targets", AsyncMock(return_value=None)),
+    ),
+    rejects(
+        "INVALID_RECIPIENTS",
+        Request("create_dm", {"recipient_id": "{member}"}),
+        fail("save", ConflictError("The recipient is gone.")),
     ),
 )
 async def test_an_object_that_disappears_during_a_call_is_unknown(scene: Scene, case: Case) -> None:

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from hearth.core import errors
 from hearth.core.errors import ApiError
+from hearth.core.ids import MAX_ID
 from hearth.core.operations import BearerGrant
 from hearth.core.operator.exports import FAILED, QUEUED
 from hearth.core.permissions import P
@@ -244,6 +245,26 @@ EXTRA_KINDS = {
         "UNKNOWN_INTEGRATION", Request("delete_guild_integration", integration_id="{application}")
     ),
     rejects("UNKNOWN_APPLICATION_COMMAND", run_command(id="{foreign_command}")),
+    rejects(
+        "UNKNOWN_APPLICATION_COMMAND",
+        Request(
+            "set_guild_application_command_permissions",
+            {"permissions": []},
+            command_id="{foreign_command}",
+            **OF_BOT,
+        ),
+    ),
+    rejects(
+        "UNKNOWN_SCHEDULED_EVENT",
+        Request(
+            "list_guild_scheduled_event_exception_users",
+            guild_scheduled_event_exception_id=str(MAX_ID),
+        ),
+    ),
+    rejects(
+        "NUMBER_TYPE_COERCE",
+        Request("update_all_notification_settings", {"guilds": {str(MAX_ID + 1): {}}}),
+    ),
 )
 async def test_an_unknown_object_is_rejected(scene: Scene, case: Case) -> None:
     await case.check(scene)
@@ -276,7 +297,7 @@ async def test_an_unknown_object_is_rejected(scene: Scene, case: Case) -> None:
     rejects("NOT_IN_DM", Request("explain_permission", EXPLAIN | {"channel": "{dm}"})),
     rejects("UNKNOWN_CHANNEL", Request("read_messages", {"channel": UNKNOWN})),
     rejects("UNKNOWN_CHANNEL", Request("show_message", {"channel": UNKNOWN, "message": UNKNOWN})),
-    rejects("INVALID_FORM", Request("create_user", {"username": "a b"})),
+    rejects("INVALID_FORM", Request("create_user", {"username": "a@b"})),
     rejects("IMPORT_PATH_INVALID", Request("check_import", {"kind": "dce", "path": "a\0"})),
 )
 async def test_the_operator_must_name_exactly_one_object(scene: Scene, case: Case) -> None:
@@ -468,6 +489,16 @@ async def test_the_wrong_type_of_object_is_rejected(scene: Scene, case: Case) ->
         Request("create_thread_from_message"),
         configure("log.page", AsyncMock(return_value=[b"left over"])),
     ),
+    rejects(
+        "USERNAME_ALREADY_TAKEN",
+        Request("create_application", {"name": "r0bert"}),
+        Request("create_user", {"username": "robert"}),
+    ),
+    rejects(
+        "TAG_REQUIRED",
+        Request("create_thread", {"message": {"content": "x"}}, channel_id="{forum}"),
+        edit("channels", "forum", flags=16),
+    ),
 )
 async def test_an_object_in_the_wrong_state_is_rejected(scene: Scene, case: Case) -> None:
     await case.check(scene)
@@ -599,3 +630,10 @@ async def test_a_doomed_request_stops_before_automod_and_other_effects(
     scene: Scene, case: Case
 ) -> None:
     await case.check(scene)
+
+
+async def test_a_paused_invite_is_rejected_before_the_name_is_checked(scene: Scene) -> None:
+    taken = Request("create_user", {"username": "newcomer"})
+    await rejects(
+        "INVITES_PAUSED", REGISTER, taken, edit("guild", invites_disabled_until_ms=1 << 42)
+    ).check(scene)

@@ -113,6 +113,12 @@ def test_media_needs_its_permissions() -> None:
     assert media_permissions(listener, STATE, 0) == (False, True, False, False, False)
 
 
+def test_a_stages_audience_is_suppressed() -> None:
+    stage = replace(VOICE, type=ChannelType.GUILD_STAGE_VOICE)
+    snapshot = replace(guild()[0], channels={stage.id: stage})
+    assert is_suppressed(snapshot, replace(STATE, suppress=True), 0)
+
+
 def test_only_recipients_stay_in_a_call() -> None:
     assert not can_stay(replace(guild()[0], guild=None), STATE, 0)
 
