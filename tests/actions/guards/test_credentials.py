@@ -328,3 +328,10 @@ async def test_the_global_rate_limit_counts_local_and_shared_requests(scene: Sce
     await scene.run(wait(2), configure("counters.request_totals", exhausted))
     with pytest.raises(ApiError, match="rate limited"):
         limiter.count(caller)
+
+
+async def test_another_application_learns_nothing_from_a_refresh_token(scene: Scene) -> None:
+    client = {"client_id": "{application}", "client_secret": "s{application}", "scope": "identify"}
+    with pytest.raises(ApiError) as caught:
+        await scene.call(REFRESH.name, REFRESH.parts["body"] | client, by="anonymous")
+    assert caught.value.body["error"] == "invalid_grant"

@@ -123,6 +123,11 @@ EXTRA_KINDS = {
         refresh("voice"),
         before("load_aggregate", Request("delete_channel", channel_id="{voice}")),
     ),
+    hides(
+        "{voice_text}",
+        Request("dry_run_auto_moderation_rule", {"trigger_metadata": {"keyword_filter": ["x"]}}),
+        deny(P.READ_MESSAGE_HISTORY, where="voice"),
+    ),
 )
 async def test_a_response_omits_what_became_inaccessible(scene: Scene, case: Case) -> None:
     await case.check(scene)

@@ -222,6 +222,26 @@ EXTRA_KINDS = {
         Request("create_relationship", by="member", user_id="{user}"),
         Request("update_user_settings", {"friend_source_flags": {}}, by="friend"),
     ),
+    rejects(
+        "MISSING_PERMISSIONS",
+        Request("delete_recent_messages", {"user_id": "{member}"}),
+        "voice_text",
+        deny(P.CONNECT, where="voice"),
+    ),
+    rejects(
+        "MISSING_PERMISSIONS",
+        Request("add_thread_member", channel_id="{thread}"),
+        deny(P.SEND_MESSAGES_IN_THREADS),
+    ),
+    rejects(
+        "MISSING_PERMISSIONS",
+        Request(
+            "dry_run_permissions",
+            {"change": "give_role", "role_id": "{role}", "user_ids": ["{member}"]},
+        ),
+        change_roles(revoke=P.MANAGE_ROLES),
+    ),
+    rejects("MISSING_PERMISSIONS", Request("set_guild_mfa_level", by="user"), MAKE_ADMIN),
 )
 async def test_a_missing_permission_is_rejected(scene: Scene, case: Case) -> None:
     await case.check(scene)
@@ -425,11 +445,13 @@ async def test_a_scheduled_file_needs_the_permission_when_it_is_sent(scene: Scen
     assert "50013" in json.dumps(await scene.call("list_scheduled_messages"))
 
 
-@pytest.mark.parametrize(("old", "new"), [(20, 1), (1, 20)])
-async def test_an_undo_moves_no_role_from_or_to_a_higher_rank(
-    scene: Scene, old: int, new: int
+@pytest.mark.parametrize(
+    ("old", "new", "revoked"), [(20, 1, 0), (1, 20, 0), (1, 1, P.MANAGE_ROLES)]
+)
+async def test_undoing_a_role_change_needs_rank_and_permission(
+    scene: Scene, old: int, new: int, revoked: int
 ) -> None:
-    await scene.run(edit("roles", "role", position=new))
+    await scene.run(edit("roles", "role", position=new), change_roles(revoke=revoked))
     aggregate = await scene.aggregate()
     scope = GuildScope(scene.runtime, aggregate, scene.app.principals[await scene.id("user")], {})
     scope.authorize()
