@@ -97,6 +97,8 @@ def test_no_with_statement_leaves_an_sqlite_connection_open() -> None:
 
 def test_no_file_imports_a_test_module() -> None:
     """Shared helpers belong in `tests/support/`."""
-    pattern = re.compile(r"^ *(from|import) tests\b.*\b(test_\w+|conftest)\b", re.MULTILINE)
+    pattern = re.compile(
+        r"^ *(from|import) tests\b.*(?<! as )\b(test_\w+|conftest)\b", re.MULTILINE
+    )
     files = [*functions(), *ROOT.glob("perf/**/*.py")]
     assert [path for path in files if pattern.search(path.read_text())] == []

@@ -225,7 +225,7 @@ def test_a_missing_driver_is_named(place: BucketLocation, monkeypatch: pytest.Mo
 MEMORY = """
 import asyncio, os, resource, sys, time
 from pathlib import Path
-from tests.contract.files.test_blobs import MANY, FakeWallClock, in_bucket, put
+from tests.support.contract.blobs import MANY, FakeWallClock, in_bucket, put
 from hearth.store.files.bucket import S3Bucket, BucketLocation
 
 def peak():
