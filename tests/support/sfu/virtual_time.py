@@ -45,6 +45,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         """Answer at once, because the virtual time would move on while a thread runs."""
         return socket.getaddrinfo(host, port, **words)
 
+    async def shutdown_default_executor(self, *_: object) -> None:
+        """Ignore the timeout that Python 3.12 added, which would expire at once in virtual time."""
+        await super().shutdown_default_executor()
+
 
 def run(work: Coroutine[object, object, None]) -> None:
     """Run a test on such an event loop. Code that waits for a thread must not wait for time too."""
