@@ -28,6 +28,8 @@ from tests.support.samples.images import (
     truncated_phone_photo,
 )
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 async def rig(tmp_path: Path) -> AsyncIterator[Rig]:

@@ -20,6 +20,8 @@ from tests.support.contract.images import Rig
 from tests.support.samples.images import SECRET, decode_image, noise
 from tests.support.samples.photos import camera_exif, corner_colors, encode, heic, quadrants
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 async def rig(tmp_path: Path) -> AsyncIterator[Rig]:

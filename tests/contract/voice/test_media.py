@@ -91,7 +91,7 @@ def heard(browser: TestPeer, what: bytes) -> bool:
     return any(what in item.payloads for item in browser.received.values())
 
 
-@pytest.fixture(params=["here", "apart"])
+@pytest.fixture(params=["here", pytest.param("apart", marks=pytest.mark.slow)])
 async def media_env(request: pytest.FixtureRequest) -> AsyncIterator[MediaEnv]:
     """Start a media server of each kind."""
     env = MediaEnv(request.param)
@@ -99,7 +99,7 @@ async def media_env(request: pytest.FixtureRequest) -> AsyncIterator[MediaEnv]:
     await env.close()
 
 
-@pytest.fixture(params=["apart"])
+@pytest.fixture(params=[pytest.param("apart", marks=pytest.mark.slow)])
 async def apart(request: pytest.FixtureRequest) -> AsyncIterator[MediaEnv]:
     """Start a media server in processes of its own."""
     env = MediaEnv(request.param)

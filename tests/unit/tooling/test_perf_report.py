@@ -56,6 +56,7 @@ def test_a_comparison_shows_both_commits_and_a_busy_machine() -> None:
     assert row in report.render_page(results)
 
 
+@pytest.mark.slow
 def test_a_comparison_needs_a_commit() -> None:
     require_program("git")
     with pytest.raises(harness.BenchmarkError, match="no-such-branch is not a commit"):

@@ -11,6 +11,8 @@ import pytest
 from tests.support.costs import recorded_costs
 from tests.support.paths import ROOT
 
+pytestmark = pytest.mark.slow
+
 SAMPLE = """
 from pathlib import Path
 import pytest
@@ -133,7 +135,6 @@ def test_busy():
 """
 
 
-@pytest.mark.slow
 def test_a_files_cost_includes_its_child_processes(tmp_path: Path) -> None:
     options = "--tier=fast", "--record-costs", "-p", "xdist.plugin", "-n1"
     _, output = run(tmp_path, *options, source=BUSY_SAMPLE)
