@@ -7,11 +7,9 @@ import pytest
 
 from tests.conformance.examples.members import TIMEOUT_S, is_ephemeral, text
 from tests.support.conformance.discord_js import INSTALLED, JS
-from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, require_installed
+from tests.support.conformance.sandbox import BOTS, BotSandbox, require_installed
 from tests.support.harness import PASSWORD, poll_until
 from tests.support.requirements import require_java
-
-BOTS = EXAMPLES / "bots"
 
 
 async def order(stage: BotSandbox, *, gateway: bool = True) -> None:

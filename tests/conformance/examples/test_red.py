@@ -15,7 +15,7 @@ import pytest
 
 from tests.conformance.examples.members import is_ephemeral, text
 from tests.support.cluster import namespaces
-from tests.support.conformance.sandbox import EXAMPLES, BotSandbox, Program, require_installed
+from tests.support.conformance.sandbox import BOTS, BotSandbox, Program, require_installed
 from tests.support.harness import Server
 from tests.support.requirements import unsupported
 
@@ -75,7 +75,7 @@ async def start_red(stage: BotSandbox) -> Program:
         programs / "python",
         script,
         *("red", "--no-prompt", "--token", stage.bot.token, "--prefix", "!"),
-        *("--cog-path", str(EXAMPLES / "bots" / "red")),
+        *("--cog-path", str(BOTS / "red")),
     )
     await red.prints("Invite URL")
     await stage.ann.ask("!load workshop general mod", "Loaded")

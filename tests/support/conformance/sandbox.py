@@ -18,7 +18,7 @@ from tests.support.harness import PASSWORD, Server
 from tests.support.paths import ROOT
 from tests.support.requirements import CACHE, missing, slow_only
 
-EXAMPLES = ROOT / "tests/conformance/examples"
+BOTS = ROOT / "tests/conformance/examples/bots"
 GUIDE = ROOT / "docs/bots/index.md"
 EXAMPLES = CACHE / "examples"
 ADMINISTRATOR = 1 << 3
