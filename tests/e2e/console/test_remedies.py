@@ -55,7 +55,7 @@ async def test_a_failed_check_shows_its_steps(
     try:
         server.admin_call("start_task", {"name": "doctor"})
         ann = await typist_at(browser, server, "checks")
-        owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="[sso.")
+        owner, failed = Owner(ann.page), ann.page.get_by_role("listitem").filter(has_text="sso.")
         local = ann.page.get_by_role("listitem").filter(has_text="only this machine can reach")
         await local.get_by_role("button", name="Show steps").click(timeout=TASK_MS)
         await owner.sees("--listen 0.0.0.0:8080")
