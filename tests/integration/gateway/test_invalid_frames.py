@@ -275,7 +275,7 @@ async def test_a_client_that_never_reads_is_disconnected(guild_env: GuildEnv) ->
 
     await asyncio.gather(*(say(number // 8) for _ in range(8)))
     # The socket still holds unread data, so that the test cannot see its end here.
-    cut = re.compile(r" info \S+: (overrun session|stalled unsent_bytes)=")
+    cut = re.compile(r" info \S+: (send buffer overrun session|connection stalled unsent_bytes)=")
     for _ in range(600):
         if cut.search(guild_env.server.log.read_text()):
             break

@@ -311,7 +311,7 @@ def _refused(*args: str | Path, **env: str) -> str:
     lines = done.stderr.splitlines()
     assert len(lines) == 1, done.stderr
     assert lines[0].startswith("Error: ")
-    assert lines[0].endswith(".")
+    assert lines[0].endswith((".", "?"))
     return lines[0]
 
 

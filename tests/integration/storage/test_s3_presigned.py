@@ -224,7 +224,7 @@ async def test_a_bucket_that_ignores_names_gets_no_readers(guild_env: PresignedE
     done = hearth(
         "doctor", "files", "--data", guild_env.server.data, **settings(guild_env.place), **DIRECT
     )
-    assert (done.returncode, "turn off direct_downloads" in done.stdout) == (1, True)
+    assert (done.returncode, "turn off storage.direct_downloads" in done.stdout) == (1, True)
 
 
 class Tomorrow(SystemClock):
