@@ -15,7 +15,8 @@ from tests.support.tiers import tier
 
 MEDIA = (
     "tests/e2e/voice/test_call_view.py",
-    "tests/e2e/voice/test_controls.py",
+    "tests/e2e/voice/test_encryption.py",
+    "tests/e2e/voice/test_remotes.py",
     "tests/e2e/voice/test_p2p.py",
     "tests/e2e/client/test_firefox.py",
     "tests/e2e/voice/test_turn.py",
