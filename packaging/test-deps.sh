@@ -53,6 +53,7 @@ find_missing() {
     if [ "$tier" != cluster ]; then
         want chromium-headless-shell "${HEARTH_TEST_CHROMIUM:-/usr/bin/chromium-headless-shell}" \
             "$browsers"/chromium_*/*/chrome-headless-shell
+        want libatomic1 /usr/lib/*/libatomic.so.1 # Playwright's Node needs it.
         want openssl openssl
         want tzdata /usr/share/zoneinfo/UTC
     fi
@@ -143,7 +144,7 @@ npm() {
 
 # Desktops have these libraries. Without them, browser tests would fail instead of being skipped.
 has_browser_libraries() {
-    for library in asound atk-bridge-2.0 gbm nss3 Xcomposite Xdamage xkbcommon Xrandr; do
+    for library in asound atk-bridge-2.0 atomic gbm nss3 Xcomposite Xdamage xkbcommon Xrandr; do
         ldconfig -p | grep -qF "lib$library.so" || return 1
     done
 }
