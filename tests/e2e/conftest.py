@@ -75,6 +75,8 @@ async def launch() -> AsyncIterator[Launch]:
     """Return a function that starts a browser once. All tests share it, because that is slow."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
+    if not (which(HEADLESS_SHELL) or which(CHROMIUM)):
+        missing("Chromium")  # Such a system may also lack the libraries of Playwright itself.
     running: dict[Path, Browser] = {}
     async with async_playwright() as playwright:
 

@@ -139,7 +139,7 @@ def test_the_missing_venv_package_is_named_if_apt_fails(checkout, uid):
     ],
 )
 def test_playwright_provides_chromium_once_if_apt_does_not(checkout, uid, has_libraries, expected):
-    libraries = "asound atk-bridge-2.0 gbm nss3 Xcomposite Xdamage xkbcommon Xrandr"
+    libraries = "asound atk-bridge-2.0 atomic gbm nss3 Xcomposite Xdamage xkbcommon Xrandr"
     checkout.fake("bin/id", f"echo {uid}")
     checkout.fake("bin/ldconfig", f"printf 'lib%s.so ' {libraries if has_libraries else 'c'}")
     shell = ".cache/ms-playwright/chromium_headless_shell-1/linux/chrome-headless-shell"
