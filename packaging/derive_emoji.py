@@ -1,4 +1,4 @@
-"""Write hearth/web/src/core/emoji/data.json: emoji by group, with Discord's short names.
+"""Write hearth/web/src/core/messages/emoji/data.json: emoji by group, with Discord's short names.
 
 The source is the npm package emojibase-data, unpacked into a folder. Run the script when the server
 learns new emoji (hearth/core/text/emoji.py):
@@ -13,7 +13,7 @@ from typing import Any
 
 from hearth.core.text.emoji import normalize_emoji
 
-TARGET = Path(__file__).resolve().parent.parent / "hearth/web/src/core/emoji/data.json"
+TARGET = Path(__file__).resolve().parent.parent / "hearth/web/src/core/messages/emoji/data.json"
 
 GROUPS = {
     "smileys": 0,

@@ -15,7 +15,7 @@ from hearth.core.text.emoji import normalize_emoji
 from hearth.core.text.shortcodes import derive_emoji
 
 TARGET = Path(__file__).resolve().parent.parent / "hearth/core/text/emoji_names.py"
-CLIENT_EMOJI_FILE = TARGET.parents[2] / "web/src/core/emoji/data.json"
+CLIENT_EMOJI_FILE = TARGET.parents[2] / "web/src/core/messages/emoji/data.json"
 """The names that the web client displays as emoji. Those that Slack lacks are added."""
 
 HEADER = '''"""Names of emoji that no rule gives, each with its hexadecimal code points.

@@ -142,7 +142,7 @@ interface Graph {
 }
 
 /** The files that every page loads, and those that the conversations add. */
-const FIRST = { base: "src/main.tsx", conversations: "src/views/Shell.tsx" };
+const FIRST = { base: "src/main.tsx", conversations: "src/views/shell/Shell.tsx" };
 const reached = new Map<string, string>();
 
 /**

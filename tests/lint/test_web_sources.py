@@ -51,7 +51,7 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
     may_connect = layer in ("api", "gateway", "voice", "worker")
     if not may_connect and re.search(r"\bfetch\(|new WebSocket", text):
         yield f"{layer} uses the network"
-    is_screen = layer == "views" or "dialogs" in path.parts
+    is_screen = layer == "views"
     if "export default" in text and not is_screen and f'{path.name}")' not in all_sources:
         yield "has a default export, but is not loaded on demand"
 

@@ -59,9 +59,9 @@ SETTINGS = {
             "actions/threads/auto_archive.py": "auto_archive_duration",
             "actions/messages/thread_activity.py": "archived locked invitable",
             "actions/messages/previews/unfurl.py": "link_previews",
-            "web/src/parts/forum/Post.tsx": "default_reaction_emoji",
-            "web/src/parts/forum/Forum.tsx": "default_sort_order default_forum_layout",
-            "web/src/core/call/quality.ts": "bitrate video_quality_mode",
+            "web/src/parts/threads/forum/Post.tsx": "default_reaction_emoji",
+            "web/src/parts/threads/forum/Forum.tsx": "default_sort_order default_forum_layout",
+            "web/src/core/voice/quality.ts": "bitrate video_quality_mode",
         },
     ),
     "update_guild_role": Effects(
@@ -97,7 +97,7 @@ SETTINGS = {
             "actions/oauth/validation.py": "bot_require_code_grant redirect_uris",
             "actions/guilds/members.py": "flags",
             "actions/bots/interactions/create.py": "interactions_endpoint_url",
-            "web/src/views/applications/Install.tsx": "install_params "
+            "web/src/views/bots/applications/Install.tsx": "install_params "
             "integration_types_config:install_params",
         },
         {"There is no application directory.": "cover_image tags custom_install_url"},
@@ -137,7 +137,7 @@ SETTINGS = {
             "mute_config:mute_until_ms "
             "suppress_everyone suppress_roles mobile_push channel_overrides:overrides",
             "actions/community/scheduled_events/scheduler.py": "mute_scheduled_events",
-            "web/src/store/notify.ts": "hide_muted_channels",
+            "web/src/store/notifications/notify.ts": "hide_muted_channels",
         },
         inert={NO_FEATURE: "notify_highlights", OTHER_CLIENTS: "flags"},
     ),
@@ -152,35 +152,40 @@ SETTINGS = {
 
 CONTROLS = {
     "update_guild": {
-        "views/GuildSettings.tsx": "name description icon",
-        "views/Defaults.tsx": "verification_level default_message_notifications "
+        "views/guilds/GuildSettings.tsx": "name description icon",
+        "views/guilds/Defaults.tsx": "verification_level default_message_notifications "
         "system_channel_id system_channel_flags",
-        "views/community/MoreSettings.tsx": "banner preferred_locale afk_channel_id afk_timeout "
+        "views/guilds/MoreSettings.tsx": "banner preferred_locale afk_channel_id afk_timeout "
         "rules_channel_id public_updates_channel_id features",
-        "views/desk/Raids.tsx": "safety_alerts_channel_id",
-        "views/welcome/Greeting.tsx": "home_header",
-        "views/Transfer.tsx": "owner_id",
+        "views/moderation/Raids.tsx": "safety_alerts_channel_id",
+        "views/community/welcome/Greeting.tsx": "home_header",
+        "views/guilds/Transfer.tsx": "owner_id",
     },
-    "set_guild_mfa_level": {"views/community/MoreSettings.tsx": "level:setMfaLevel"},
-    "update_guild_bots": {"views/Bots.tsx": "capped"},
-    "update_guild_widget_settings": {"views/outside/Widget.tsx": "enabled channel_id"},
+    "set_guild_mfa_level": {"views/guilds/MoreSettings.tsx": "level:setMfaLevel"},
+    "update_guild_bots": {"views/bots/Bots.tsx": "capped"},
+    "update_guild_widget_settings": {"views/community/discovery/Widget.tsx": "enabled channel_id"},
     "update_channel": {
-        "parts/dialogs/EditChannel.tsx": "name topic type parent_id permission_overwrites nsfw "
+        "parts/guilds/channels/EditChannel.tsx": "name topic type parent_id permission_overwrites "
+        "nsfw "
         "rate_limit_per_user user_limit bitrate video_quality_mode rtc_region link_previews "
         "voice_encryption",
-        "parts/ChannelTree.tsx": "position:moveStep",
-        "parts/dialogs/EditGroup.tsx": "icon owner",
-        "parts/forum/ThreadSettings.tsx": "available_tags flags default_auto_archive_duration "
+        "parts/guilds/channels/ChannelTree.tsx": "position:moveStep",
+        "parts/messages/dms/EditGroup.tsx": "icon owner",
+        "parts/threads/forum/ThreadSettings.tsx": "available_tags flags "
+        "default_auto_archive_duration "
         "default_thread_rate_limit_per_user default_tag_setting default_reaction_emoji "
         "default_sort_order default_forum_layout",
-        "parts/dialogs/EditThread.tsx": "applied_tags auto_archive_duration invitable",
+        "parts/threads/EditThread.tsx": "applied_tags auto_archive_duration invitable",
         "parts/threads/threadMenu.ts": "archived locked",
     },
     "update_guild_role": {
-        "views/Roles.tsx": "name color colors:color permissions hoist mentionable",
-        "views/roles/RoleIconField.tsx": "icon unicode_emoji",
+        "views/guilds/Roles.tsx": "name color colors:color permissions hoist mentionable",
+        "views/guilds/roles/RoleIconField.tsx": "icon unicode_emoji",
     },
-    "update_guild_emoji": {"views/Emojis.tsx": "name", "views/community/EmojiRoles.tsx": "roles"},
+    "update_guild_emoji": {
+        "views/messages/Emojis.tsx": "name",
+        "views/messages/EmojiRoles.tsx": "roles",
+    },
 }
 """The files below `hearth/web/src/` with the controls for channel and community settings."""
 

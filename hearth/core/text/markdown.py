@@ -1,7 +1,7 @@
 """Reads Discord's Markdown as the web client displays it, in linear time.
 
 The result is flat, because the server needs the text and not its style. The grammar is that of
-`web/src/core/markdown.ts`, and a test compares the two parsers on generated texts.
+`web/src/core/messages/markup/markdown.ts`, and a test compares the two parsers on generated texts.
 """
 
 import re

@@ -1,19 +1,19 @@
 // The start of the client: chooses the view for the address and for whether somebody is logged in.
 import { createEffect, createRoot, createSignal, type JSX, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
 import { render, setTrustedTypesPolicy } from "solid-js/web";
-import { rejoinAfterReload } from "./actions/call/rejoin.ts";
-import { tellOfLimits } from "./actions/limits.ts";
-import { keepStatus } from "./actions/presence.ts";
-import { resume } from "./actions/session.ts";
-import { duration } from "./core/duration.ts";
+import { rejoinAfterReload } from "./actions/voice/rejoin.ts";
+import { tellOfLimits } from "./actions/shell/limits.ts";
+import { keepStatus } from "./actions/users/presence.ts";
+import { resume } from "./actions/users/session.ts";
+import { duration } from "./core/time/duration.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
-import { watchUpdates } from "./parts/update.ts";
+import { watchUpdates } from "./parts/shell/update.ts";
 import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
-import { awaited, setAwaited } from "./store/awaited.ts";
-import { applyPrefs, places } from "./store/prefs.ts";
-import { session } from "./store/session.ts";
-import { whenSettled } from "./store/settled.ts";
+import { awaited, setAwaited } from "./store/oauth/awaited.ts";
+import { applyPrefs, places } from "./store/shell/prefs.ts";
+import { session } from "./store/users/session.ts";
+import { whenSettled } from "./store/shell/settled.ts";
 import { Flame } from "./ui/Icon.tsx";
 import "./ui/install.ts";
 import { hash, navigate, path } from "./ui/router.ts";
@@ -142,9 +142,9 @@ if (safe) navigate(safe, { replace: true });
 applyPrefs();
 // Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
 document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
-createRoot(() => whenSettled(() => import("./parts/alerts/alerts.ts").then((alerts) => alerts.startAlerts())));
+createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));
 // Without a service worker, no page opens while the server is away.
-if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/offline.ts").then((offline) => offline.prepare())));
+if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare())));
 guardImeKeys();
 showTips();
 resume();

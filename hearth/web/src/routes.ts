@@ -1,25 +1,25 @@
 // Views by address. Each view is loaded when it is first shown.
 import { lazy } from "solid-js";
-import type { Kind as Form } from "./views/Entry.tsx";
+import type { Kind as Form } from "./views/users/auth/Entry.tsx";
 
 /** A page for people who are not logged in: a form of Entry, a page of MailPage, or the way back from a provider. */
 export type Kind = Form | "forgot" | "verify" | "sso";
 
-export const Entry = lazy(() => import("./views/Entry.tsx"));
-export const MailPage = lazy(() => import("./views/MailPage.tsx"));
-export const Sso = lazy(() => import("./views/Sso.tsx"));
-export const Invite = lazy(() => import("./views/Invite.tsx"));
+export const Entry = lazy(() => import("./views/users/auth/Entry.tsx"));
+export const MailPage = lazy(() => import("./views/users/auth/MailPage.tsx"));
+export const Sso = lazy(() => import("./views/users/auth/Sso.tsx"));
+export const Invite = lazy(() => import("./views/guilds/Invite.tsx"));
 export const Move = lazy(() => import("./views/imports/Move.tsx"));
-export const Authorize = lazy(() => import("./views/Authorize.tsx"));
-export const Shell = lazy(() => import("./views/Shell.tsx"));
-export const VoiceCheck = lazy(() => import("./views/VoiceCheck.tsx"));
-export const TalkButton = lazy(() => import("./views/remotes/TalkButton.tsx"));
-export const Setup = lazy(() => import("./views/Setup.tsx"));
-export const Trust = lazy(() => import("./views/Trust.tsx"));
-export const Welcome = lazy(() => import("./views/Welcome.tsx"));
-export const UseTemplate = lazy(() => import("./views/outside/UseTemplate.tsx"));
+export const Authorize = lazy(() => import("./views/oauth/Authorize.tsx"));
+export const Shell = lazy(() => import("./views/shell/Shell.tsx"));
+export const VoiceCheck = lazy(() => import("./views/voice/VoiceCheck.tsx"));
+export const TalkButton = lazy(() => import("./views/voice/remotes/TalkButton.tsx"));
+export const Setup = lazy(() => import("./views/console/setup/Setup.tsx"));
+export const Trust = lazy(() => import("./views/console/setup/Trust.tsx"));
+export const Welcome = lazy(() => import("./views/guilds/Welcome.tsx"));
+export const UseTemplate = lazy(() => import("./views/community/discovery/UseTemplate.tsx"));
 export const Console = lazy(() => import("./views/console/Console.tsx"));
-export const Settings = lazy(() => import("./views/Settings.tsx"));
+export const Settings = lazy(() => import("./views/settings/Settings.tsx"));
 
 /** Return whether everyone can open a page, logged in or not. */
 export function isOpen(path: string): boolean {

@@ -2,12 +2,12 @@
 // Single components with the real stores and a scripted server. Whatever needs layout belongs in a browser test.
 import { cleanup, configure, fireEvent, render, screen } from "@solidjs/testing-library";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import ScheduledLine from "../src/parts/Composer/ScheduledLine.tsx";
-import AddGuild from "../src/parts/dialogs/AddGuild.tsx";
-import { Embeds } from "../src/parts/Embeds.tsx";
-import { Markdown } from "../src/parts/Markdown.tsx";
-import Search from "../src/parts/Search/Search.tsx";
-import { connectionIs } from "../src/store/session.ts";
+import ScheduledLine from "../src/parts/messages/composer/ScheduledLine.tsx";
+import AddGuild from "../src/parts/guilds/AddGuild.tsx";
+import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
+import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
+import Search from "../src/parts/messages/search/Search.tsx";
+import { connectionIs } from "../src/store/users/session.ts";
 import * as toasts from "../src/ui/toast.tsx";
 import { GROUP, logIn, M1, message, receive, storedChannel, TEXT } from "./support/session.ts";
 

@@ -16,18 +16,18 @@ const FROZEN_TIME = /\b(?:stamp|stampWithin|sinceWhen|ago)\(.*, Date\.now\(\)\)/
 
 /** Files that show such a field as written, because Discord has no markup there either. */
 const LITERAL: Record<string, string> = {
-  "parts/Confirm.tsx": "the client's own question",
-  "parts/Room/Stage.tsx": "a stage's title",
-  "parts/Viewer.tsx": "alt text",
-  "parts/commands/CommandForm.tsx": "a command's description",
-  "parts/commands/Commands.tsx": "a command's description",
-  "parts/components/Fields.tsx": "an option's description",
-  "parts/components/Media.tsx": "alt text",
-  "views/Invite.tsx": "a community's description",
-  "views/applications/Commands.tsx": "a command's description",
-  "views/outside/Discover.tsx": "a stage's title",
-  "views/outside/ListedCard.tsx": "a community's description",
-  "views/outside/UseTemplate.tsx": "a template's description",
+  "parts/shell/Confirm.tsx": "the client's own question",
+  "parts/voice/room/Stage.tsx": "a stage's title",
+  "parts/messages/media/Viewer.tsx": "alt text",
+  "parts/bots/commands/CommandForm.tsx": "a command's description",
+  "parts/bots/commands/Commands.tsx": "a command's description",
+  "parts/bots/components/Fields.tsx": "an option's description",
+  "parts/bots/components/Media.tsx": "alt text",
+  "views/guilds/Invite.tsx": "a community's description",
+  "views/bots/applications/Commands.tsx": "a command's description",
+  "views/community/discovery/Discover.tsx": "a stage's title",
+  "views/community/discovery/ListedCard.tsx": "a community's description",
+  "views/community/discovery/UseTemplate.tsx": "a template's description",
 };
 
 const matching = (...patterns: RegExp[]) =>

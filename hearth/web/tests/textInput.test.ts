@@ -33,5 +33,5 @@ test("the IME guard runs before every key handler", () => {
 test("every editable textarea grows without field-sizing", () => {
   const withoutFallback = filesWith(/<textarea(?! readonly)/).filter((file) => !read(file).includes("autoGrow("));
   // The editor's mirror sets its height.
-  expect(withoutFallback).toEqual(["parts/editor/Editor.tsx"]);
+  expect(withoutFallback).toEqual(["parts/messages/editor/Editor.tsx"]);
 });

@@ -41,7 +41,9 @@ def message(content: str = "", **more: Any) -> Message:
 def test_the_parser_agrees_with_the_client() -> None:
     rng = random.Random(1)
     texts = ["".join(rng.choices(PIECES, k=rng.randint(1, 20))) for _ in range(size(5000, 200_000))]
-    shown = map_in_node('(t) => client.plain(client.parse(t), () => "<>")', texts, "markdown.ts")
+    shown = map_in_node(
+        '(t) => client.plain(client.parse(t), () => "<>")', texts, "messages/markup/markdown.ts"
+    )
     signs = {"spoiler": MarkdownToken("text", "▒▒▒"), "bullet": MarkdownToken("text", "• ")}
     for text, expected in zip(texts, shown, strict=True):
         seen = visible_text(signs.get(item.kind, item) for item in outside_spoilers(parse(text)))

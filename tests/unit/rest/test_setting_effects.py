@@ -58,7 +58,7 @@ def test_screens_offer_no_inert_setting() -> None:
     lists = (names for setting in SETTINGS.values() for names in (setting.inert or {}).values())
     inert = {*" ".join(lists).split(), *INERT_PERMISSIONS}
     homonyms = {"afk_timeout", "flags", "mode", "region", "splash", "tags", "theme"}
-    screens = words_in("web/src/**/*.tsx", "web/src/parts/permissionWords.ts")
+    screens = words_in("web/src/**/*.tsx", "web/src/parts/guilds/roles/permissionWords.ts")
     assert (inert - homonyms) & screens == set()
 
 

@@ -27,11 +27,11 @@ UNKNOWN = "{}"
 """A part of a request that is known only at run time."""
 
 COMPUTED = {
-    "actions/cases.ts": [
+    "actions/moderation/cases.ts": [
         "GET /api/v10/guilds/{}/{reports,appeals}",
         "PATCH /api/v10/guilds/{}/{reports,appeals}/{}",
     ],
-    "actions/oauth.ts": [
+    "actions/oauth/oauth.ts": [
         "GET /api/v10/oauth2/authorize{?query}",
         "POST /api/v10/oauth2/authorize{?query}",
     ],
@@ -52,14 +52,14 @@ VALUES = re.compile(r"\{([^{}]+)\}")
 
 OPAQUE = [
     # Wrappers, whose callers are scanned instead.
-    ("actions/console.ts", CONSOLE + UNKNOWN),
+    ("actions/console/console.ts", CONSOLE + UNKNOWN),
     ("api/client.ts", "{} /api/v10{}"),
     ("api/client.ts", "{} /api/v10{}?{}"),
     ("api/download.ts", "GET {}"),
     ("api/remotes.ts", "GET {}"),
     *[("views/console/calls.ts", CONSOLE + UNKNOWN)] * 2,
     # URLs that the server supplies.
-    ("actions/ownData.ts", "GET {}"),
+    ("actions/users/ownData.ts", "GET {}"),
     ("api/attachments.ts", "GET {}&quality=preview"),
     ("api/attachments.ts", "HEAD {}"),
     ("api/picture.ts", "GET {}"),
@@ -144,4 +144,6 @@ def test_the_server_sends_every_handled_event(usage):
 def test_every_locally_applied_event_has_a_handler(usage):
     handled = {name for _, name in usage["handlers"]}
     unhandled = [(file, name) for file, name in usage["applied"] if name not in handled]
-    assert unhandled == [("actions/session.ts", UNKNOWN)]  # It applies what the gateway sends.
+    assert unhandled == [
+        ("actions/users/session.ts", UNKNOWN)
+    ]  # It applies what the gateway sends.

@@ -52,11 +52,11 @@ def test_a_link_needs_no_space_before_it_in_chinese() -> None:
 
 def test_the_client_folds_text_alike() -> None:
     texts = [*WORDS, *SENTENCES, *VARIANTS, "STRAẞE ΟΔΟΣ İŞ ｶﾞ ज़ १९"]
-    assert map_in_node("client.fold", texts, "words.ts") == [*map(fold, texts)]
+    assert map_in_node("client.fold", texts, "text/words.ts") == [*map(fold, texts)]
 
 
 def test_the_server_knows_the_clients_emoji_names() -> None:
-    table = ROOT / "hearth/web/src/core/emoji/data.json"
+    table = ROOT / "hearth/web/src/core/messages/emoji/data.json"
     for group in json.loads(table.read_text()).values():
         for emoji, *called in (line.partition("|")[0].split() for line in group):
             assert not normalize_emoji(emoji) or all(map(emoji_for_shortcode, called)), called

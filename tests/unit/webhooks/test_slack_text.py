@@ -1,4 +1,4 @@
-"""Slack's texts become the Markdown whose reading `web/src/core/slack.test.ts` checks."""
+"""Slack's texts become the Markdown whose reading `web/src/core/webhooks/slack.test.ts` checks."""
 
 import json
 from typing import Any

@@ -1,6 +1,6 @@
 """Command permission rules. docs/moderate/manage-bots.md explains them.
 
-The web client has the same rules in `core/commands.ts`, to hide commands.
+The web client has the same rules in `core/bots/commands.ts`, to hide commands.
 """
 
 from collections.abc import Iterable, Mapping

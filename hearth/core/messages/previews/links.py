@@ -1,7 +1,7 @@
 """Finds the links in a message that get a preview.
 
 Links in code and in <angle brackets> get none. The web client finds links by the same rules
-(`web/src/core/markdown.ts`).
+(`web/src/core/messages/markup/markdown.ts`).
 """
 
 import re

@@ -1,8 +1,8 @@
 // Requests to the API. They carry the token, wait when the server says so, and throw refusals as errors.
-import type { Blocked } from "../core/blocked.ts";
-import { deviceId } from "../core/device.ts";
-import { Refusal } from "../core/refusal.ts";
-import { fieldWords, wordsOf } from "../core/refusals.ts";
+import type { Blocked } from "../core/moderation/blocked.ts";
+import { deviceId } from "../core/shell/device.ts";
+import { Refusal } from "../core/api/refusal.ts";
+import { fieldWords, wordsOf } from "../core/api/refusals.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { media } from "../i18n/media.ts";
 import { refusals } from "../i18n/refusals.ts";
@@ -103,7 +103,7 @@ export async function request<T = unknown>(method: string, path: string, options
     }
     if (reply.status === 401 && sent && sent === token) voided();
     const why = (data as { automod?: Blocked } | null)?.automod;
-    if (why) refusal.message = await import("../core/blocked.ts").then((loaded) => loaded.blockedWords(why), () => refusal.message);
+    if (why) refusal.message = await import("../core/moderation/blocked.ts").then((loaded) => loaded.blockedWords(why), () => refusal.message);
     throw refusal;
   }
 }

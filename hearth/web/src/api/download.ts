@@ -1,5 +1,5 @@
 // Files of the API that need the token, so that a plain link cannot load them.
-import { Refusal } from "../core/refusal.ts";
+import { Refusal } from "../core/api/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
 

@@ -1,6 +1,6 @@
 // Requests for voice remotes that carry no login and are never retried.
-import { Refusal } from "../core/refusal.ts";
-import { addCodeWords } from "../core/refusals.ts";
+import { Refusal } from "../core/api/refusal.ts";
+import { addCodeWords } from "../core/api/refusals.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { remotes } from "../i18n/remotes.ts";
 import { refusalOf } from "./client.ts";

@@ -1,5 +1,5 @@
 // Requests of the setup page and the help page for devices. They are no operations, and also work without HTTPS.
-import type { Authority, Problem, SetupState } from "../core/setup.ts";
+import type { Authority, Problem, SetupState } from "../core/console/setup.ts";
 
 const TIMEOUT_MS = 10_000;
 

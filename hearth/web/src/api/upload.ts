@@ -1,5 +1,5 @@
 // Upload of a file, with its progress and a way to cancel it.
-import { Refusal } from "../core/refusal.ts";
+import { Refusal } from "../core/api/refusal.ts";
 import { refusals } from "../i18n/refusals.ts";
 import { refusalOf } from "./client.ts";
 

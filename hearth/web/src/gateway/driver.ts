@@ -1,5 +1,5 @@
 // Connects a gateway's state machine with a WebSocket and the clock.
-import type { Opened } from "../core/early.ts";
+import type { Opened } from "../core/api/early.ts";
 
 /** Commands of a machine for its socket. */
 export type Wire = { do: "connect"; url: string } | { do: "send"; op: number; d: unknown } | { do: "close"; code: number };

@@ -2,7 +2,7 @@
 //
 // On a slow line, the connection and the first messages take as long as the scripts. All of them load at the
 // same time. The client works without this script, so a failure here needs no report.
-import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE } from "../core/early.ts";
+import { type Early, GATEWAY_FORM, gatewayUrl, introduction, PAGE } from "../core/api/early.ts";
 
 /** After this time, the client asks again itself. */
 const TIMEOUT_MS = 10_000;

@@ -1,5 +1,5 @@
 // The client's side of Gateway v10 as a pure state machine: each input returns the outputs to run.
-import { GATEWAY_FORM } from "../core/early.ts";
+import { GATEWAY_FORM } from "../core/api/early.ts";
 import { gateway } from "../i18n/gateway.ts";
 import type { Wire } from "./driver.ts";
 import { Line } from "./line.ts";

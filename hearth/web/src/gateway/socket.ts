@@ -1,5 +1,5 @@
 // The connection to the main gateway.
-import { gatewayUrl, introduction, takeSocket } from "../core/early.ts";
+import { gatewayUrl, introduction, takeSocket } from "../core/api/early.ts";
 import { Driver, type Wire } from "./driver.ts";
 import { Machine, type Output, type Payload, type State } from "./machine.ts";
 

@@ -1,5 +1,5 @@
 // Moves the main gateway away from a machine that hangs (docs/develop/design/voice.md). Only calls load this file.
-import { GATEWAY_FORM } from "../core/early.ts";
+import { GATEWAY_FORM } from "../core/api/early.ts";
 import type { Connection } from "./socket.ts";
 
 const HEARTBEAT = 1;

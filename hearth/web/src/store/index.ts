@@ -1,29 +1,29 @@
 // Passes each event to the stores that handle it, in one step.
 import { batch } from "solid-js";
-import { type Message, MessageFlag } from "../core/types.ts";
-import * as audit from "./audit.ts";
-import * as channels from "./channels.ts";
-import * as ephemeral from "./ephemeral.ts";
+import { type Message, MessageFlag } from "../core/api/types.ts";
+import * as audit from "./moderation/audit.ts";
+import * as channels from "./guilds/channels.ts";
+import * as ephemeral from "./messages/ephemeral.ts";
 import type { Reducers } from "./events.ts";
-import * as guilds from "./guilds.ts";
-import * as lists from "./lists.ts";
-import * as messages from "./messages.ts";
-import * as notes from "./notes.ts";
-import * as notify from "./notify.ts";
-import * as outbox from "./outbox.ts";
-import * as planned from "./planned.ts";
-import * as reads from "./reads.ts";
-import * as relationships from "./relationships.ts";
-import * as retention from "./retention/rules.ts";
-import * as search from "./search.ts";
-import * as serverAlerts from "./serverAlerts.ts";
-import * as session from "./session.ts";
-import * as settings from "./settings.ts";
-import * as slow from "./slow.ts";
-import * as typing from "./typing.ts";
-import * as unknown from "./unknown.ts";
-import * as users from "./users.ts";
-import * as voice from "./voice.ts";
+import * as guilds from "./guilds/guilds.ts";
+import * as lists from "./guilds/lists.ts";
+import * as messages from "./messages/messages.ts";
+import * as notes from "./users/notes.ts";
+import * as notify from "./notifications/notify.ts";
+import * as outbox from "./messages/outbox.ts";
+import * as planned from "./community/planned.ts";
+import * as reads from "./notifications/reads.ts";
+import * as relationships from "./users/relationships.ts";
+import * as retention from "./moderation/retention/rules.ts";
+import * as search from "./messages/search.ts";
+import * as serverAlerts from "./console/serverAlerts.ts";
+import * as session from "./users/session.ts";
+import * as settings from "./users/settings.ts";
+import * as slow from "./messages/slow.ts";
+import * as typing from "./messages/typing.ts";
+import * as unknown from "./guilds/unknown.ts";
+import * as users from "./users/users.ts";
+import * as voice from "./voice/voice.ts";
 
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [

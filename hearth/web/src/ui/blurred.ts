@@ -1,5 +1,5 @@
 // The blurred preview of a picture, as an address that CSS can show.
-import { blurOf } from "../core/thumbhash.ts";
+import { blurOf } from "../core/messages/media/thumbhash.ts";
 
 const made = new Map<string, string | undefined>();
 /** Maximum previews in memory. */

@@ -1,6 +1,6 @@
 // A form that is sent to the server: whether it waits, and the error of the last try.
 import { type Accessor, createSignal } from "solid-js";
-import { reasonOf } from "../core/refusal.ts";
+import { reasonOf } from "../core/api/refusal.ts";
 
 /** `work` sends the form. Call `send` when somebody submits it. */
 export function sending(work: () => Promise<unknown>): { busy: Accessor<boolean>; error: Accessor<string>; send: () => Promise<void> } {

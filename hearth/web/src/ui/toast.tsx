@@ -1,6 +1,6 @@
 // Short messages at the bottom of the window that disappear by themselves.
 import { createSignal, For, type JSX, onMount } from "solid-js";
-import { reasonOf } from "../core/refusal.ts";
+import { reasonOf } from "../core/api/refusal.ts";
 import styles from "./toast.module.css";
 
 const LASTS_MS = 6000;

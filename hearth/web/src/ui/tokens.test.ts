@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Kind } from "../core/highlighting/tokenize.ts";
+import type { Kind } from "../core/messages/highlighting/tokenize.ts";
 
 const css = readFileSync(join(import.meta.dirname, "tokens.css"), "utf8");
 
@@ -53,7 +53,7 @@ const PAIRS: [text: string, on: string[], least: number][] = [
 ];
 
 // Code in messages: every colour that the highlighter gives to a piece. Invisible text has none.
-const code = readFileSync(join(import.meta.dirname, "../parts/CodeBlock.module.css"), "utf8");
+const code = readFileSync(join(import.meta.dirname, "../parts/messages/markup/CodeBlock.module.css"), "utf8");
 for (const [, name] of code.matchAll(/[^-]color: (?!#0000;)(?:var\(--)?([^);]+)/g)) PAIRS.push([name as string, ["sunken"], 4.5]);
 
 test("each kind of code has a colour", () => {

@@ -1,5 +1,5 @@
 // Microphones, speakers, cameras and screens: listing them, opening them, and explaining failures.
-import { DEFAULT_STREAM_QUALITY, screenConstraints, type StreamQuality } from "../core/call/quality.ts";
+import { DEFAULT_STREAM_QUALITY, screenConstraints, type StreamQuality } from "../core/voice/quality.ts";
 import { voiceDevices as text } from "../i18n/voiceDevices.ts";
 import { obstacle, type Task } from "./features.ts";
 import type { Failure } from "./machine.ts";

@@ -1,5 +1,5 @@
 // The WebRTC connection to the media server: what is sent, what is received, and its statistics.
-import type { Encoders, EncoderSettings } from "../core/call/quality.ts";
+import type { Encoders, EncoderSettings } from "../core/voice/quality.ts";
 import { type Carried, Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import type { Counted } from "./quality.ts";

@@ -1,5 +1,5 @@
 // Records the microphone for a voice message, with its length and waveform.
-import { waveformOf } from "../core/waveform.ts";
+import { waveformOf } from "../core/messages/media/waveform.ts";
 import { need, openMicrophone, type Treatment } from "./devices.ts";
 import { makeSuppressor, microphoneContext } from "./suppressor.ts";
 

@@ -1,5 +1,5 @@
 // One stay in one voice channel: signalling, media, microphone and playback together.
-import type { Encoders } from "../core/call/quality.ts";
+import type { Encoders } from "../core/voice/quality.ts";
 import { Driver, type Wire } from "../gateway/driver.ts";
 import type { Connection } from "../gateway/socket.ts";
 import { Spare } from "../gateway/spare.ts";

@@ -1,6 +1,6 @@
 // Shows the notifications of pushes and pages, and acts on a click.
-import { storedPerson } from "../core/person.ts";
-import { messageOf, pathOf, type Pushed } from "../core/pushed.ts";
+import { storedPerson } from "../core/notifications/person.ts";
+import { messageOf, pathOf, type Pushed } from "../core/notifications/pushed.ts";
 import type { ClickEvent, Scope, Shown } from "./types.ts";
 
 const API = "/api/v10";

@@ -1,5 +1,5 @@
 // Takes what other apps share: the request of the share sheet never reaches the server.
-import { keepShared, SHARE } from "../core/shared.ts";
+import { keepShared, SHARE } from "../core/messages/shared.ts";
 import { scope } from "./types.ts";
 
 scope.addEventListener("fetch", (event) => {

@@ -2,7 +2,7 @@
 //
 // The server's answer always comes first for a page, so an updated server shows its new client at once. Names of
 // scripts, styles and fonts contain a hash of their content, so a kept copy is as good as the server's. Pictures
-// never change either. Pages keep some of them (actions/pictures.ts).
+// never change either. Pages keep some of them (actions/messages/media/pictures.ts).
 import { type FetchEvent, type Route, scope } from "./types.ts";
 
 /** The paths of all files that the client needs, and a hash of their content. The build sets both. */

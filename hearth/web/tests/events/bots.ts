@@ -1,12 +1,12 @@
 // Handlers for commands, interactions and integrations.
 import { expect } from "vitest";
-import { MessageFlag } from "../../src/core/types.ts";
-import { botChanges } from "../../src/store/bots.ts";
-import { changesOf, keepIndex, type Known } from "../../src/store/commands.ts";
-import { withEphemeral } from "../../src/store/ephemeral.ts";
-import { awaitOutcome, begin, commandsIn, fail, lastAnswer, modal, type Outcome } from "../../src/store/interactions.ts";
-import { messages } from "../../src/store/messages.ts";
-import { webhookChanges } from "../../src/store/webhooks.ts";
+import { MessageFlag } from "../../src/core/api/types.ts";
+import { botChanges } from "../../src/store/bots/bots.ts";
+import { changesOf, keepIndex, type Known } from "../../src/store/bots/commands.ts";
+import { withEphemeral } from "../../src/store/messages/ephemeral.ts";
+import { awaitOutcome, begin, commandsIn, fail, lastAnswer, modal, type Outcome } from "../../src/store/bots/interactions.ts";
+import { messages } from "../../src/store/messages/messages.ts";
+import { webhookChanges } from "../../src/store/webhooks/webhooks.ts";
 import { ann, bob, cat, channel, GUILD, guild, M1, M2, M3, message, NEW, OTHER_GUILD, ready, receive, ROLE, role, storedChannel, TEXT } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -32,14 +32,14 @@ const concludes = (payload: object, expected: Outcome): Row => ({ sets, keeps })
 const choices = [{ name: "Tea", value: "tea" }];
 
 export const botRows: Table = {
-  "store/bots.ts": {
+  "store/bots/bots.ts": {
     GUILD_INTEGRATIONS_UPDATE: ({ invalidates }) => invalidates({ guild_id: GUILD }, () => botChanges[GUILD]),
     GUILD_ROLE_UPDATE: ({ invalidates }) => invalidates({ guild_id: GUILD, role: role(ROLE, "Bot") }, () => botChanges[GUILD]),
   },
-  "store/webhooks.ts": {
+  "store/webhooks/webhooks.ts": {
     WEBHOOKS_UPDATE: ({ invalidates }) => invalidates({ guild_id: GUILD, channel_id: TEXT }, webhookChanges),
   },
-  "store/commands.ts": {
+  "store/bots/commands.ts": {
     READY: ({ invalidates }) => invalidates(ready(), commandVersion),
     GUILD_CREATE: ({ invalidates }) => invalidates(guild(GUILD), commandVersion),
     GUILD_APPLICATION_COMMAND_INDEX_UPDATE({ invalidates, keeps }) {
@@ -54,7 +54,7 @@ export const botRows: Table = {
       invalidates(channel(NEW), commandVersion);
     },
   },
-  "store/ephemeral.ts": {
+  "store/messages/ephemeral.ts": {
     READY({ sets, keeps }) {
       receive("MESSAGE_CREATE", ephemeral(M1));
       keeps(ready(), ephemeralIds);
@@ -69,7 +69,7 @@ export const botRows: Table = {
       sets({ channel_id: TEXT, id: M1 }, ephemeralIds, [M2]);
     },
   },
-  "store/interactions.ts": {
+  "store/bots/interactions.ts": {
     READY({ sets, keeps }) {
       runCommand("waiting");
       keeps(ready(), commands);

@@ -1,15 +1,15 @@
 // Handlers that maintain channels and threads.
 import { expect, vi } from "vitest";
-import { channels } from "../../src/store/channels.ts";
-import { nameIn } from "../../src/store/guilds.ts";
-import { messages } from "../../src/store/messages.ts";
-import { setPlace } from "../../src/store/place.ts";
-import "../../src/store/posts.ts";
-import { updateCounts } from "../../src/store/retention/rules.ts";
-import { slowUntil } from "../../src/store/slow.ts";
-import { noteThreadMembers, threadMembers } from "../../src/store/threadMembers.ts";
-import { typingIn } from "../../src/store/typing.ts";
-import { isUnknown, noteUnknown } from "../../src/store/unknown.ts";
+import { channels } from "../../src/store/guilds/channels.ts";
+import { nameIn } from "../../src/store/guilds/guilds.ts";
+import { messages } from "../../src/store/messages/messages.ts";
+import { setPlace } from "../../src/store/shell/place.ts";
+import "../../src/store/threads/posts.ts";
+import { updateCounts } from "../../src/store/moderation/retention/rules.ts";
+import { slowUntil } from "../../src/store/messages/slow.ts";
+import { noteThreadMembers, threadMembers } from "../../src/store/threads/threadMembers.ts";
+import { typingIn } from "../../src/store/messages/typing.ts";
+import { isUnknown, noteUnknown } from "../../src/store/guilds/unknown.ts";
 import { ann, bob, cat, channel, FORUM, GROUP, GUILD, guild, M1, M2, M3, member, message, NEW, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
 import type { Table } from "./table.ts";
 
@@ -20,7 +20,7 @@ const hasJoined = (id: string) => () => Boolean(channels[id]?.member);
 const typing = ({ id }: { id: string }) => ({ channel_id: TEXT, user_id: id });
 
 export const channelRows: Table = {
-  "store/channels.ts": {
+  "store/guilds/channels.ts": {
     READY: ({ sets }) => sets(ready({ guilds: [guild(GUILD, { channels: [channel(NEW)], threads: [thread(THREAD)] })] }), ids, [GROUP, NEW]),
     GUILD_CREATE: ({ sets }) => sets(guild("40", { channels: [channel(NEW)] }), () => channels[NEW]?.guild_id, "40"),
     GUILD_DELETE({ sets, keeps }) {
@@ -82,7 +82,7 @@ export const channelRows: Table = {
     },
     MESSAGE_DELETE_BULK: ({ sets }) => sets({ channel_id: THREAD, ids: [THREAD, "72", "73"] }, messageCount, 3),
   },
-  "store/threadMembers.ts": {
+  "store/threads/threadMembers.ts": {
     READY({ sets }) {
       noteThreadMembers(THREAD, [ann.id]);
       sets(ready(), () => threadMembers[THREAD], undefined);
@@ -94,7 +94,7 @@ export const channelRows: Table = {
       sets(update, () => threadMembers[THREAD]?.map((id) => nameIn(GUILD, id)), ["ann", "Kit"]);
     },
   },
-  "store/posts.ts": {
+  "store/threads/posts.ts": {
     MESSAGE_CREATE({ sets, keeps }) {
       receive("THREAD_CREATE", thread(NEW, { parent_id: FORUM }));
       keeps(message(NEW, { channel_id: NEW }), () => messages[NEW]);
@@ -103,7 +103,7 @@ export const channelRows: Table = {
       sets(message(NEW, { channel_id: NEW }), () => messages[NEW]?.content, "hello");
     },
   },
-  "store/unknown.ts": {
+  "store/guilds/unknown.ts": {
     READY({ sets }) {
       noteUnknown(NEW);
       sets(ready(), () => isUnknown(NEW), false);
@@ -111,11 +111,11 @@ export const channelRows: Table = {
     CHANNEL_DELETE: ({ sets }) => sets({ id: TEXT }, () => [TEXT, VOICE].filter(isUnknown), [TEXT]),
     THREAD_DELETE: ({ sets }) => sets(thread(THREAD), () => [TEXT, THREAD].filter(isUnknown), [THREAD]),
   },
-  "store/retention/rules.ts": {
+  "store/moderation/retention/rules.ts": {
     GUILD_UPDATE: ({ invalidates }) => invalidates({ id: GUILD }, () => updateCounts[GUILD]),
     CHANNEL_UPDATE: ({ invalidates }) => invalidates(channel(TEXT), () => updateCounts[TEXT]),
   },
-  "store/slow.ts": {
+  "store/messages/slow.ts": {
     MESSAGE_CREATE({ sets, keeps }) {
       receive("CHANNEL_UPDATE", channel(TEXT, { rate_limit_per_user: 30 }));
       keeps(message(M1), () => slowUntil(TEXT));
@@ -124,7 +124,7 @@ export const channelRows: Table = {
       sets(message(M3, { type: 20, interaction_metadata: { user: ann } }), () => slowUntil(TEXT), Date.now() + 30_000);
     },
   },
-  "store/typing.ts": {
+  "store/messages/typing.ts": {
     TYPING_START({ sets, keeps }) {
       const names = () => typingIn(TEXT).map((id) => nameIn(GUILD, id));
       keeps(typing(ann), names);

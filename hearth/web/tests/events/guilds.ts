@@ -1,15 +1,15 @@
 // Handlers that maintain guilds, their members and their moderation queues.
 import { expect, vi } from "vitest";
 import { createMemo, createRoot } from "solid-js";
-import { loadMentionedMember } from "../../src/actions/markup/mentionedMembers.ts";
-import * as gateway from "../../src/actions/session.ts";
-import { lastAudit } from "../../src/store/audit.ts";
-import { versionOf } from "../../src/store/cases.ts";
-import { guilds, memberOf, members, removalOf, roles, rolesOf } from "../../src/store/guilds.ts";
-import { requestChanges } from "../../src/store/joinRequests.ts";
-import { listKey, lists } from "../../src/store/lists.ts";
-import { plannedIn } from "../../src/store/planned.ts";
-import { connectionIs } from "../../src/store/session.ts";
+import { loadMentionedMember } from "../../src/actions/messages/markup/mentionedMembers.ts";
+import * as gateway from "../../src/actions/users/session.ts";
+import { lastAudit } from "../../src/store/moderation/audit.ts";
+import { versionOf } from "../../src/store/moderation/cases.ts";
+import { guilds, memberOf, members, removalOf, roles, rolesOf } from "../../src/store/guilds/guilds.ts";
+import { requestChanges } from "../../src/store/community/joinRequests.ts";
+import { listKey, lists } from "../../src/store/guilds/lists.ts";
+import { plannedIn } from "../../src/store/community/planned.ts";
+import { connectionIs } from "../../src/store/users/session.ts";
 import { ann, bob, cat, GUILD, guild, M1, M2, member, message, NEW, OTHER_GUILD, ready, receive, ROLE, role } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -42,7 +42,7 @@ const reloadsQueue = (kind: Parameters<typeof versionOf>[0]): Row => ({ invalida
 const reloadsJoinRequests: Row = ({ invalidates }) => invalidates({ guild_id: GUILD }, requestChanges);
 
 export const guildRows: Table = {
-  "store/guilds.ts": {
+  "store/guilds/guilds.ts": {
     READY: ({ sets }) => sets(ready({ guilds: [guild(NEW), { id: GUILD, unavailable: true }] }), guildIds, Array(3).fill([NEW])),
     GUILD_CREATE({ sets }) {
       receive("GUILD_DELETE", { id: GUILD, removal: "kicked" });
@@ -88,7 +88,7 @@ export const guildRows: Table = {
       keeps(message(M2, { member: { nick: "Outdated" } }), () => memberOf(GUILD, bob.id));
     },
   },
-  "store/lists.ts": {
+  "store/guilds/lists.ts": {
     READY({ sets }) {
       receive("GUILD_MEMBER_LIST_UPDATE", listUpdate());
       sets(ready(), listed, undefined);
@@ -101,7 +101,7 @@ export const guildRows: Table = {
       sets(listUpdate({ op: "INVALIDATE", range: [0, 0] }), listed, [undefined, ann.id]);
     },
   },
-  "actions/markup/mentionedMembers.ts": {
+  "actions/messages/markup/mentionedMembers.ts": {
     READY({ sets }) {
       const command = vi.spyOn(gateway, "command");
       const requestsAfterMention = () => {
@@ -115,7 +115,7 @@ export const guildRows: Table = {
       sets(ready(), requestsAfterMention, 2);
     },
   },
-  "store/planned.ts": {
+  "store/community/planned.ts": {
     READY: changesEvents(ready({ guilds: [guildWithEvent] }), ["party"]),
     GUILD_CREATE: changesEvents(guildWithEvent, ["party", "walk"]),
     GUILD_DELETE: changesEvents({ id: GUILD }, ["walk"]),
@@ -128,10 +128,10 @@ export const guildRows: Table = {
     GUILD_SCHEDULED_EVENT_USER_ADD: reloadsAttendees,
     GUILD_SCHEDULED_EVENT_USER_REMOVE: reloadsAttendees,
   },
-  "store/audit.ts": {
+  "store/moderation/audit.ts": {
     GUILD_AUDIT_LOG_ENTRY_CREATE: ({ sets }) => sets({ id: NEW, guild_id: GUILD }, lastAudit, { id: NEW, guild_id: GUILD }),
   },
-  "store/cases.ts": {
+  "store/moderation/cases.ts": {
     READY: ({ invalidates }) => invalidates(ready(), () => versionOf("reports", GUILD)),
     AUTO_MODERATION_RULE_CREATE: reloadsQueue("rules"),
     AUTO_MODERATION_RULE_UPDATE: reloadsQueue("rules"),
@@ -142,7 +142,7 @@ export const guildRows: Table = {
     CLAIM_REQUESTS_UPDATE: reloadsQueue("imported"),
     USER_CASES_UPDATE: ({ invalidates }) => invalidates({}, () => versionOf("mine")),
   },
-  "store/joinRequests.ts": {
+  "store/community/joinRequests.ts": {
     READY: ({ invalidates }) => invalidates(ready(), requestChanges),
     GUILD_JOIN_REQUEST_CREATE: reloadsJoinRequests,
     GUILD_JOIN_REQUEST_UPDATE: reloadsJoinRequests,

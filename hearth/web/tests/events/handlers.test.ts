@@ -1,8 +1,8 @@
 // @vitest-environment happy-dom
 // Every gateway event handler has a row in one of the tables, which asserts its effect.
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { setPlace } from "../../src/store/place.ts";
-import { ownEnded } from "../../src/store/voice.ts";
+import { setPlace } from "../../src/store/shell/place.ts";
+import { ownEnded } from "../../src/store/voice/voice.ts";
 import { eventHandlers } from "../support/apiUsage.ts";
 import { logIn, receive } from "../support/session.ts";
 import { botRows } from "./bots.ts";

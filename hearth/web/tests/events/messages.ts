@@ -1,12 +1,12 @@
 // Handlers that maintain histories, and the other lists that hold messages.
 import { expect } from "vitest";
-import { MessageFlag } from "../../src/core/types.ts";
-import { libraryVersion } from "../../src/store/gifs/library.ts";
-import { messages, stretches, view } from "../../src/store/messages.ts";
-import { enqueue, outgoingIn } from "../../src/store/outbox.ts";
-import { noteSaved, saved } from "../../src/store/saved.ts";
-import { noteScheduled, scheduled } from "../../src/store/scheduled.ts";
-import { search, setSearch } from "../../src/store/search.ts";
+import { MessageFlag } from "../../src/core/api/types.ts";
+import { libraryVersion } from "../../src/store/messages/gifs/library.ts";
+import { messages, stretches, view } from "../../src/store/messages/messages.ts";
+import { enqueue, outgoingIn } from "../../src/store/messages/outbox.ts";
+import { noteSaved, saved } from "../../src/store/messages/saved.ts";
+import { noteScheduled, scheduled } from "../../src/store/messages/scheduled.ts";
+import { search, setSearch } from "../../src/store/messages/search.ts";
 import { ann, bob, cat, FORUM, GUILD, loadHistory, M1, M2, M3, message, OTHER_GUILD, OTHER_TEXT, ready, receive, TEXT, THREAD, thread, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -53,7 +53,7 @@ const changesSchedule = (payload: object, expected?: string[]): Row => ({ sets }
 };
 
 export const messageRows: Table = {
-  "store/messages.ts": {
+  "store/messages/messages.ts": {
     READY({ sets }) {
       loadThreeChannels();
       view(TEXT);
@@ -153,7 +153,7 @@ export const messageRows: Table = {
       sets({ id: M1 }, () => [loadedChannels(), messages[M1]?.flags], [[TEXT], MessageFlag.SILENT]);
     },
   },
-  "store/outbox.ts": {
+  "store/messages/outbox.ts": {
     MESSAGE_CREATE({ sets, keeps }) {
       const unsent = () => outgoingIn(TEXT).map(({ nonce }) => nonce);
       for (const nonce of ["a", "b"]) enqueue({ nonce, channel_id: TEXT, content: "hello", at: 0 });
@@ -161,7 +161,7 @@ export const messageRows: Table = {
       sets(message(M2, { nonce: "a", author: ann }), unsent, ["b"]);
     },
   },
-  "store/search.ts": {
+  "store/messages/search.ts": {
     READY: changesResults(ready({ user: cat }), [], ready()),
     MESSAGE_UPDATE: changesResults(message(M1, { content: "edited" }), ["edited", "b", "c"]),
     MESSAGE_DELETE: changesResults({ channel_id: TEXT, id: M1 }, ["b", "c"]),
@@ -170,7 +170,7 @@ export const messageRows: Table = {
     THREAD_DELETE: changesResults({ id: THREAD }, ["a", "c"]),
     GUILD_DELETE: changesResults({ id: GUILD }, [], { id: OTHER_GUILD }),
   },
-  "store/saved.ts": {
+  "store/messages/saved.ts": {
     READY: changesSaved(ready(), undefined),
     SAVED_MESSAGE_CREATE: changesSaved(savedEntry(M3, "c"), ["c", "a", "b"]),
     SAVED_MESSAGE_DELETE: changesSaved({ message_id: M1 }, ["b"]),
@@ -179,7 +179,7 @@ export const messageRows: Table = {
     MESSAGE_DELETE: changesSaved({ channel_id: TEXT, id: M1 }, [null, "b"]),
     MESSAGE_DELETE_BULK: changesSaved({ channel_id: TEXT, ids: [M3, M2] }, ["a", null]),
   },
-  "store/scheduled.ts": {
+  "store/messages/scheduled.ts": {
     READY: changesSchedule(ready(), undefined),
     SCHEDULED_MESSAGE_UPDATE: changesSchedule(scheduledFor("2", "2070"), ["2070", "2071"]),
     SCHEDULED_MESSAGE_REFUSED: changesSchedule(scheduledFor("2", "2072", { error: { message: "Missing Access" } }), ["2071", "Missing Access"]),
@@ -189,7 +189,7 @@ export const messageRows: Table = {
       expect(schedule()).toEqual(["2072"]);
     },
   },
-  "store/gifs/library.ts": {
+  "store/messages/gifs/library.ts": {
     READY: ({ invalidates }) => invalidates(ready(), libraryVersion),
     USER_GIFS_UPDATE: ({ invalidates }) => invalidates({}, libraryVersion),
   },

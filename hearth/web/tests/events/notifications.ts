@@ -1,11 +1,11 @@
 // Handlers for read states, notifications and hints.
 import { vi } from "vitest";
-import { startAlerts } from "../../src/parts/alerts/alerts.ts";
-import * as windows from "../../src/parts/alerts/leader.ts";
-import { setCallSound, setMessageSound, setWanted } from "../../src/store/alertPrefs.ts";
-import { preferences } from "../../src/store/alerts.ts";
-import { mutedGuild } from "../../src/store/notify.ts";
-import { hasNews, isKeptUnread, onStaleMentions, reads, totalMentions } from "../../src/store/reads.ts";
+import { startAlerts } from "../../src/parts/notifications/alerts.ts";
+import * as windows from "../../src/parts/notifications/leader.ts";
+import { setCallSound, setMessageSound, setWanted } from "../../src/store/notifications/alertPrefs.ts";
+import { preferences } from "../../src/store/notifications/alerts.ts";
+import { mutedGuild } from "../../src/store/notifications/notify.ts";
+import { hasNews, isKeptUnread, onStaleMentions, reads, totalMentions } from "../../src/store/notifications/reads.ts";
 import * as install from "../../src/ui/install.ts";
 import * as media from "../../src/ui/media.ts";
 import { ann, bob, cat, GROUP, GUILD, M1, M2, M3, message, NEW, OTHER_GUILD, OTHER_TEXT, ready, receive, ROLE, storedChannel, TEXT, THREAD, thread } from "../support/session.ts";
@@ -43,7 +43,7 @@ const changesNotifications = (payload: object, expected: string[], ignored?: obj
 };
 
 export const notificationRows: Table = {
-  "store/reads.ts": {
+  "store/notifications/reads.ts": {
     READY({ sets }) {
       sets(ready({ read_state: { entries: [{ id: TEXT, last_message_id: M1, mention_count: 2 }] } }), readState, [M1, 2, false]);
       sets(ready(), totalMentions, 0);
@@ -88,7 +88,7 @@ export const notificationRows: Table = {
       sets({ id: TEXT }, () => Object.keys(reads), [GROUP]);
     },
   },
-  "store/notify.ts": {
+  "store/notifications/notify.ts": {
     READY({ sets }) {
       sets(ready({ user_guild_settings: [guildSettings(GUILD)] }), muted, [true, false, false]);
       sets(ready({ user_guild_settings: { entries: [guildSettings(null)] } }), muted, [false, false, true]);
@@ -98,7 +98,7 @@ export const notificationRows: Table = {
       sets(guildSettings(null), muted, [true, false, true]);
     },
   },
-  "parts/alerts/alerts.ts": {
+  "parts/notifications/alerts.ts": {
     READY: changesNotifications(ready({ read_state: [{ id: TEXT, last_message_id: M2 }] }), [], ready()),
     MESSAGE_CREATE: changesNotifications(mention(M3, { channel_id: GROUP, content: "psst" }), ["bob: hello", "bob: psst"], mention(M1, { channel_id: THREAD, author: ann })),
     MESSAGE_ACK: changesNotifications({ channel_id: TEXT, message_id: M2 }, [], { channel_id: TEXT, message_id: M1 }),
@@ -111,10 +111,10 @@ export const notificationRows: Table = {
       sets({ ...preferences, keywords: ["kiln"] }, () => preferences.keywords, ["kiln"]);
     },
   },
-  "parts/hints/hints.ts": {
+  "parts/shell/hints/hints.ts": {
     async MESSAGE_CREATE({ sets, keeps }) {
       // The module remembers the user's first message, so it must not see those of other rows.
-      const { currentHint } = await import("../../src/parts/hints/hints.ts");
+      const { currentHint } = await import("../../src/parts/shell/hints/hints.ts");
       vi.spyOn(media, "touch").mockReturnValue(true);
       vi.spyOn(install, "canInstall").mockReturnValue(true);
       keeps(message(M1), currentHint);

@@ -1,13 +1,13 @@
 // Handlers that maintain the session, its settings, and other users.
 import { expect, vi } from "vitest";
-import { prepare } from "../../src/actions/offline.ts";
-import * as offlineCopy from "../../src/store/known.ts";
-import { notes } from "../../src/store/notes.ts";
-import { relationships } from "../../src/store/relationships.ts";
-import { serverAlerts } from "../../src/store/serverAlerts.ts";
-import { session } from "../../src/store/session.ts";
-import { settings } from "../../src/store/settings.ts";
-import { customStatusOf, statusOf, users } from "../../src/store/users.ts";
+import { prepare } from "../../src/actions/shell/offline.ts";
+import * as offlineCopy from "../../src/store/shell/known.ts";
+import { notes } from "../../src/store/users/notes.ts";
+import { relationships } from "../../src/store/users/relationships.ts";
+import { serverAlerts } from "../../src/store/console/serverAlerts.ts";
+import { session } from "../../src/store/users/session.ts";
+import { settings } from "../../src/store/users/settings.ts";
+import { customStatusOf, statusOf, users } from "../../src/store/users/users.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, M1, member, message, NEW, OTHER_GUILD, ready, receive, user } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -25,7 +25,7 @@ const changesRelationships = (payload: object, expected: object[]): Row => ({ se
 };
 
 export const userRows: Table = {
-  "store/session.ts": {
+  "store/users/session.ts": {
     READY({ sets }) {
       const payload = ready({ user: cat, session_id: "second", auth_session_id_hash: "hash" });
       sets(payload, () => [session.phase, session.me, session.sessionId, session.authSessionHash], ["in", cat, "second", "hash"]);
@@ -39,7 +39,7 @@ export const userRows: Table = {
       keeps({}, () => session.authSessionHash);
     },
   },
-  "store/settings.ts": {
+  "store/users/settings.ts": {
     READY({ sets }) {
       sets(ready({ user_settings: { status: "dnd" } }), () => settings.status, "dnd");
       sets(ready(), () => settings.status, "online");
@@ -56,7 +56,7 @@ export const userRows: Table = {
       sets(cleared, () => settings, { ...all, ...cleared });
     },
   },
-  "store/users.ts": {
+  "store/users/users.ts": {
     READY({ sets }) {
       sets(ready({ guilds: [guild(GUILD, { members: [member(robert)], presences: [idle] })] }), profile, ["robert", "idle", "Baking"]);
       sets(ready({ guilds: [] }), profile, ["bob", "offline", undefined]);
@@ -82,13 +82,13 @@ export const userRows: Table = {
     CHANNEL_UPDATE: renames({ id: GROUP, type: 3, recipients: [robert] }),
     CHANNEL_RECIPIENT_ADD: renames({ channel_id: GROUP, user: robert }),
   },
-  "store/relationships.ts": {
+  "store/users/relationships.ts": {
     READY: changesRelationships(ready({ relationships: [blocked] }), [blocked]),
     RELATIONSHIP_ADD: changesRelationships({ id: NEW, type: 3 }, [friend, blocked, { id: NEW, type: 3 }]),
     RELATIONSHIP_UPDATE: changesRelationships({ id: bob.id, nickname: "Bo" }, [{ ...friend, nickname: "Bo" }, blocked]),
     RELATIONSHIP_REMOVE: changesRelationships(blocked, [friend]),
   },
-  "store/notes.ts": {
+  "store/users/notes.ts": {
     READY({ sets }) {
       sets(ready({ notes: { [bob.id]: "potter" } }), () => notes[bob.id], "potter");
       sets(ready(), () => notes[bob.id], undefined);
@@ -97,7 +97,7 @@ export const userRows: Table = {
       for (const note of ["potter", ""]) sets({ id: bob.id, note }, () => notes[bob.id], note);
     },
   },
-  "store/serverAlerts.ts": {
+  "store/console/serverAlerts.ts": {
     READY({ sets }) {
       receive("SERVER_ALERTS_UPDATE", { alerts: [{ key: "disk" }] });
       sets(ready(), serverAlerts, []);
@@ -106,7 +106,7 @@ export const userRows: Table = {
       for (const alerts of [[{ key: "disk" }], []]) sets({ alerts }, serverAlerts, alerts);
     },
   },
-  "actions/offline.ts": {
+  "actions/shell/offline.ts": {
     async READY({ eventuallySets }) {
       const store = vi.spyOn(offlineCopy, "keepKnown");
       await prepare();

@@ -1,10 +1,10 @@
 // Handlers that maintain voice states, calls and stages.
 import { vi } from "vitest";
-import "../../src/actions/remotes/receiver.ts";
-import { connectionIs } from "../../src/store/session.ts";
-import "../../src/store/soundboard.ts";
-import { calls, own, ownIs, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice.ts";
-import { setSounds } from "../../src/store/voiceDevice.ts";
+import "../../src/actions/voice/remotes/receiver.ts";
+import { connectionIs } from "../../src/store/users/session.ts";
+import "../../src/store/voice/soundboard.ts";
+import { calls, own, ownIs, renewed, ringing, server, stages, voiceOf } from "../../src/store/voice/voice.ts";
+import { setSounds } from "../../src/store/voice/voiceDevice.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, NEW, OTHER_GUILD, ready, receive, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
 
@@ -27,7 +27,7 @@ const changes = (...steps: [payload: object, change: Partial<ReturnType<typeof s
 };
 
 export const voiceRows: Table = {
-  "store/voice.ts": {
+  "store/voice/voice.ts": {
     async READY(delivery) {
       delivery.invalidates(ready(), renewed);
       await changes([ready({ guilds: [activeGuild] }), { ...NO_CALL, guild: ["cat"], stages: ["quiz"] }])(delivery);
@@ -55,7 +55,7 @@ export const voiceRows: Table = {
     CALL_UPDATE: changes([{ channel_id: GROUP, ringing: [bob.id] }, { ringing: [] }]),
     CALL_DELETE: changes([{ channel_id: GROUP }, NO_CALL]),
   },
-  "store/soundboard.ts": {
+  "store/voice/soundboard.ts": {
     VOICE_CHANNEL_EFFECT_SEND({ sets, keeps }) {
       const play = vi.spyOn(HTMLMediaElement.prototype, "play").mockResolvedValue();
       const played = () => (play.mock.contexts as HTMLAudioElement[]).map((audio) => [audio.getAttribute("src"), audio.volume]);
@@ -69,7 +69,7 @@ export const voiceRows: Table = {
       keeps(effect, played);
     },
   },
-  "actions/remotes/receiver.ts": {
+  "actions/voice/remotes/receiver.ts": {
     VOICE_REMOTE_SIGNAL({ sets, keeps }) {
       const signal = { remote_id: "1", auth_session_id_hash: "here", action: "mute", sent_at_ms: Date.now() };
       setSounds(false);

@@ -1,8 +1,8 @@
 // A logged-in session for tests: ann and bob in a guild and a group, and payloads about them.
-import type { Channel, Message } from "../../src/core/types.ts";
-import { channels } from "../../src/store/channels.ts";
+import type { Channel, Message } from "../../src/core/api/types.ts";
+import { channels } from "../../src/store/guilds/channels.ts";
 import { apply } from "../../src/store/index.ts";
-import { place } from "../../src/store/messages.ts";
+import { place } from "../../src/store/messages/messages.ts";
 
 export const user = (id: string, username: string) => ({ id, username, global_name: null, avatar: null });
 export const ann = user("1", "ann");

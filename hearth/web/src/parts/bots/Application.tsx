@@ -1,8 +1,8 @@
 // The picture of an application, and the scopes that it has or asks for.
 import { For, type JSX } from "solid-js";
-import { applicationIconUrl } from "../../core/applications.ts";
-import { avatarUrl } from "../../core/cdn.ts";
-import type { PublicApplication } from "../../core/oauth.ts";
+import { applicationIconUrl } from "../../core/bots/applications.ts";
+import { avatarUrl } from "../../core/api/cdn.ts";
+import type { PublicApplication } from "../../core/oauth/oauth.ts";
 import { oauth as text } from "../../i18n/oauth.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Icon } from "../../ui/Icon.tsx";

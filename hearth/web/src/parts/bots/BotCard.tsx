@@ -1,15 +1,15 @@
 // The part of a bot's profile that says what it may do here, and leads managers to its limits.
 import { createResource, type JSX, Show } from "solid-js";
-import { botIn } from "../../actions/oauth.ts";
-import type { Id } from "../../core/types.ts";
+import { botIn } from "../../actions/oauth/oauth.ts";
+import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";
-import { botChanges } from "../../store/bots.ts";
-import { mayIn } from "../../store/channels.ts";
-import { memberOf } from "../../store/guilds.ts";
+import { botChanges } from "../../store/bots/bots.ts";
+import { mayIn } from "../../store/guilds/channels.ts";
+import { memberOf } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { navigate } from "../../ui/router.ts";
-import { hideProfile } from "../profile.ts";
+import { hideProfile } from "../users/profile.ts";
 import styles from "./Bots.module.css";
 import { addedBy, askToRemove, Rights } from "./Rights.tsx";
 

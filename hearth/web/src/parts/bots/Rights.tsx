@@ -1,14 +1,14 @@
 // The rights of a bot in a community, in words, and the question before it is removed.
 import { For, type JSX, Show } from "solid-js";
-import { removeBot } from "../../actions/oauth.ts";
-import type { GuildBot } from "../../core/oauth.ts";
-import { P } from "../../core/permissions.ts";
-import type { Id } from "../../core/types.ts";
+import { removeBot } from "../../actions/oauth/oauth.ts";
+import type { GuildBot } from "../../core/oauth/oauth.ts";
+import { P } from "../../core/guilds/permissions.ts";
+import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";
-import { roles } from "../../store/guilds.ts";
-import { userName } from "../../store/users.ts";
-import { confirm } from "../dialogs.ts";
-import { GROUPS, wordsOf } from "../permissionWords.ts";
+import { roles } from "../../store/guilds/guilds.ts";
+import { userName } from "../../store/users/users.ts";
+import { confirm } from "../shell/dialogs.ts";
+import { GROUPS, wordsOf } from "../guilds/roles/permissionWords.ts";
 import styles from "./Bots.module.css";
 
 const text = oauth.bots;

@@ -1,11 +1,11 @@
 // Notifications and sounds of this device, and the other devices that get notifications.
 import { createResource, createSignal, type JSX, Show } from "solid-js";
-import { type Device, listDevices, obstacle, testDevices, turnOff, turnOn } from "../../actions/push.ts";
-import { playAlert, tryAlert } from "../../actions/sounds.ts";
-import { ago } from "../../core/time.ts";
+import { type Device, listDevices, obstacle, testDevices, turnOff, turnOn } from "../../actions/notifications/push.ts";
+import { playAlert, tryAlert } from "../../actions/voice/sounds.ts";
+import { ago } from "../../core/time/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { faultText } from "../../i18n/pushFaults.ts";
-import { callSound, messageSound, reached, setCallSound, setMessageSound, setVolume, volume, wanted } from "../../store/alertPrefs.ts";
+import { callSound, messageSound, reached, setCallSound, setMessageSound, setVolume, volume, wanted } from "../../store/notifications/alertPrefs.ts";
 import { now } from "../../store/time/clock.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Slider, Switch } from "../../ui/Field.tsx";
@@ -13,7 +13,7 @@ import { deviceIcon, Icon } from "../../ui/Icon.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { Rows } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
-import { showTest } from "../alerts/alerts.ts";
+import { showTest } from "./alerts.ts";
 import styles from "./notifications.module.css";
 
 const text = notifications.here;

@@ -1,14 +1,14 @@
 // Quiet hours: periods of the week, their time zone, and the people who can still notify.
 import { For, Index, type JSX, Show } from "solid-js";
-import { changePreferences } from "../../actions/push.ts";
-import type { QuietHours } from "../../core/quiet.ts";
-import { RelationshipType } from "../../core/types.ts";
+import { changePreferences } from "../../actions/notifications/push.ts";
+import type { QuietHours } from "../../core/notifications/quiet.ts";
+import { RelationshipType } from "../../core/api/types.ts";
 import { locale } from "../../i18n/index.ts";
 import { notifications } from "../../i18n/notifications.ts";
-import { preferences } from "../../store/alerts.ts";
-import { privateList } from "../../store/channels.ts";
-import { nameIn } from "../../store/guilds.ts";
-import { relationships } from "../../store/relationships.ts";
+import { preferences } from "../../store/notifications/alerts.ts";
+import { privateList } from "../../store/guilds/channels.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
+import { relationships } from "../../store/users/relationships.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";

@@ -1,13 +1,13 @@
 // The person's notification preferences, which apply to all devices: keywords, texts, delay and e-mail.
 import { createSignal, type JSX, Show } from "solid-js";
-import { changePreferences } from "../../actions/push.ts";
-import { registration } from "../../actions/session.ts";
+import { changePreferences } from "../../actions/notifications/push.ts";
+import { registration } from "../../actions/users/session.ts";
 import { notifications } from "../../i18n/notifications.ts";
-import { type Digest, preferences } from "../../store/alerts.ts";
+import { type Digest, preferences } from "../../store/notifications/alerts.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
-import { span } from "../durations.ts";
+import { span } from "../shell/durations.ts";
 import styles from "./notifications.module.css";
 
 const text = notifications.what;

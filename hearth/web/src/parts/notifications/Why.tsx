@@ -1,14 +1,14 @@
 // The last decisions about notifications, each with the rule that decided.
 import { createResource, type JSX, Show } from "solid-js";
-import { meetThread } from "../../actions/meeting.ts";
-import { type Decision, listDecisions } from "../../actions/push.ts";
-import { stamp, stampWithin } from "../../core/time.ts";
+import { meetThread } from "../../actions/threads/meeting.ts";
+import { type Decision, listDecisions } from "../../actions/notifications/push.ts";
+import { stamp, stampWithin } from "../../core/time/time.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { faultText } from "../../i18n/pushFaults.ts";
-import { preferences } from "../../store/alerts.ts";
-import { channelName, channels, isPrivate } from "../../store/channels.ts";
-import { guilds } from "../../store/guilds.ts";
-import { me } from "../../store/session.ts";
+import { preferences } from "../../store/notifications/alerts.ts";
+import { channelName, channels, isPrivate } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { me } from "../../store/users/session.ts";
 import { today } from "../../store/time/clock.ts";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";

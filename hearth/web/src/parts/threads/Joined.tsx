@@ -1,18 +1,18 @@
 // The threads that the person has joined, below their channel in the channel list.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
-import { compare } from "../../core/snowflake.ts";
-import type { Channel } from "../../core/types.ts";
+import { compare } from "../../core/api/snowflake.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channelName, may } from "../../store/channels.ts";
-import { mutedChannel } from "../../store/notify.ts";
-import { isOnScreen, place, setPane } from "../../store/place.ts";
-import { isUnread, mentionsIn } from "../../store/reads.ts";
-import { viewing } from "../../store/viewAs.ts";
+import { channelName, may } from "../../store/guilds/channels.ts";
+import { mutedChannel } from "../../store/notifications/notify.ts";
+import { isOnScreen, place, setPane } from "../../store/shell/place.ts";
+import { isUnread, mentionsIn } from "../../store/notifications/reads.ts";
+import { viewing } from "../../store/moderation/viewAs.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
-import tree from "../ChannelTree.module.css";
+import tree from "../guilds/channels/ChannelTree.module.css";
 import { menuAt } from "./menuAt.tsx";
 import { isSecret, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";

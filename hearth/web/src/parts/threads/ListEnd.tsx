@@ -4,7 +4,7 @@ import { common } from "../../i18n/common.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { Button } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
-import { Nothing } from "../Panel.tsx";
+import { Nothing } from "../shell/Panel.tsx";
 import type { Found } from "./found.ts";
 import styles from "./threads.module.css";
 

@@ -1,10 +1,10 @@
 // Small signs for the state of a thread in a list.
 import { For, type JSX } from "solid-js";
-import { isArchived } from "../../core/threads.ts";
-import type { Channel } from "../../core/types.ts";
+import { isArchived } from "../../core/threads/threads.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { forums } from "../../i18n/forums.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { isUnread, mentionsIn } from "../../store/reads.ts";
+import { isUnread, mentionsIn } from "../../store/notifications/reads.ts";
 import { Badge } from "../../ui/Badge.tsx";
 import { isLocked, isPinned, isPost, isSecret } from "./rights.ts";
 import styles from "./threads.module.css";

@@ -1,20 +1,20 @@
 // The members of a thread, in place of the member list of a channel.
 import { createEffect, createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
-import { listThreadMembers, removeFromThread } from "../../actions/threads.ts";
-import { reasonOf } from "../../core/refusal.ts";
-import type { Channel, Id } from "../../core/types.ts";
+import { listThreadMembers, removeFromThread } from "../../actions/threads/threads.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
+import type { Channel, Id } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { nameIn } from "../../store/guilds.ts";
-import { myId, session } from "../../store/session.ts";
-import { noteThreadMembers, threadMembers } from "../../store/threadMembers.ts";
-import { statusOf } from "../../store/users.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
+import { myId, session } from "../../store/users/session.ts";
+import { noteThreadMembers, threadMembers } from "../../store/threads/threadMembers.ts";
+import { statusOf } from "../../store/users/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Gradual } from "../../ui/Gradual.tsx";
 import { attempt } from "../../ui/toast.tsx";
-import { openDialog } from "../dialogs.ts";
-import { MemberRow } from "../MemberList.tsx";
-import list from "../MemberList.module.css";
+import { openDialog } from "../shell/dialogs.ts";
+import { MemberRow } from "../guilds/MemberList.tsx";
+import list from "../guilds/MemberList.module.css";
 import { mayAddPeople, mayRemovePeople, wordsFor } from "./rights.ts";
 import styles from "./threads.module.css";
 

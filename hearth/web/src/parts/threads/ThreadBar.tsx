@@ -1,13 +1,13 @@
 // The line below the header of a thread: its state or tags, the next step, and its menu.
 import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
-import { isArchived } from "../../core/threads.ts";
-import type { Channel } from "../../core/types.ts";
+import { isArchived } from "../../core/threads/threads.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { nameIn } from "../../store/guilds.ts";
-import { users } from "../../store/users.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
+import { users } from "../../store/users/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
-import { AppliedTags } from "../forum/Tags.tsx";
+import { AppliedTags } from "./forum/Tags.tsx";
 import { isLocked, isSecret, mayReopen, wordsFor } from "./rights.ts";
 import { change, join, threadMenu } from "./threadMenu.ts";
 import styles from "./threads.module.css";

@@ -1,14 +1,14 @@
 // The panel with the active and the archived threads of a channel.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import type { Channel } from "../../core/types.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { threadLinks } from "../../i18n/threadLinks.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channelName, may } from "../../store/channels.ts";
+import { channelName, may } from "../../store/guilds/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice } from "../../ui/Field.tsx";
-import { openDialog } from "../dialogs.ts";
-import { Panel } from "../Panel.tsx";
-import panel from "../Panel.module.css";
+import { openDialog } from "../shell/dialogs.ts";
+import { Panel } from "../shell/Panel.tsx";
+import panel from "../shell/Panel.module.css";
 import { FindField } from "./FindField.tsx";
 import { foundThreads } from "./found.ts";
 import { lastActive } from "./lastActive.ts";

@@ -3,7 +3,7 @@ import type { JSX } from "solid-js";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { threads as text } from "../../i18n/threads.ts";
 import { SelectField } from "../../ui/Field.tsx";
-import { slowModes, span } from "../durations.ts";
+import { slowModes, span } from "../shell/durations.ts";
 
 const ARCHIVE_MINUTES = [60, 1440, 4320, 10_080];
 

@@ -1,12 +1,12 @@
 // A list of a channel's threads that is loaded page by page, and that shows new threads as they start.
 import { type Accessor, batch, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
-import { findThreads, type FoundThreads, type ThreadQuery } from "../../actions/threads.ts";
-import { reasonOf } from "../../core/refusal.ts";
-import { compare } from "../../core/snowflake.ts";
-import { isArchived, isThread } from "../../core/threads.ts";
-import type { Channel, Id } from "../../core/types.ts";
-import { channels, may } from "../../store/channels.ts";
-import { session } from "../../store/session.ts";
+import { findThreads, type FoundThreads, type ThreadQuery } from "../../actions/threads/threads.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
+import { compare } from "../../core/api/snowflake.ts";
+import { isArchived, isThread } from "../../core/threads/threads.ts";
+import type { Channel, Id } from "../../core/api/types.ts";
+import { channels, may } from "../../store/guilds/channels.ts";
+import { session } from "../../store/users/session.ts";
 import { isPinned } from "./rights.ts";
 
 /** Pause after a key before the server is asked. */

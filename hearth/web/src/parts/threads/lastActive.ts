@@ -1,7 +1,7 @@
 // The time since the last message of a thread, in words that follow the clock.
-import { createdMs } from "../../core/snowflake.ts";
-import { ago } from "../../core/time.ts";
-import type { Channel } from "../../core/types.ts";
+import { createdMs } from "../../core/api/snowflake.ts";
+import { ago } from "../../core/time/time.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { now } from "../../store/time/clock.ts";
 
 const MINUTE_MS = 60_000;

@@ -1,10 +1,10 @@
 // Gives a thread in a list its menu: by a right click, a long press or a button.
 import { createSignal, type JSX, Show } from "solid-js";
-import type { Channel } from "../../core/types.ts";
-import { channelName } from "../../store/channels.ts";
+import type { Channel } from "../../core/api/types.ts";
+import { channelName } from "../../store/guilds/channels.ts";
 import { atPointer, Menu, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
-import { MoreButton } from "../MoreButton.tsx";
+import { MoreButton } from "../shell/MoreButton.tsx";
 import { threadMenu } from "./threadMenu.ts";
 
 /** Return the handlers for the link to a thread, and the button with the menu. */

@@ -1,9 +1,9 @@
 // Opens and closes the thread beside a channel.
-import type { Channel } from "../../core/types.ts";
-import { place, setPanel } from "../../store/place.ts";
+import type { Channel } from "../../core/api/types.ts";
+import { place, setPanel } from "../../store/shell/place.ts";
 import { tight, touch } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
-import { focusComposer } from "../Composer/active.ts";
+import { focusComposer } from "../messages/composer/active.ts";
 
 /** Open a thread beside its channel, or in full view on small screens. */
 export function openThread({ id, guild_id, parent_id }: Channel): void {

@@ -1,21 +1,21 @@
 // The menu of a thread or post: in its header, in the channel list, and in the lists of threads.
-import { addToThread, changeThread, deleteThread, removeFromThread, type ThreadChange } from "../../actions/threads.ts";
-import { ChannelFlag, isArchived } from "../../core/threads.ts";
-import type { Channel } from "../../core/types.ts";
+import { addToThread, changeThread, deleteThread, removeFromThread, type ThreadChange } from "../../actions/threads/threads.ts";
+import { ChannelFlag, isArchived } from "../../core/threads/threads.ts";
+import type { Channel } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
-import { channelName } from "../../store/channels.ts";
+import { channelName } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
-import { place } from "../../store/place.ts";
-import { myId } from "../../store/session.ts";
+import { place } from "../../store/shell/place.ts";
+import { myId } from "../../store/users/session.ts";
 import { copy } from "../../ui/clipboard.ts";
 import type { MenuItem, Spot } from "../../ui/Menu.tsx";
 import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
-import { confirm, openDialog } from "../dialogs.ts";
-import { copyIdItem } from "../menus/copyId.ts";
-import { muteItem } from "../muting.ts";
-import { readChannels } from "../reading.ts";
+import { confirm, openDialog } from "../shell/dialogs.ts";
+import { copyIdItem } from "../shell/copyId.ts";
+import { muteItem } from "../notifications/muting.ts";
+import { readChannels } from "../notifications/reading.ts";
 import { isLocked, isPinned, isPost, isSecret, mayAddPeople, mayEdit, mayReopen, moderates, pathOf, wordsFor } from "./rights.ts";
 
 export const join = (thread: Channel): void => void attempt(() => addToThread(thread.id, myId()));

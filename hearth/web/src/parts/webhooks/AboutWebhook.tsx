@@ -1,20 +1,20 @@
 // Stands in for the profile of a webhook: where a message came from, and the remedies for a leaked address.
 import { createSignal, type JSX, onMount, Show } from "solid-js";
-import { deleteMessagesOf, getWebhook, replaceAddress } from "../../actions/webhooks.ts";
-import { reasonOf, Refusal } from "../../core/refusal.ts";
-import { type Message, MessageFlag } from "../../core/types.ts";
-import type { Webhook } from "../../core/webhooks.ts";
+import { deleteMessagesOf, getWebhook, replaceAddress } from "../../actions/webhooks/webhooks.ts";
+import { reasonOf, Refusal } from "../../core/api/refusal.ts";
+import { type Message, MessageFlag } from "../../core/api/types.ts";
+import type { Webhook } from "../../core/webhooks/webhooks.ts";
 import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
-import { channels, may } from "../../store/channels.ts";
-import { userName, users } from "../../store/users.ts";
+import { channels, may } from "../../store/guilds/channels.ts";
+import { userName, users } from "../../store/users/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
-import { askToStopFollowing } from "../copies/questions.ts";
-import { confirm } from "../dialogs.ts";
-import { span } from "../durations.ts";
+import { askToStopFollowing } from "../messages/copies/questions.ts";
+import { confirm } from "../shell/dialogs.ts";
+import { span } from "../shell/durations.ts";
 import { Address, placeOf, Summary } from "./pieces.tsx";
 import styles from "./webhooks.module.css";
 

@@ -1,13 +1,13 @@
 // The communities that follow an announcement channel.
 import { createResource, type JSX, Show } from "solid-js";
-import { type Follower, listFollowers, removeFollower } from "../../actions/copies.ts";
-import type { Id } from "../../core/types.ts";
+import { type Follower, listFollowers, removeFollower } from "../../actions/messages/copies.ts";
+import type { Id } from "../../core/api/types.ts";
 import { copies } from "../../i18n/copies.ts";
-import { userName } from "../../store/users.ts";
+import { userName } from "../../store/users/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Rows } from "../../ui/Rows.tsx";
-import { confirm } from "../dialogs.ts";
+import { confirm } from "../shell/dialogs.ts";
 import styles from "./webhooks.module.css";
 
 const text = copies.followers;

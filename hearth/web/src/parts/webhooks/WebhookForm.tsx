@@ -1,19 +1,19 @@
 // Creates a webhook, or changes its name, picture and channel.
 import { createSignal, type JSX, Show } from "solid-js";
-import { changeWebhook, createWebhook, deleteWebhook } from "../../actions/webhooks.ts";
-import { avatarUrl } from "../../core/cdn.ts";
-import type { Id } from "../../core/types.ts";
-import { isFollower, mentionsEveryone, type Webhook } from "../../core/webhooks.ts";
+import { changeWebhook, createWebhook, deleteWebhook } from "../../actions/webhooks/webhooks.ts";
+import { avatarUrl } from "../../core/api/cdn.ts";
+import type { Id } from "../../core/api/types.ts";
+import { isFollower, mentionsEveryone, type Webhook } from "../../core/webhooks/webhooks.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
-import { channels, channelTree, isVoice, may } from "../../store/channels.ts";
-import { roles } from "../../store/guilds.ts";
+import { channels, channelTree, isVoice, may } from "../../store/guilds/channels.ts";
+import { roles } from "../../store/guilds/guilds.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
-import { ImagePicker } from "../media/ImagePicker.tsx";
+import { ImagePicker } from "../messages/media/ImagePicker.tsx";
 import { sending } from "../../ui/sending.ts";
-import { confirm } from "../dialogs.ts";
+import { confirm } from "../shell/dialogs.ts";
 import { Address, placeOf } from "./pieces.tsx";
 import styles from "./webhooks.module.css";
 

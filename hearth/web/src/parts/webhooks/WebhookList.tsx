@@ -1,19 +1,19 @@
 // The webhooks of a channel or of a whole community, each with its last use.
 import { createResource, createSignal, type JSX, Show } from "solid-js";
-import { listWebhooks, replaceAddress } from "../../actions/webhooks.ts";
-import type { Id } from "../../core/types.ts";
-import { addressOf, isFollower, isFound, type Webhook } from "../../core/webhooks.ts";
+import { listWebhooks, replaceAddress } from "../../actions/webhooks/webhooks.ts";
+import type { Id } from "../../core/api/types.ts";
+import { addressOf, isFollower, isFound, type Webhook } from "../../core/webhooks/webhooks.ts";
 import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
-import { webhookChanges } from "../../store/webhooks.ts";
+import { webhookChanges } from "../../store/webhooks/webhooks.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { Rows, steady } from "../../ui/Rows.tsx";
-import { askToStopFollowing } from "../copies/questions.ts";
-import { confirm, dropQuestion } from "../dialogs.ts";
+import { askToStopFollowing } from "../messages/copies/questions.ts";
+import { confirm, dropQuestion } from "../shell/dialogs.ts";
 import { Address, creatorOf, placeOf, Summary } from "./pieces.tsx";
 import { WebhookForm } from "./WebhookForm.tsx";
 import styles from "./webhooks.module.css";

@@ -1,14 +1,14 @@
 // Parts that the list and the dialogs of webhooks share.
 import { createSignal, type JSX, Show } from "solid-js";
-import { avatarUrl } from "../../core/cdn.ts";
-import { ago } from "../../core/time.ts";
-import type { Id } from "../../core/types.ts";
-import { addressOf, isFollower, type Sender, type Webhook } from "../../core/webhooks.ts";
+import { avatarUrl } from "../../core/api/cdn.ts";
+import { ago } from "../../core/time/time.ts";
+import type { Id } from "../../core/api/types.ts";
+import { addressOf, isFollower, type Sender, type Webhook } from "../../core/webhooks/webhooks.ts";
 import { common } from "../../i18n/common.ts";
 import { copies } from "../../i18n/copies.ts";
 import { webhooks as text } from "../../i18n/webhooks.ts";
-import { channelName, channels, isVoice } from "../../store/channels.ts";
-import { authorName } from "../../store/guilds.ts";
+import { channelName, channels, isVoice } from "../../store/guilds/channels.ts";
+import { authorName } from "../../store/guilds/guilds.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";

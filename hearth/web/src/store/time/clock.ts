@@ -1,6 +1,6 @@
 // The shared clock. Each function subscribes its caller to only the changes that it needs, so idle pages stay cheap.
 import { batch, createSignal } from "solid-js";
-import { dayOf } from "../../core/time.ts";
+import { dayOf } from "../../core/time/time.ts";
 
 const TICK_MS = 1000;
 /** Time between updates of relative times such as "5 minutes ago". */

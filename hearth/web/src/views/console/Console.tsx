@@ -2,10 +2,10 @@
 import { createEffect, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { consoleFrame as text } from "../../i18n/console.ts";
-import { Dialogs } from "../../parts/Dialogs.tsx";
-import { proofAnswered, proofWanted } from "../../store/console.ts";
-import { places } from "../../store/prefs.ts";
-import { session } from "../../store/session.ts";
+import { Dialogs } from "../../parts/shell/Dialogs.tsx";
+import { proofAnswered, proofWanted } from "../../store/console/console.ts";
+import { places } from "../../store/shell/prefs.ts";
+import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";

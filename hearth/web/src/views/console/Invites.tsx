@@ -1,8 +1,8 @@
 // The invites of the whole server, and those of one community, in the console.
 import { createSignal, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
-import { duration } from "../../core/duration.ts";
-import type { Id } from "../../core/types.ts";
+import { consoleCall } from "../../actions/console/console.ts";
+import { duration } from "../../core/time/duration.ts";
+import type { Id } from "../../core/api/types.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";

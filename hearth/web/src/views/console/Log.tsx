@@ -1,6 +1,6 @@
 // The operator log: what operators have read and changed.
 import { createSignal, type JSX, Show } from "solid-js";
-import type { Id } from "../../core/types.ts";
+import type { Id } from "../../core/api/types.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consolePeople } from "../../i18n/consolePeople.ts";
 import { createList, Page, Paged, Search, Tag } from "./pieces.tsx";

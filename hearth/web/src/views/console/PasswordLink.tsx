@@ -1,10 +1,10 @@
 // The links that set a password or create an operator: the question before each, and the dialog that shows it once.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
-import { consoleCall } from "../../actions/console.ts";
+import { consoleCall } from "../../actions/console/console.ts";
 import { common } from "../../i18n/common.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
-import { myId } from "../../store/session.ts";
+import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { Dialog } from "../../ui/Dialog.tsx";

@@ -1,9 +1,9 @@
 // The console's lists of people and of bots, with search and new accounts.
 import { createSignal, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
+import { consoleCall } from "../../actions/console/console.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
-import { me } from "../../store/session.ts";
+import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";

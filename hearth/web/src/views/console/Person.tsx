@@ -1,10 +1,10 @@
 // The console's page of one person or bot: facts, ways to log in, sessions, and what an operator can do.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { consoleCall, LONG } from "../../actions/console.ts";
-import type { Id } from "../../core/types.ts";
+import { consoleCall, LONG } from "../../actions/console/console.ts";
+import type { Id } from "../../core/api/types.ts";
 import { consolePeople as text } from "../../i18n/consolePeople.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
-import type { WaysIn } from "../../store/waysIn.ts";
+import type { WaysIn } from "../../store/users/waysIn.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { Switch, TextField } from "../../ui/Field.tsx";

@@ -1,10 +1,10 @@
 // Asks an operator for the second factor before a change, or for the password if the account has none.
 import { createSignal, type JSX, Show } from "solid-js";
-import { prove } from "../../actions/console.ts";
+import { prove } from "../../actions/console/console.ts";
 import { consoleFrame } from "../../i18n/console.ts";
-import { createProof, ProofField } from "../../parts/Proof.tsx";
-import { proofAnswered } from "../../store/console.ts";
-import { session } from "../../store/session.ts";
+import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { proofAnswered } from "../../store/console/console.ts";
+import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { TextField } from "../../ui/Field.tsx";

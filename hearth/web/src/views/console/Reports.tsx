@@ -1,18 +1,18 @@
 // The reports and appeals of all communities, in the console.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
-import { type Appeal, type Case, keyOf, type Report } from "../../core/cases.ts";
-import type { Id, User } from "../../core/types.ts";
+import { consoleCall } from "../../actions/console/console.ts";
+import { type Appeal, type Case, keyOf, type Report } from "../../core/moderation/cases.ts";
+import type { Id, User } from "../../core/api/types.ts";
 import { cases } from "../../i18n/cases.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
 import { safety } from "../../i18n/safety.ts";
-import own from "../../parts/cases/cases.module.css";
+import own from "../../parts/moderation/reports/cases.module.css";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea, TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
-import { State, timeOf } from "../desk/Queue.tsx";
-import { Context } from "../desk/Reports.tsx";
+import { State, timeOf } from "../moderation/Queue.tsx";
+import { Context } from "../moderation/Reports.tsx";
 import { BanDialog } from "./community/Bans.tsx";
 import { askToDelete } from "./community/Messages.tsx";
 import { Buttons, createList, Empty, FormDialog, Link, Loaded, More, Page, steadily } from "./pieces.tsx";

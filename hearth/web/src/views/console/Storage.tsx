@@ -1,7 +1,7 @@
 // The storage that each community uses, in the console.
 import { createSignal, type JSX, Show } from "solid-js";
-import { consoleCall, LONG } from "../../actions/console.ts";
-import { bytes } from "../../core/duration.ts";
+import { consoleCall, LONG } from "../../actions/console/console.ts";
+import { bytes } from "../../core/time/duration.ts";
 import { consoleFrame } from "../../i18n/console.ts";
 import { consoleCommunities as text } from "../../i18n/consoleCommunities.ts";
 import { Button } from "../../ui/Button.tsx";

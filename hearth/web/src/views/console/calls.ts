@@ -1,7 +1,7 @@
 // Values and lists that the pages of the console load from the server.
 import { batch, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
-import { reasonOf } from "../../core/refusal.ts";
+import { consoleCall } from "../../actions/console/console.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
 
 export interface Call<T> {
   /** The latest result. It stays while the next one loads. */

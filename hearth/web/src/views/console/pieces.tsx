@@ -11,7 +11,7 @@ import { sending } from "../../ui/sending.ts";
 import { type Call, type List, steadily } from "./calls.ts";
 import styles from "./pieces.module.css";
 
-export { confirm as ask } from "../../parts/dialogs.ts";
+export { confirm as ask } from "../../parts/shell/dialogs.ts";
 export { type Call, createCall, createList, createLoad, type List, steadily } from "./calls.ts";
 
 /** A page with its heading. `back` leads to the list that the page belongs to. */

@@ -1,9 +1,9 @@
 // Pieces of the pages about people and communities: names with links, dates, and fields for a person or channel.
 import { createSignal, createUniqueId, For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
-import { avatarUrl } from "../../core/cdn.ts";
-import { full } from "../../core/time.ts";
-import { ChannelType, type Id } from "../../core/types.ts";
+import { consoleCall } from "../../actions/console/console.ts";
+import { avatarUrl } from "../../core/api/cdn.ts";
+import { full } from "../../core/time/time.ts";
+import { ChannelType, type Id } from "../../core/api/types.ts";
 import { consoleCommunities } from "../../i18n/consoleCommunities.ts";
 import { locale } from "../../i18n/index.ts";
 import { Avatar } from "../../ui/Avatar.tsx";

@@ -1,7 +1,7 @@
 // The buttons that check the source of an import once more.
 import { type JSX, Show } from "solid-js";
-import { checkImport } from "../../actions/imports.ts";
-import type { Import } from "../../core/imports.ts";
+import { checkImport } from "../../actions/imports/imports.ts";
+import type { Import } from "../../core/imports/imports.ts";
 import { imports as text } from "../../i18n/imports.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";

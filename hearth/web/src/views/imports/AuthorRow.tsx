@@ -1,12 +1,12 @@
 // An imported author and a request for one, with everything that administrators and operators can do for them.
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
-import type { Author, AuthorStep, AuthorStepped, ClaimRequest } from "../../actions/claims.ts";
-import type { Id, User } from "../../core/types.ts";
+import type { Author, AuthorStep, AuthorStepped, ClaimRequest } from "../../actions/imports/claims.ts";
+import type { Id, User } from "../../core/api/types.ts";
 import { claims } from "../../i18n/claims.ts";
-import styles from "../../parts/claims/claims.module.css";
-import { OldSelf } from "../../parts/claims/OldSelf.tsx";
-import { confirm } from "../../parts/dialogs.ts";
-import { userName } from "../../store/users.ts";
+import styles from "../../parts/imports/claims.module.css";
+import { OldSelf } from "../../parts/imports/OldSelf.tsx";
+import { confirm } from "../../parts/shell/dialogs.ts";
+import { userName } from "../../store/users/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { TextField } from "../../ui/Field.tsx";

@@ -1,21 +1,21 @@
 // The page for administrators of an imported community: requests, the invitation, and all authors.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import { type Author, type AuthorPage, listAuthors, steerAuthor } from "../../actions/claims.ts";
-import { reasonOf } from "../../core/refusal.ts";
-import type { Id } from "../../core/types.ts";
+import { type Author, type AuthorPage, listAuthors, steerAuthor } from "../../actions/imports/claims.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
+import type { Id } from "../../core/api/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
-import styles from "../../parts/claims/claims.module.css";
-import { PersonName } from "../../parts/desk/PersonName.tsx";
-import { versionOf } from "../../store/cases.ts";
-import { roles } from "../../store/guilds.ts";
+import styles from "../../parts/imports/claims.module.css";
+import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
+import { versionOf } from "../../store/moderation/cases.ts";
+import { roles } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, TextField } from "../../ui/Field.tsx";
 import { calm } from "../../ui/loaded.ts";
 import { hash } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
-import page from "../Settings.module.css";
+import page from "../settings/Settings.module.css";
 import { AuthorRow, RequestCard } from "./AuthorRow.tsx";
 import { Invitation } from "./Invitation.tsx";
 

@@ -1,9 +1,9 @@
 // The result of an import's check, and the choices before its start.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { bytes } from "../../core/duration.ts";
-import { type Check, roughly } from "../../core/imports.ts";
+import { bytes } from "../../core/time/duration.ts";
+import { type Check, roughly } from "../../core/imports/imports.ts";
 import { imports } from "../../i18n/imports.ts";
-import { me } from "../../store/session.ts";
+import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, Switch, TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";

@@ -1,13 +1,13 @@
 // The source that a bot reads: the bot's token, then the choice among its communities.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { checkImport, describeBot } from "../../actions/imports.ts";
-import type { Bot } from "../../core/imports.ts";
-import type { Permission } from "../../core/permissions.ts";
-import { addFieldWords } from "../../core/refusals.ts";
-import type { Id } from "../../core/types.ts";
+import { checkImport, describeBot } from "../../actions/imports/imports.ts";
+import type { Bot } from "../../core/imports/imports.ts";
+import type { Permission } from "../../core/guilds/permissions.ts";
+import { addFieldWords } from "../../core/api/refusals.ts";
+import type { Id } from "../../core/api/types.ts";
 import { importReasons } from "../../i18n/importReasons.ts";
 import { imports } from "../../i18n/imports.ts";
-import { wordsOf } from "../../parts/permissionWords.ts";
+import { wordsOf } from "../../parts/guilds/roles/permissionWords.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";

@@ -1,10 +1,10 @@
 // The source in files: the upload of an export, and the exports that the server has already.
 import { createSignal, type JSX, onCleanup, Show } from "solid-js";
-import { checkImport } from "../../actions/imports.ts";
-import { deleteImportFile, droppedFiles, type ImportFile, listImportFiles, uploadExport } from "../../actions/importUploads.ts";
-import { bytes } from "../../core/duration.ts";
-import type { SourceKind } from "../../core/imports.ts";
-import { addCodeWords } from "../../core/refusals.ts";
+import { checkImport } from "../../actions/imports/imports.ts";
+import { deleteImportFile, droppedFiles, type ImportFile, listImportFiles, uploadExport } from "../../actions/imports/importUploads.ts";
+import { bytes } from "../../core/time/duration.ts";
+import type { SourceKind } from "../../core/imports/imports.ts";
+import { addCodeWords } from "../../core/api/refusals.ts";
 import { common } from "../../i18n/common.ts";
 import { imports } from "../../i18n/imports.ts";
 import { Button } from "../../ui/Button.tsx";

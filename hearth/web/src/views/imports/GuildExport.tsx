@@ -1,19 +1,19 @@
 // The page in a community's settings that exports the whole community.
 import { createSignal, type JSX, Show } from "solid-js";
-import { lastGuildExport, startGuildExport } from "../../actions/guildExport.ts";
-import { bytes } from "../../core/duration.ts";
-import { roughly } from "../../core/imports.ts";
-import { full, longDate } from "../../core/time.ts";
-import type { Id } from "../../core/types.ts";
+import { lastGuildExport, startGuildExport } from "../../actions/imports/guildExport.ts";
+import { bytes } from "../../core/time/duration.ts";
+import { roughly } from "../../core/imports/imports.ts";
+import { full, longDate } from "../../core/time/time.ts";
+import type { Id } from "../../core/api/types.ts";
 import { guildExport as text } from "../../i18n/guildExport.ts";
-import { ProofDialog } from "../../parts/Proof.tsx";
-import { guilds } from "../../store/guilds.ts";
-import { myId } from "../../store/session.ts";
+import { ProofDialog } from "../../parts/users/Proof.tsx";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { saveFrom } from "../../ui/saveFile.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { createLoad, Loaded } from "../console/pieces.tsx";
-import styles from "../Settings.module.css";
+import styles from "../settings/Settings.module.css";
 import { Amounts, Bar, keepLooking, Note } from "./pieces.tsx";
 
 /** Time between two looks at an export that the server still writes. */

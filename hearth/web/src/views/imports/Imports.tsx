@@ -1,8 +1,8 @@
 // The console's page of imports: their list at /console/imports, a new one at …/new/SOURCE, and each one at …/ID.
 import { createEffect, For, type JSX, Match, Show, Switch } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import { type Import, lookEveryMs } from "../../core/imports.ts";
-import { stamp } from "../../core/time.ts";
+import { type Import, lookEveryMs } from "../../core/imports/imports.ts";
+import { stamp } from "../../core/time/time.ts";
 import { imports as text } from "../../i18n/imports.ts";
 import { today } from "../../store/time/clock.ts";
 import type { IconName } from "../../ui/Icon.tsx";

@@ -1,15 +1,15 @@
 // The message that invites everybody from the old community, and the bot that posts it and sends codes.
 import { createSignal, type JSX, Show } from "solid-js";
-import { type Invitation as State, steerInvitation } from "../../actions/claims.ts";
-import { longDate } from "../../core/time.ts";
-import type { Id } from "../../core/types.ts";
+import { type Invitation as State, steerInvitation } from "../../actions/imports/claims.ts";
+import { longDate } from "../../core/time/time.ts";
+import type { Id } from "../../core/api/types.ts";
 import { claims } from "../../i18n/claims.ts";
-import styles from "../../parts/claims/claims.module.css";
-import { allHidden, HiddenChannels, hiddenIn } from "../../parts/claims/HiddenChannels.tsx";
-import { confirm } from "../../parts/dialogs.ts";
-import { channels } from "../../store/channels.ts";
-import { guilds } from "../../store/guilds.ts";
-import { myId } from "../../store/session.ts";
+import styles from "../../parts/imports/claims.module.css";
+import { allHidden, HiddenChannels, hiddenIn } from "../../parts/imports/HiddenChannels.tsx";
+import { confirm } from "../../parts/shell/dialogs.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { myId } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { SelectField, TextArea, TextField } from "../../ui/Field.tsx";

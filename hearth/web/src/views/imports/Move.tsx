@@ -1,28 +1,28 @@
 // The page that greets people from an imported community, and leads them through account, joining and claim.
 import { createEffect, createResource, createSignal, type JSX, Match, Show, Switch } from "solid-js";
-import { claim, greet, type Greeting, myClaims, type Outcome } from "../../actions/claims.ts";
-import { acceptInvite } from "../../actions/guilds.ts";
-import { Refusal, reasonOf } from "../../core/refusal.ts";
-import type { Id, Invite } from "../../core/types.ts";
+import { claim, greet, type Greeting, myClaims, type Outcome } from "../../actions/imports/claims.ts";
+import { acceptInvite } from "../../actions/guilds/guilds.ts";
+import { Refusal, reasonOf } from "../../core/api/refusal.ts";
+import type { Id, Invite } from "../../core/api/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
 import { entry } from "../../i18n/entry.ts";
-import { awaitAnswer } from "../../parts/claims/awaitAnswer.ts";
-import parts from "../../parts/claims/claims.module.css";
-import { OldSelf } from "../../parts/claims/OldSelf.tsx";
-import { Proofs } from "../../parts/claims/Proofs.tsx";
-import { enter } from "../../parts/joined.ts";
-import { guilds } from "../../store/guilds.ts";
-import { setMoving } from "../../store/moving.ts";
-import { myId, session } from "../../store/session.ts";
-import { userName, users } from "../../store/users.ts";
+import { awaitAnswer } from "../../parts/imports/awaitAnswer.ts";
+import parts from "../../parts/imports/claims.module.css";
+import { OldSelf } from "../../parts/imports/OldSelf.tsx";
+import { Proofs } from "../../parts/imports/Proofs.tsx";
+import { enter } from "../../parts/guilds/joined.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { setMoving } from "../../store/imports/moving.ts";
+import { myId, session } from "../../store/users/session.ts";
+import { userName, users } from "../../store/users/users.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { hash, navigate, path } from "../../ui/router.ts";
 import { sending } from "../../ui/sending.ts";
-import { Brand } from "../Brand.tsx";
-import styles from "../Entry.module.css";
-import { InvitedTo, lookUp } from "../Invite.tsx";
+import { Brand } from "../users/auth/Brand.tsx";
+import styles from "../users/auth/Entry.module.css";
+import { InvitedTo, lookUp } from "../guilds/Invite.tsx";
 
 const text = claims.move;
 

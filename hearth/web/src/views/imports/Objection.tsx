@@ -1,8 +1,8 @@
 // The operator's form for a person who does not want to be imported.
 import { createSignal, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../actions/console.ts";
+import { consoleCall } from "../../actions/console/console.ts";
 import { claims } from "../../i18n/claims.ts";
-import styles from "../../parts/claims/claims.module.css";
+import styles from "../../parts/imports/claims.module.css";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { say } from "../../ui/toast.tsx";

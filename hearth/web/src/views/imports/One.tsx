@@ -1,8 +1,8 @@
 // The page of one import, from its check to its report.
 import { createEffect, createMemo, type JSX, Match, on, Show, Switch } from "solid-js";
-import { type StepOptions, steerImport } from "../../actions/imports.ts";
-import { type Import, lookEveryMs, type Step } from "../../core/imports.ts";
-import type { Id } from "../../core/types.ts";
+import { type StepOptions, steerImport } from "../../actions/imports/imports.ts";
+import { type Import, lookEveryMs, type Step } from "../../core/imports/imports.ts";
+import type { Id } from "../../core/api/types.ts";
 import { imports as text } from "../../i18n/imports.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";

@@ -1,12 +1,12 @@
 // An import after its start: progress, the way to the invitation, the report, and the undo.
 import { createSignal, type JSX, Show } from "solid-js";
-import { previewUndo } from "../../actions/imports.ts";
-import { byReason, type Import, roughly, type Step } from "../../core/imports.ts";
-import { full, stamp } from "../../core/time.ts";
+import { previewUndo } from "../../actions/imports/imports.ts";
+import { byReason, type Import, roughly, type Step } from "../../core/imports/imports.ts";
+import { full, stamp } from "../../core/time/time.ts";
 import { imports as text } from "../../i18n/imports.ts";
-import { allHidden, HiddenChannels, hiddenIn } from "../../parts/claims/HiddenChannels.tsx";
-import { mayIn } from "../../store/channels.ts";
-import { guilds } from "../../store/guilds.ts";
+import { allHidden, HiddenChannels, hiddenIn } from "../../parts/imports/HiddenChannels.tsx";
+import { mayIn } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
 import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { navigate } from "../../ui/router.ts";

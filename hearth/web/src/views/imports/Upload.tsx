@@ -1,6 +1,6 @@
 // The export that an ended import has read, while it is still in the import folder.
 import { type JSX, Show } from "solid-js";
-import { deleteImportFile, listImportFiles } from "../../actions/importUploads.ts";
+import { deleteImportFile, listImportFiles } from "../../actions/imports/importUploads.ts";
 import { imports } from "../../i18n/imports.ts";
 import { Button } from "../../ui/Button.tsx";
 import { say } from "../../ui/toast.tsx";

@@ -1,7 +1,7 @@
 // The pieces that the pages of an import share: steps, numbers, progress and losses.
 import { createEffect, createMemo, For, Index, type JSX, onCleanup, Show } from "solid-js";
-import { bytes } from "../../core/duration.ts";
-import { byReason, COUNTED, type Counts, type Import, type Reason, type State } from "../../core/imports.ts";
+import { bytes } from "../../core/time/duration.ts";
+import { byReason, COUNTED, type Counts, type Import, type Reason, type State } from "../../core/imports/imports.ts";
 import { importReasons } from "../../i18n/importReasons.ts";
 import { imports as text } from "../../i18n/imports.ts";
 import { language } from "../../i18n/index.ts";

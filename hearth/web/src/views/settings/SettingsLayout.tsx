@@ -6,7 +6,7 @@ import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
 import { follow, match, navigateUp, path } from "../../ui/router.ts";
-import type { PageLink } from "../guildPages.ts";
+import type { PageLink } from "./guildPages.ts";
 import styles from "./SettingsLayout.module.css";
 
 export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];

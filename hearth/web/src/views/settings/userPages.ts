@@ -3,10 +3,10 @@ import { type Component, lazy } from "solid-js";
 import { navigation } from "../../i18n/navigation.ts";
 import { settings } from "../../i18n/settings.ts";
 import { userProfile } from "../../i18n/userProfile.ts";
-import { Account, Security } from "../Account.tsx";
-import { Appearance } from "../Appearance.tsx";
-import { Devices } from "../Devices.tsx";
-import type { PageLink } from "../guildPages.ts";
+import { Account, Security } from "../users/Account.tsx";
+import { Appearance } from "./Appearance.tsx";
+import { Devices } from "../users/Devices.tsx";
+import type { PageLink } from "./guildPages.ts";
 import type { PageGroup } from "./SettingsLayout.tsx";
 
 interface UserPage extends PageLink {
@@ -14,25 +14,25 @@ interface UserPage extends PageLink {
   view?: Component;
 }
 
-const ProfileEditor = lazy(() => import("../profile/ProfileEditor.tsx"));
+const ProfileEditor = lazy(() => import("../users/profile/ProfileEditor.tsx"));
 
 const names = settings.tabs;
 
 const ACCOUNT_PAGES: UserPage[] = [
   { tab: "account", name: names.account, icon: "user", view: Account },
   { tab: "profile", name: userProfile.editor.title, icon: "pencil", view: ProfileEditor },
-  { tab: "privacy", name: names.privacy, icon: "lock", view: lazy(() => import("./Privacy.tsx")) },
+  { tab: "privacy", name: names.privacy, icon: "lock", view: lazy(() => import("../users/Privacy.tsx")) },
   { tab: "security", name: names.security, icon: "key", view: Security },
   { tab: "sessions", name: names.sessions, icon: "device", view: Devices },
-  { tab: "authorized", name: names.authorized, icon: "check", view: lazy(() => import("../Authorizations.tsx")) },
-  { tab: "cases", name: names.cases, icon: "shield", view: lazy(() => import("../Cases.tsx")) },
+  { tab: "authorized", name: names.authorized, icon: "check", view: lazy(() => import("../oauth/Authorizations.tsx")) },
+  { tab: "cases", name: names.cases, icon: "shield", view: lazy(() => import("../moderation/Cases.tsx")) },
 ];
 
 const APP_PAGES: UserPage[] = [
   { tab: "appearance", name: names.appearance, icon: "palette", view: Appearance },
-  { tab: "notifications", name: names.notifications, icon: "bell", view: lazy(() => import("../Notifications.tsx")) },
-  { tab: "keys", name: names.keys, icon: "keyboard", view: lazy(() => import("../Keys.tsx")) },
-  { tab: "voice", name: names.voice, icon: "mic", view: lazy(() => import("../VoiceSettings.tsx")) },
+  { tab: "notifications", name: names.notifications, icon: "bell", view: lazy(() => import("../notifications/Notifications.tsx")) },
+  { tab: "keys", name: names.keys, icon: "keyboard", view: lazy(() => import("./Keys.tsx")) },
+  { tab: "voice", name: names.voice, icon: "mic", view: lazy(() => import("../voice/VoiceSettings.tsx")) },
 ];
 
 export const USER_PAGES: PageGroup<UserPage>[] = [

@@ -1,5 +1,5 @@
 // Media over WebSocket, for calls that WebRTC can't connect. It stands in for `Peer`, and loads on demand.
-import type { Encoders } from "../../core/call/quality.ts";
+import type { Encoders } from "../../core/voice/quality.ts";
 import { Driver } from "../../gateway/driver.ts";
 import type { Carried } from "../counting.ts";
 import type { Encryption } from "../dave/encryption.ts";

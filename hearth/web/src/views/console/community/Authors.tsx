@@ -1,15 +1,15 @@
 // The imported authors of a community and the requests for them, in the console.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import type { Author, AuthorPage, AuthorStep, AuthorStepped, ClaimRequest } from "../../../actions/claims.ts";
-import { consoleCall } from "../../../actions/console.ts";
-import { Refusal } from "../../../core/refusal.ts";
-import { addFieldWords } from "../../../core/refusals.ts";
-import type { Role } from "../../../core/types.ts";
+import type { Author, AuthorPage, AuthorStep, AuthorStepped, ClaimRequest } from "../../../actions/imports/claims.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { Refusal } from "../../../core/api/refusal.ts";
+import { addFieldWords } from "../../../core/api/refusals.ts";
+import type { Role } from "../../../core/api/types.ts";
 import { claims } from "../../../i18n/claims.ts";
 import { consoleCommunities } from "../../../i18n/consoleCommunities.ts";
-import styles from "../../../parts/claims/claims.module.css";
-import { userName } from "../../../store/users.ts";
+import styles from "../../../parts/imports/claims.module.css";
+import { userName } from "../../../store/users/users.ts";
 import { SelectField } from "../../../ui/Field.tsx";
 import { attempt, say } from "../../../ui/toast.tsx";
 import { AuthorRow, RequestCard } from "../../imports/AuthorRow.tsx";

@@ -1,7 +1,7 @@
 // The bans of a community, in the console.
 import { createSignal, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import type { Id } from "../../../core/types.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import type { Id } from "../../../core/api/types.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { consolePeople } from "../../../i18n/consolePeople.ts";
 import { Button } from "../../../ui/Button.tsx";

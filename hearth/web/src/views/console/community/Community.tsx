@@ -1,9 +1,9 @@
 // The console's page of one community: its parts, its facts, and the steps that change all of it.
 import { type Component, createEffect, createSignal, For, type JSX, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
-import { consoleCall, LONG } from "../../../actions/console.ts";
-import { bytes } from "../../../core/duration.ts";
-import { addFieldWords } from "../../../core/refusals.ts";
+import { consoleCall, LONG } from "../../../actions/console/console.ts";
+import { bytes } from "../../../core/time/duration.ts";
+import { addFieldWords } from "../../../core/api/refusals.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { Button } from "../../../ui/Button.tsx";

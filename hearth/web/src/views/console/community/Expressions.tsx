@@ -1,8 +1,8 @@
 // The emoji and stickers of a community, in the console.
 import type { JSX } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import { emojiUrl, stickerUrl } from "../../../core/cdn.ts";
-import type { Emoji, Id, Sticker } from "../../../core/types.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { emojiUrl, stickerUrl } from "../../../core/api/cdn.ts";
+import type { Emoji, Id, Sticker } from "../../../core/api/types.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { ask, createCall, Loaded, Part, Table } from "../pieces.tsx";

@@ -1,13 +1,13 @@
 // The members and roles of a community, in the console.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
-import { consoleCall } from "../../../actions/console.ts";
-import { P } from "../../../core/permissions.ts";
-import type { Id, Role } from "../../../core/types.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { P } from "../../../core/guilds/permissions.ts";
+import type { Id, Role } from "../../../core/api/types.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { consolePeople } from "../../../i18n/consolePeople.ts";
-import { GROUPS, wordsOf } from "../../../parts/permissionWords.ts";
+import { GROUPS, wordsOf } from "../../../parts/guilds/roles/permissionWords.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Switch, TextField } from "../../../ui/Field.tsx";
 import { calm } from "../../../ui/loaded.ts";

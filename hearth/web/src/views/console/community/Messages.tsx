@@ -1,9 +1,9 @@
 // Reads and deletes the messages of a community's channel, in the console. Nothing loads by itself, because each read is logged.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import type { Id } from "../../../core/types.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import type { Id } from "../../../core/api/types.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
-import { withNames } from "../../../parts/cases/quoted.ts";
+import { withNames } from "../../../parts/moderation/reports/quoted.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { attempt, say } from "../../../ui/toast.tsx";

@@ -1,9 +1,9 @@
 // Explains why a member has a permission in a channel or lacks it, in the console.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
 import { consoleCommunities as text } from "../../../i18n/consoleCommunities.ts";
 import { consolePeople } from "../../../i18n/consolePeople.ts";
-import { GROUPS, wordsOf } from "../../../parts/permissionWords.ts";
+import { GROUPS, wordsOf } from "../../../parts/guilds/roles/permissionWords.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
 import { attempt } from "../../../ui/toast.tsx";

@@ -1,8 +1,8 @@
 // Backups: their list, their key, place and schedule, and how to restore one.
 import { createSignal, For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import { bytes } from "../../../core/duration.ts";
-import { stamp } from "../../../core/time.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { bytes } from "../../../core/time/duration.ts";
+import { stamp } from "../../../core/time/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { today } from "../../../store/time/clock.ts";

@@ -1,6 +1,6 @@
 // Checks of the server and of its data, the search index, totals, and the restart.
 import { type JSX, Show } from "solid-js";
-import { bytes } from "../../../core/duration.ts";
+import { bytes } from "../../../core/time/duration.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { language } from "../../../i18n/index.ts";

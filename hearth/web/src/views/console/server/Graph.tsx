@@ -1,6 +1,6 @@
 // A figure with its history. An unseen slider lies over the graph, so keys, fingers and screen readers reach each value.
 import { createMemo, createSignal, type JSX, Show } from "solid-js";
-import { stamp } from "../../../core/time.ts";
+import { stamp } from "../../../core/time/time.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { today } from "../../../store/time/clock.ts";
 import { pathsOf } from "./lines.ts";

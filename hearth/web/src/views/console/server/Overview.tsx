@@ -1,6 +1,6 @@
 // The first page of the console: alerts with their remedies, and the figures of the server.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
-import { bytes } from "../../../core/duration.ts";
+import { bytes } from "../../../core/time/duration.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { language } from "../../../i18n/index.ts";

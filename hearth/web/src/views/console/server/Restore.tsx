@@ -1,13 +1,13 @@
 // Restores: the place and the key of a backup, the test of the key, and the confirmation.
 import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import { Refusal } from "../../../core/refusal.ts";
-import { full, stamp } from "../../../core/time.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { Refusal } from "../../../core/api/refusal.ts";
+import { full, stamp } from "../../../core/time/time.ts";
 import { common } from "../../../i18n/common.ts";
 import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { consoleSettings } from "../../../i18n/consoleSettings.ts";
-import { restoringIs } from "../../../store/restoring.ts";
+import { restoringIs } from "../../../store/console/restoring.ts";
 import { today } from "../../../store/time/clock.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Choice, SelectField, TextField } from "../../../ui/Field.tsx";

@@ -1,10 +1,10 @@
 // The server's retention rule.
 import type { JSX } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import type { RetentionTarget } from "../../../actions/retention/rules.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import type { RetentionTarget } from "../../../actions/moderation/retention/rules.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
-import RetentionEditor from "../../../parts/retention/RetentionEditor.tsx";
-import settings from "../../Settings.module.css";
+import RetentionEditor from "../../../parts/moderation/retention/RetentionEditor.tsx";
+import settings from "../../settings/Settings.module.css";
 import { Page } from "../pieces.tsx";
 
 const SERVER: RetentionTarget = {

@@ -1,7 +1,7 @@
 // A form for some settings of the server. It sends only those that were changed.
 import { createSignal, For, type JSX, Match, Show, Switch as Cases } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import { reasonOf, Refusal } from "../../../core/refusal.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
 import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField, Switch, TextField } from "../../../ui/Field.tsx";

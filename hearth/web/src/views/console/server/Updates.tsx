@@ -1,6 +1,6 @@
 // Updates: the installed version, a newer release, its installation, and the way back.
 import { createSignal, type JSX, Show } from "solid-js";
-import { full, stamp } from "../../../core/time.ts";
+import { full, stamp } from "../../../core/time/time.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";

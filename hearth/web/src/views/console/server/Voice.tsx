@@ -1,6 +1,6 @@
 // Voice: the calls and media processes of now, the voice check, and the settings.
 import { type JSX, Show } from "solid-js";
-import { bytes } from "../../../core/duration.ts";
+import { bytes } from "../../../core/time/duration.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { Loaded, Page, Part, Table } from "../pieces.tsx";

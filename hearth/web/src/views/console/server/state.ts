@@ -1,9 +1,9 @@
 // The state of the running server, which its pages in the console load again every few seconds.
 import { createEffect, createMemo, on, onCleanup } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import { consoleCall } from "../../../actions/console.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
-import type { ServerAlert, TakeOver } from "../../../store/serverAlerts.ts";
+import type { ServerAlert, TakeOver } from "../../../store/console/serverAlerts.ts";
 import { say } from "../../../ui/toast.tsx";
 import { type Call, createCall } from "../calls.ts";
 

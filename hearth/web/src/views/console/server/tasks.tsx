@@ -1,13 +1,13 @@
 // Pieces of the server's pages: alerts with their remedies, tasks with their results, and the restart.
 import { For, type JSX, Show } from "solid-js";
-import { consoleCall } from "../../../actions/console.ts";
-import { ago, clockTime, full, stampWithin } from "../../../core/time.ts";
+import { consoleCall } from "../../../actions/console/console.ts";
+import { ago, clockTime, full, stampWithin } from "../../../core/time/time.ts";
 import { common } from "../../../i18n/common.ts";
 import { consoleRestore } from "../../../i18n/consoleRestore.ts";
 import { consoleServer as text } from "../../../i18n/consoleServer.ts";
 import { serverAlerts } from "../../../i18n/serverAlerts.ts";
-import { takeOverWords } from "../../../parts/takeOver.ts";
-import type { ServerAlert } from "../../../store/serverAlerts.ts";
+import { takeOverWords } from "../../../parts/console/takeOver.ts";
+import type { ServerAlert } from "../../../store/console/serverAlerts.ts";
 import { today, now } from "../../../store/time/clock.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { copy } from "../../../ui/clipboard.ts";

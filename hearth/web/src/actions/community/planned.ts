@@ -1,0 +1,53 @@
+// Actions on scheduled events: plan them, attend them, and change single dates of a series.
+import { request } from "../../api/client.ts";
+import type { Occurrence, Planned } from "../../core/community/planned.ts";
+import type { Id, User } from "../../core/api/types.ts";
+import { learn } from "../../store/users/users.ts";
+
+const pathOf = (event: Planned) => `/guilds/${event.guild_id}/scheduled-events/${event.id}`;
+
+/** Return the events of a guild with their numbers of attendees, the earliest first. */
+export async function listEvents(guildId: Id): Promise<Planned[]> {
+  const found = await request<Planned[]>("GET", `/guilds/${guildId}/scheduled-events`, { query: { with_user_count: true } });
+  for (const { creator } of found) if (creator) learn(creator);
+  return found;
+}
+
+export function createEvent(guildId: Id, body: Record<string, unknown>): Promise<Planned> {
+  return request<Planned>("POST", `/guilds/${guildId}/scheduled-events`, { body: { ...body, privacy_level: 2 } });
+}
+
+export function changeEvent(event: Planned, body: Record<string, unknown>): Promise<Planned> {
+  return request<Planned>("PATCH", pathOf(event), { body });
+}
+
+export async function deleteEvent(event: Planned): Promise<void> {
+  await request("DELETE", pathOf(event));
+}
+
+export async function attend(event: Planned, on: boolean): Promise<void> {
+  await request(on ? "PUT" : "DELETE", `${pathOf(event)}/users/@me`);
+}
+
+/** Return the IDs of the first hundred people who attend. */
+export async function listAttendees(event: Planned): Promise<Id[]> {
+  const found = await request<{ user: User }[]>("GET", `${pathOf(event)}/users`);
+  for (const { user } of found) learn(user);
+  return found.map(({ user }) => user.id);
+}
+
+export function listDates(event: Planned): Promise<Occurrence[]> {
+  return request<Occurrence[]>("GET", `${pathOf(event)}/occurrences`);
+}
+
+export async function attendDate(event: Planned, date: Occurrence, on: boolean): Promise<void> {
+  await request("PUT", `${pathOf(event)}/${date.event_exception_id}/users/@me`, { body: { response: Number(on) } });
+}
+
+/** Move or cancel one date. With null, the date follows its series again. */
+export async function changeDate(event: Planned, date: Occurrence, change: Record<string, unknown> | null): Promise<void> {
+  const path = `${pathOf(event)}/exceptions`;
+  if (!change) await request("DELETE", `${path}/${date.event_exception_id}`);
+  else if (date.has_exception) await request("PATCH", `${path}/${date.event_exception_id}`, { body: change });
+  else await request("POST", path, { body: { ...change, original_scheduled_start_time: date.original_scheduled_start_time } });
+}

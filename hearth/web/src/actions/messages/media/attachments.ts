@@ -1,0 +1,21 @@
+// Reads attachments, and renews their URLs on pages that stay open for days.
+import { request } from "../../../api/client.ts";
+import type { Attachment } from "../../../core/api/types.ts";
+
+export { type FileStatus, fileStatus, readStart } from "../../../api/attachments.ts";
+
+export function isExpired(file: Attachment): boolean {
+  const expiry = /[?&]ex=([\da-f]+)/.exec(file.url)?.[1];
+  return expiry !== undefined && parseInt(expiry, 16) * 1000 < Date.now();
+}
+
+/** Return the files with new URLs, or unchanged if the server has none. */
+export async function renewUrls(files: Attachment[]): Promise<Attachment[]> {
+  const body = { attachment_urls: files.map((file) => file.url) };
+  type Reply = { refreshed_urls: { refreshed: string | null }[] };
+  const reply = await request<Reply>("POST", "/attachments/refresh-urls", { body }).catch(() => null);
+  return files.map((file, index) => {
+    const url = reply?.refreshed_urls[index]?.refreshed;
+    return url && url !== file.url ? { ...file, url, proxy_url: url.replace("/cdn/", "/media/") } : file;
+  });
+}

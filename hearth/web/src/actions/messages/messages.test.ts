@@ -1,0 +1,57 @@
+// Read marks after a refusal, and loads at the same time, with a stand-in for the server.
+import { afterEach, expect, test, vi } from "vitest";
+import type { Message } from "../../core/api/types.ts";
+import { apply } from "../../store/index.ts";
+import { messages, place, stretches } from "../../store/messages/messages.ts";
+import { reads } from "../../store/notifications/reads.ts";
+import { around, open, unread } from "./messages.ts";
+
+afterEach(() => vi.unstubAllGlobals());
+
+test("a channel stays read if the server refuses to mark it as unread", async () => {
+  vi.stubGlobal("fetch", async () => new Response('{"code": 50001, "message": "Missing Access"}', { status: 403 }));
+  const read_state = [{ id: "7", last_message_id: "500", mention_count: 1 }];
+  apply("READY", { user: { id: "1" }, session_id: "s", private_channels: [], guilds: [], read_state });
+  await expect(unread({ id: "300", channel_id: "7" } as Message)).rejects.toThrow();
+  expect(reads["7"]).toMatchObject({ last: "500", mentions: 1, manual: false });
+});
+
+test("a page that is brought up to date does not replace the part of a link", async () => {
+  const message = (id: string) => ({ id, channel_id: "8", author: { id: "1" }, mentions: [] }) as unknown as Message;
+  let answer = () => {};
+  const late = new Promise<void>((done) => (answer = done));
+  vi.stubGlobal("window", {});
+  vi.stubGlobal("fetch", async (url: string) => {
+    const linked = url.includes("around=300");
+    if (!linked) await late;
+    return Response.json([message(linked ? "300" : "900")]);
+  });
+  place("8", [message("900")], "newest", { atEnd: true }, true);
+  const opened = open("8");
+  await around("8", "300");
+  answer();
+  await opened;
+  expect(stretches["8"]?.ids).toEqual(["300"]);
+});
+
+test("an event during a load is newer than the loaded page", async () => {
+  const message = { id: "900", channel_id: "9", author: { id: "1" }, mentions: [] } as unknown as Message;
+  let answer = () => {};
+  const late = new Promise<void>((done) => (answer = done));
+  vi.stubGlobal("window", {});
+  let ask = () => {};
+  const asked = new Promise<void>((done) => (ask = done));
+  vi.stubGlobal("fetch", async () => {
+    ask();
+    await late;
+    return Response.json([{ ...message, content: "old" }]);
+  });
+  place("9", [message], "newest", { atEnd: true }, true);
+  const opened = open("9");
+  await asked;
+  apply("MESSAGE_REACTION_ADD", { message_id: "900", user_id: "2", emoji: { id: null, name: "🔥" } });
+  apply("MESSAGE_UPDATE", { id: "900", channel_id: "9", content: "new" });
+  answer();
+  await opened;
+  expect(messages["900"]).toMatchObject({ content: "new", reactions: [{ count: 1 }] });
+});

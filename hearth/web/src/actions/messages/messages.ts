@@ -1,0 +1,286 @@
+// Actions on messages: load history, edit, delete, react, pin, and mark as read.
+import { request } from "../../api/client.ts";
+import { PAGE, takePage } from "../../core/api/early.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import { compare } from "../../core/api/snowflake.ts";
+import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag, type User } from "../../core/api/types.ts";
+import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { guilds, memberOf } from "../../store/guilds/guilds.ts";
+import { apply } from "../../store/index.ts";
+import { moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
+import { lastRead, noteRead, reads } from "../../store/notifications/reads.ts";
+import { recordReaction } from "../../store/messages/reactions/frequent.ts";
+import { token } from "../../store/users/session.ts";
+import { learn } from "../../store/users/users.ts";
+import { nameAllEmoji } from "./emojiNames.ts";
+import { command } from "../users/session.ts";
+
+/** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
+const MOST_PAGES = 4;
+
+const loading = new Map<string, Promise<void>>();
+
+/** Run one load per kind and channel at a time. */
+function once(key: string, work: () => Promise<void>): Promise<void> {
+  const running = loading.get(key);
+  if (running) return running;
+  const made = work().finally(() => loading.delete(key));
+  loading.set(key, made);
+  return made;
+}
+
+async function page(channelId: Id, query: Record<string, string | number>): Promise<Message[]> {
+  const found = await request<Message[]>("GET", `/channels/${channelId}/messages`, { query: { limit: PAGE, ...query } });
+  meet(channels[channelId]?.guild_id, found);
+  return found;
+}
+
+/** Ask for the members that wrote these messages, and note their threads: of both, only some are known. */
+function meet(guildId: Id | undefined, found: Message[]): void {
+  noteThreads(found.flatMap((message) => message.thread ?? []));
+  meetMembers(guildId, found.flatMap(({ author }) => (isWebhook(author) ? [] : author.id)));
+}
+
+/** Ask for those of these members that are not known yet. */
+export function meetMembers(guildId: Id | undefined, userIds: Id[]): void {
+  if (!guildId || !guilds[guildId]?.large) return;
+  const ids = new Set(userIds.filter((id) => !memberOf(guildId, id)));
+  if (ids.size) command(8, { guild_id: guildId, user_ids: [...ids].slice(0, 100), presences: true });
+}
+
+/**
+ * Show the page that was requested while the scripts were loading, if there is one with the message `id`.
+ *
+ * Changes between that request and the start of the session sent no events, so the page counts as stale.
+ */
+async function placeEarly(channelId: Id, id?: Id): Promise<boolean> {
+  const found = await takePage<Message[]>(token(), channelId);
+  if (!found || stretches[channelId] || (id && !found.some((message) => message.id === id))) return false;
+  meet(channels[channelId]?.guild_id, found);
+  place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, true);
+  return true;
+}
+
+/** Wait until the browser has painted what it has, but at most a second. */
+const quiet = () =>
+  new Promise<unknown>((done) => ("requestIdleCallback" in window ? requestIdleCallback(done, { timeout: 1000 }) : setTimeout(done, 200)));
+
+/** Load the newest messages of a channel, or bring its loaded part up to date. */
+export function open(channelId: Id): Promise<void> {
+  return once(`open ${channelId}`, async () => {
+    if (await placeEarly(channelId)) await quiet();
+    const stretch = stretches[channelId];
+    if (stretch && !stretch.stale) return;
+    if (stretch && !stretch.atEnd && stretch.ids.length) return renew(channelId, stretch);
+    const oldest = stretch?.atEnd ? stretch.ids[0] : undefined;
+    const found: Message[] = [];
+    const since = moment();
+    for (let count = 0; count < MOST_PAGES; count += 1) {
+      const last = found.at(-1);
+      const next = await page(channelId, last ? { before: last.id } : {});
+      // A link to a message has loaded another part meanwhile, which stays.
+      const now = stretches[channelId];
+      if (now && (!stretch || !now.stale)) return;
+      found.push(...next);
+      if (next.length < PAGE) return place(channelId, found, "newest", { atStart: true, atEnd: true }, false, since);
+      if (!oldest || compare((next.at(-1) as Message).id, oldest) <= 0) break;
+    }
+    place(channelId, found, "newest", { atStart: false, atEnd: true }, false, since);
+  });
+}
+
+/** Load a part in the middle of a history again, so that its reader stays where they are. */
+async function renew(channelId: Id, { ids, atStart }: Stretch): Promise<void> {
+  const end = ids.at(-1) as Id;
+  let last = String(BigInt(ids[0] as Id) - 1n);
+  const found: Message[] = [];
+  const since = moment();
+  for (let atEnd = false; !atEnd && compare(last, end) < 0; ) {
+    const next = await page(channelId, { after: last, limit: 100 });
+    found.push(...next);
+    atEnd = next.length < 100;
+    last = next[0]?.id ?? end;
+    if (atEnd || compare(last, end) >= 0) place(channelId, found, "around", { atStart, atEnd }, false, since);
+  }
+}
+
+/** Load the page before the loaded part. */
+export function older(channelId: Id): Promise<void> {
+  return once(`older ${channelId}`, async () => {
+    const first = stretches[channelId]?.ids[0];
+    if (!first || stretches[channelId]?.atStart) return;
+    const found = await page(channelId, { before: first });
+    if (stretches[channelId]?.ids[0] !== first) return;
+    place(channelId, found, "before", { atStart: found.length < PAGE });
+  });
+}
+
+/** Load the page after the loaded part. */
+export function later(channelId: Id): Promise<void> {
+  return once(`later ${channelId}`, async () => {
+    const last = stretches[channelId]?.ids.at(-1);
+    if (!last || stretches[channelId]?.atEnd) return;
+    const found = await page(channelId, { after: last });
+    if (stretches[channelId]?.ids.at(-1) !== last) return;
+    place(channelId, found, "after", { atEnd: found.length < PAGE });
+  });
+}
+
+/** Load the messages around one message. */
+export function around(channelId: Id, messageId: Id): Promise<void> {
+  return once(`around ${channelId} ${messageId}`, async () => {
+    // The timeline brings it up to date.
+    if (await placeEarly(channelId, messageId)) return;
+    const stretch = stretches[channelId];
+    if (stretch?.ids.includes(messageId) && !stretch.stale) return;
+    const found = await page(channelId, { around: messageId });
+    if (!found.length) return;
+    const newest = channels[channelId]?.last_message_id;
+    const atEnd = !newest || compare((found[0] as Message).id, newest) >= 0;
+    place(channelId, found, "around", { atStart: false, atEnd });
+  });
+}
+
+/** Load the newest messages in place of the loaded part. */
+export async function present(channelId: Id): Promise<void> {
+  const found = await page(channelId, {});
+  place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true });
+}
+
+const path = (message: Pick<Message, "id" | "channel_id">) =>
+  `/channels/${message.channel_id}/messages/${message.id}`;
+
+/** Return one message, which the timeline may not have. */
+export async function getMessage(channelId: Id, messageId: Id): Promise<Message> {
+  const found = await request<Message>("GET", path({ channel_id: channelId, id: messageId }));
+  learn(found.author);
+  return found;
+}
+
+export async function edit(message: Message, content: string): Promise<void> {
+  const named = await nameAllEmoji(content, channels[message.channel_id]?.guild_id);
+  apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { content: named } }));
+}
+
+export async function remove(message: Message): Promise<void> {
+  await request("DELETE", path(message));
+  apply("MESSAGE_DELETE", { id: message.id, channel_id: message.channel_id });
+}
+
+/** Remove the embeds of a message, or show them again. */
+export async function showEmbeds(message: Message, on: boolean): Promise<void> {
+  const flags = on ? message.flags & ~MessageFlag.SUPPRESS_EMBEDS : message.flags | MessageFlag.SUPPRESS_EMBEDS;
+  apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { flags } }));
+}
+
+export async function pin(message: Message, on: boolean): Promise<void> {
+  const { id, channel_id } = message;
+  await request(on ? "PUT" : "DELETE", `/channels/${channel_id}/messages/pins/${id}`);
+  apply("MESSAGE_UPDATE", { id, channel_id, pinned: on });
+}
+
+export async function listPins(channelId: Id): Promise<Message[]> {
+  const reply = await request<{ items: { message: Message }[] }>("GET", `/channels/${channelId}/messages/pins`);
+  return reply.items.map((item) => item.message);
+}
+
+/** Return the newest messages of a channel, the newest first, without showing them in it. */
+export async function newest(channelId: Id, limit: number): Promise<Message[]> {
+  const found = await page(channelId, { limit });
+  for (const message of found) learn(message.author);
+  return found;
+}
+
+/** Return the latest messages that mention the person, the newest first. */
+export async function listMentions(): Promise<Message[]> {
+  const found = await request<Message[]>("GET", "/users/@me/mentions", { query: { limit: 25 } });
+  for (const message of found) learn(message.author);
+  return found;
+}
+
+/** Remove a message from the list of mentions. */
+export async function dismissMention(messageId: Id): Promise<void> {
+  await request("DELETE", `/users/@me/mentions/${messageId}`);
+}
+
+const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
+
+/** Add or remove a reaction. It shows at once, and is undone if the server refuses. */
+export async function react(message: Message, emoji: Emoji, on: boolean): Promise<void> {
+  reactAtOnce(message.id, emoji, on);
+  try {
+    await request(on ? "PUT" : "DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/@me`);
+    if (on) recordReaction(emoji);
+  } catch (error) {
+    reactAtOnce(message.id, emoji, !on);
+    throw error;
+  }
+}
+
+/** Return people who reacted with an emoji, by ID. */
+export async function listReactors(message: Message, emoji: Emoji, query: { limit: number; after?: Id }): Promise<User[]> {
+  const found = await request<User[]>("GET", `${path(message)}/reactions/${emojiPath(emoji)}`, { query });
+  found.forEach(learn);
+  return found;
+}
+
+/** Show other people that the person is typing. */
+export async function type(channelId: Id): Promise<void> {
+  await quietly(request("POST", `/channels/${channelId}/typing`));
+}
+
+/** Mark a channel as read up to its newest message. */
+export async function read(channelId: Id): Promise<void> {
+  const channel = channels[channelId];
+  const last = channel?.last_message_id;
+  if (!channel || !last || compare(last, lastRead(channel)) <= 0) return;
+  noteRead(channelId, last);
+  await quietly(request("POST", `/channels/${channelId}/messages/${last}/ack`, { body: { token: null } }));
+}
+
+/** Mark several channels as read. */
+export async function readAll(list: readonly Channel[]): Promise<void> {
+  const read_states = list.map((one) => ({ channel_id: one.id, message_id: one.last_message_id ?? lastRead(one) }));
+  await request("POST", "/read-states/ack-bulk", { body: { read_states } });
+}
+
+/** Mark a message and all later ones of its channel as unread. The server counts the mentions in them. */
+export async function unread(message: Message): Promise<void> {
+  const { id, channel_id } = message;
+  const message_id = String(BigInt(id) - 1n);
+  // A copy, because the store changes the object in place.
+  const was = reads[channel_id] && { ...reads[channel_id] };
+  // The channel must not be read again before the server answers.
+  apply("MESSAGE_ACK", { channel_id, message_id, manual: true, mention_count: was?.mentions });
+  try {
+    await request("POST", `/channels/${channel_id}/messages/${message_id}/ack`, { body: { manual: true } });
+  } catch (error) {
+    if (was) noteRead(channel_id, was.last, was.mentions);
+    throw error;
+  }
+}
+
+export interface Count {
+  count: number;
+  /** Whether there are more. */
+  capped: boolean;
+}
+
+/** Return how many messages a channel has after one of them. */
+export function countAfter(channelId: Id, messageId: Id): Promise<Count> {
+  return request<Count>("GET", `/channels/${channelId}/messages/count`, { query: { after: messageId } });
+}
+
+/** Mark all channels of a guild as read. */
+export async function readGuild(guildId: Id): Promise<void> {
+  await request("POST", `/guilds/${guildId}/ack`, { body: {} });
+}
+
+/** Ignore a refusal of a request that the next one repeats anyway. */
+async function quietly(work: Promise<unknown>): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+  }
+}

@@ -1,0 +1,177 @@
+// Push notifications of this device: the service worker, the subscription, and the devices that the server knows.
+import { unwrap } from "solid-js/store";
+import { request } from "../../api/client.ts";
+import { browserOf, isApplePhone } from "../../core/shell/browser.ts";
+import { keepPerson } from "../../core/notifications/person.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import type { Id } from "../../core/api/types.ts";
+import { notifications as text } from "../../i18n/notifications.ts";
+import { reached, setReached, setWanted, wanted } from "../../store/notifications/alertPrefs.ts";
+import { notePreferences, preferenceChanges, type Preferences, preferences } from "../../store/notifications/alerts.ts";
+import { token } from "../../store/users/session.ts";
+import { fresh } from "../shell/fresh.ts";
+import { inTurn } from "../shell/inTurn.ts";
+import { startWorker, worker } from "../shell/worker.ts";
+
+/** Why this device cannot show notifications. `home`: iPhones need the app on the Home Screen first. */
+export type Obstacle = "insecure" | "home" | "browser" | "denied";
+
+/** Maximum wait for the push service. Some browsers wait for it without an end. */
+const MOST_WAIT_MS = 15_000;
+/** Maximum delay of a log-out. */
+const MOST_LEAVE_MS = 5000;
+
+const sleep = (ms: number) => new Promise<void>((end) => setTimeout(end, ms));
+
+interface Devices {
+  vapid_key: string;
+  devices: Device[];
+}
+
+export interface Device {
+  id: Id;
+  provider: string;
+  name: string;
+  created_at: string;
+  last_sent_at: string | null;
+  /** Why the last notification did not arrive. */
+  fault: string | null;
+  fault_name: string | null;
+}
+
+/** Load the person's notification preferences. */
+export async function loadPreferences(): Promise<void> {
+  try {
+    notePreferences(await fresh(() => request<Preferences>("GET", "/users/@me/notification-preferences"), preferenceChanges));
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+  }
+}
+
+const send = inTurn();
+
+/** Changes without an answer yet, the oldest first. */
+const pending: Partial<Preferences>[] = [];
+
+/** Take over preferences that the gateway reports. Newer changes of this window stay. */
+export function hearPreferences(heard: Preferences): void {
+  notePreferences(Object.assign({}, heard, ...pending));
+}
+
+/** Change preferences. They apply at once, and return to the old ones if the server refuses. */
+export async function changePreferences(change: Partial<Preferences>): Promise<void> {
+  const before = structuredClone(unwrap(preferences));
+  notePreferences({ ...before, ...change });
+  pending.push(change);
+  try {
+    const next = await send(() => request<Preferences>("PATCH", "/users/@me/notification-preferences", { body: change }));
+    if (next) notePreferences(next);
+  } catch (error) {
+    const kept = Object.keys(change).map((name) => [name, before[name as keyof Preferences]]);
+    notePreferences({ ...unwrap(preferences), ...Object.fromEntries(kept) });
+    throw error;
+  } finally {
+    pending.splice(pending.indexOf(change), 1);
+  }
+}
+
+export const listDevices = (): Promise<Devices> => request<Devices>("GET", "/users/@me/devices");
+
+interface Tested {
+  result: string;
+  reason: string;
+  reason_name: string | null;
+}
+
+/** Send a test notification to all devices. Return the results of those that did not get it. */
+export async function testDevices(): Promise<Tested[]> {
+  const results = await request<Tested[]>("POST", "/users/@me/devices/test", { body: {} });
+  return results.filter((one) => one.result !== "sent");
+}
+
+export interface Decision {
+  message_id: Id;
+  channel_id: Id;
+  guild_id: Id | null;
+  at: string;
+  result: "sent" | "waiting" | "digest" | "never" | "failed";
+  way: string | null;
+  rule: string;
+  until?: string;
+  /** A sentence about a failure, and its name. */
+  detail?: string;
+  detail_name?: string;
+}
+
+/** Return why the person was or was not notified of the last messages, newest first. */
+export const listDecisions = (): Promise<Decision[]> => request<Decision[]>("GET", "/users/@me/notification-decisions");
+
+/** Return what keeps this device from showing notifications, or null. */
+export function obstacle(): Obstacle | null {
+  if (!isSecureContext) return "insecure";
+  if (!("Notification" in window)) return isApplePhone(navigator.userAgent, navigator.maxTouchPoints) ? "home" : "browser";
+  return Notification.permission === "denied" ? "denied" : null;
+}
+
+/** Ask for permission, and register this device. Call this in the handler of a click only. Throws the reason for a refusal. */
+export async function turnOn(): Promise<void> {
+  if ((await Notification.requestPermission()) !== "granted") throw new Error(text.here.refused);
+  setWanted(true);
+  await renew();
+}
+
+/** Tell the server the present address of this device. Push services change addresses without a word. */
+export async function renew(): Promise<void> {
+  const current = token();
+  if (!current || !wanted() || obstacle() || Notification.permission !== "granted") return;
+  // Notifications of an open page work without a push service.
+  const done = register(current).then(() => setReached(true), () => setReached(false));
+  await Promise.race([done, sleep(MOST_WAIT_MS).then(() => reached() ?? setReached(false))]);
+}
+
+async function register(current: string): Promise<void> {
+  const running = await startWorker();
+  // Somebody may have logged out while the browser started the worker.
+  if (token() !== current) return;
+  await keepPerson({ token: current, words: { ...text.worker } }).catch(() => {});
+  await subscribe(running);
+}
+
+/** Subscribe to pushes with the server's key, and register the address. */
+async function subscribe(running: ServiceWorkerRegistration): Promise<void> {
+  const { vapid_key: key } = await listDevices();
+  let subscription = await running.pushManager.getSubscription();
+  if (subscription && keyOf(subscription) !== key) {
+    await subscription.unsubscribe();
+    subscription = null;
+  }
+  subscription ??= await running.pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key });
+  const { keys } = subscription.toJSON();
+  const name = text.devices.device(browserOf(navigator.userAgent));
+  await request("POST", "/users/@me/devices", { body: { provider: "web_push", token: subscription.endpoint, keys, name } });
+}
+
+/** Return the server key of a subscription in base64url. */
+function keyOf(subscription: PushSubscription): string {
+  const bytes = new Uint8Array(subscription.options.applicationServerKey ?? new ArrayBuffer());
+  return btoa(String.fromCharCode(...bytes)).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+}
+
+/** Stop notifications on this device, also at a log-out. */
+export async function turnOff(): Promise<void> {
+  setWanted(false);
+  await Promise.race([leave(), sleep(MOST_LEAVE_MS)]);
+}
+
+/** End the subscription, and close what the device still shows. */
+async function leave(): Promise<void> {
+  const running = await worker();
+  await keepPerson(null).catch(() => {});
+  for (const one of (await running?.getNotifications()) ?? []) one.close();
+  const subscription = await running?.pushManager?.getSubscription().catch(() => null);
+  if (!subscription) return;
+  const body = { provider: "web_push", token: subscription.endpoint };
+  // If the server does not hear this, the push service tells it at the next notification.
+  if (token()) await request("DELETE", "/users/@me/devices", { body }).catch(() => {});
+  await subscription.unsubscribe().catch(() => {});
+}

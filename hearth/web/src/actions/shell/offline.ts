@@ -1,0 +1,210 @@
+// Keeps what the client knows in the browser, and shows it if the server does not answer at the start.
+import { batch, createEffect, createRoot, on, untrack } from "solid-js";
+import { Refusal } from "../../core/api/refusal.ts";
+import { avatarUrl, groupIconUrl, iconUrl } from "../../core/api/cdn.ts";
+import { picturesOf } from "../../core/messages/media/pictured.ts";
+import { ROOM } from "../../core/shell/room.ts";
+import { type Channel, ChannelType, type Guild, type Id, type Member, type Message, type User } from "../../core/api/types.ts";
+import { channels, isPrivate, privateList } from "../../store/guilds/channels.ts";
+import { guilds, members, roles, setLostMeanwhile } from "../../store/guilds/guilds.ts";
+import { addStore, apply } from "../../store/index.ts";
+import { forgetKnown, keep, read } from "../../store/shell/kept.ts";
+import { keepKnown, type Known, lengthOf, readKnown } from "../../store/shell/known.ts";
+import { messages, place as put, stretches } from "../../store/messages/messages.ts";
+import { notifications } from "../../store/notifications/notify.ts";
+import * as outbox from "../../store/messages/outbox.ts";
+import { place } from "../../store/shell/place.ts";
+import { reads } from "../../store/notifications/reads.ts";
+import { relationships } from "../../store/users/relationships.ts";
+import { lostSince, me, myId, session, token } from "../../store/users/session.ts";
+import { settings } from "../../store/users/settings.ts";
+import { userName, users } from "../../store/users/users.ts";
+import { open } from "../messages/messages.ts";
+import { keepPictures } from "../messages/media/pictures.ts";
+import { startWorker } from "./worker.ts";
+import { avatarIn } from "../../store/users/avatars.ts";
+
+/** Maximum channels whose messages are kept: those visited last. */
+const MOST_CHANNELS = 10;
+/** Maximum messages per channel. */
+const MOST_MESSAGES = 50;
+/** Maximum members per community. */
+const MOST_MEMBERS = 500;
+/** Maximum direct messages and groups whose pictures are kept. */
+const MOST_PRIVATE = 50;
+/** Maximum age of the copy. */
+const MOST_MS = 30 * 86_400_000;
+/** Pause between two copies while the person stays in a channel, and after they open one. */
+const PAUSE_MS = 30_000;
+const OPENED_MS = 500;
+
+/** The channels visited last, the latest first. */
+let visited: Id[] = [];
+/** Kept messages of channels that this page has not loaded yet. */
+const left = new Map<Id, Known["channels"][number]>();
+
+/** Return communities, channels and people in the form of the event READY, with so many members per community. */
+function world(most: number): string {
+  const list = Object.values(channels);
+  const some = (all: Record<Id, Member> = {}) => {
+    const own = all[myId()];
+    return [...(own ? [own] : []), ...Object.values(all).filter((one) => one !== own).slice(0, most)];
+  };
+  return JSON.stringify({
+    user: me(),
+    session_id: "",
+    guilds: Object.values(guilds).map((guild) => ({
+      ...guild,
+      roles: Object.values(roles[guild.id] ?? {}),
+      members: some(members[guild.id]),
+      channels: list.filter((one) => one.guild_id === guild.id),
+    })),
+    private_channels: list.filter(isPrivate).map((one) => ({ ...one, recipients: (one.recipient_ids ?? []).flatMap((id) => users[id] ?? []) })),
+    relationships: Object.values(relationships).map((one) => ({ ...one, user: users[one.id] })),
+    read_state: Object.entries(reads).map(([id, one]) => ({ id, last_message_id: one.last, mention_count: one.mentions })),
+    user_guild_settings: Object.values(notifications),
+    user_settings: settings,
+  });
+}
+
+function keptOf(id: Id): Known["channels"] {
+  const stretch = stretches[id];
+  if (!channels[id]) return [];
+  if (!stretch?.atEnd) return [left.get(id) ?? []].flat();
+  const ids = stretch.ids.slice(-MOST_MESSAGES);
+  const atStart = stretch.atStart && ids.length === stretch.ids.length;
+  return [{ id, atStart, messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
+}
+
+/** Return the pictures of the lists beside the messages, then those of the kept messages, the newest first. */
+function pictures(kept: Known["channels"]): string[] {
+  const near = privateList().slice(0, MOST_PRIVATE);
+  const said = kept.flatMap((one) => (JSON.parse(one.messages) as Message[]).reverse());
+  return [
+    avatarUrl(me()),
+    ...Object.values(guilds).map(iconUrl),
+    ...near.flatMap((one) => [groupIconUrl(one), ...(one.recipient_ids ?? []).map((id) => avatarUrl(users[id]))]),
+    ...said.flatMap((one) => [avatarIn(channels[one.channel_id]?.guild_id, users[one.author.id]), ...picturesOf(one)]),
+  ].filter((url) => url !== undefined);
+}
+
+/** Ends when the pictures of the last copy are kept. */
+let picturing: Promise<void> = Promise.resolve();
+
+/** Ends when the last copy is read. Until then, a new one would lose its channels. */
+let reading: Promise<void> = Promise.resolve();
+
+/** Whether this page began with the copy. `tellOfRemovals` then notices lost communities. */
+let recalled = false;
+/** Whether the copy was compared with the communities and groups that the person has now. */
+let compared = false;
+
+/** Note which communities and groups the person lost while no client was open here. */
+function compare(known: Known): void {
+  if (compared || session.connection !== "ready") return;
+  compared = true;
+  const before = JSON.parse(known.world) as { guilds: Guild[]; private_channels: (Channel & { recipients: User[] })[] };
+  const communities = before.guilds.filter((one) => !recalled && !guilds[one.id]);
+  const groups = before.private_channels.filter((one) => one.type === ChannelType.GROUP_DM && !channels[one.id]);
+  setLostMeanwhile([...communities.map((one) => one.name), ...groups.map((one) => one.name || one.recipients.map(userName).join(", "))]);
+}
+
+async function readLeft(): Promise<void> {
+  const known = await usable();
+  if (known) compare(known);
+  for (const one of known?.channels ?? []) {
+    left.set(one.id, one);
+    if (!visited.includes(one.id)) visited.push(one.id);
+  }
+  visited = visited.slice(0, MOST_CHANNELS);
+}
+
+/** Copy what the client knows into the browser's database. */
+async function save(): Promise<void> {
+  await reading;
+  if (session.phase !== "in") return;
+  const mine = token();
+  const known = { userId: myId(), at: session.lostAt ?? Date.now(), world: world(MOST_MEMBERS), channels: visited.flatMap(keptOf) };
+  if (known.world.length > ROOM.known / 2) known.world = world(0);
+  while (known.channels.length && lengthOf(known) > ROOM.known) known.channels.pop();
+  // Another window may have ended the session meanwhile.
+  const still = () => mine !== null && read("token", null) === mine;
+  if (still()) keep("owner", known.userId);
+  await keepKnown(known, still);
+  picturing = picturing.then(() => (still() ? keepPictures(pictures(known.channels), still) : undefined)).catch(() => {});
+}
+
+/** Load the kept channels again: messages that were deleted meanwhile must go. */
+async function renew(): Promise<void> {
+  reading = readLeft();
+  await reading;
+  for (const id of [...left.keys()]) {
+    try {
+      if (channels[id]) await open(id);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      // The next connection goes on.
+      if (error.passing) return;
+    }
+    left.delete(id);
+  }
+  await save();
+}
+
+async function usable(): Promise<Known | undefined> {
+  const known = await readKnown();
+  if (!known || (known.userId === read("owner", null) && Date.now() - known.at < MOST_MS)) return known;
+  forgetKnown();
+  return undefined;
+}
+
+let started = false;
+
+/** Prepare for days without a server: keep the files of the client, and from now on a copy of what it knows. */
+export async function prepare(): Promise<void> {
+  if (started) return;
+  started = true;
+  const renewed = renew();
+  // The worker loads many files. Nothing waits for them.
+  startWorker().catch(() => {});
+  createRoot(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let copied: Id | null = null;
+    createEffect(() => {
+      const id = place().channel;
+      // Each change of the loaded messages runs this again.
+      if (!id || !channels[id] || !stretches[id]?.ids) return;
+      visited = [id, ...visited.filter((one) => one !== id)].slice(0, MOST_CHANNELS);
+      if (copied !== id) clearTimeout(timer);
+      else if (timer) return;
+      timer = setTimeout(() => {
+        timer = undefined;
+        (window.requestIdleCallback ?? setTimeout)(() => void save());
+      }, copied === id ? PAUSE_MS : OPENED_MS);
+      copied = id;
+    });
+    createEffect(on(() => session.connection === "ready", (ready) => ready || untrack(() => void save()), { defer: true }));
+    createEffect(() => {
+      if (session.phase !== "out") return;
+      visited = [];
+      left.clear();
+    });
+  });
+  document.addEventListener("visibilitychange", () => document.visibilityState === "hidden" && void save());
+  addStore({ reducers: { READY: () => void renew() } });
+  await renewed;
+}
+
+/** Show the copy, unless the server has answered meanwhile. */
+export async function recall(): Promise<void> {
+  const known = await usable();
+  if (!known || session.phase !== "coming") return;
+  const data = JSON.parse(known.world) as { user: { id: Id } };
+  recalled = true;
+  batch(() => {
+    outbox.restore(data.user.id);
+    apply("READY", data);
+    for (const one of known.channels) put(one.id, JSON.parse(one.messages) as Message[], "newest", { atStart: one.atStart, atEnd: true });
+    lostSince(known.at);
+  });
+}

@@ -1,0 +1,119 @@
+// Actions on threads and posts: start, find, change and delete them, and manage their members.
+import { batch } from "solid-js";
+import { request } from "../../api/client.ts";
+import type { MessageIntent } from "../../core/messages/editor/shorthand.ts";
+import type { ThreadMember } from "../../core/threads/threads.ts";
+import { type Channel, ChannelType, type Id, type Member, type Message, MessageFlag } from "../../core/api/types.ts";
+import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { noteMember } from "../../store/guilds/guilds.ts";
+import { apply } from "../../store/index.ts";
+import { leaving } from "../../store/shell/place.ts";
+import { myId } from "../../store/users/session.ts";
+import { dropUpload, uploadsIn } from "../../store/messages/uploads.ts";
+import { resolveNames } from "../messages/editor/mentions.ts";
+import { meetMembers } from "../messages/messages.ts";
+import { attachmentsOf, sent } from "../messages/send.ts";
+
+/** Threads in a page of a list, and members in a page of theirs. Both are the server's maximum. */
+const PAGE = 25;
+const MEMBERS_PAGE = 100;
+
+function started(made: Channel): Channel {
+  noteThreads([{ member: { user_id: myId() }, ...made }]);
+  return made;
+}
+
+export async function startFromMessage(message: Message, name: string): Promise<Channel> {
+  return started(await request("POST", `/channels/${message.channel_id}/messages/${message.id}/threads`, { body: { name } }));
+}
+
+/** Start a thread without a message. With `invitable` it is private, and the value says whether members can add people. */
+export async function startThread(parent: Channel, name: string, invitable?: boolean): Promise<Channel> {
+  const open = parent.type === ChannelType.ANNOUNCEMENT ? ChannelType.ANNOUNCEMENT_THREAD : ChannelType.PUBLIC_THREAD;
+  const type = invitable === undefined ? open : ChannelType.PRIVATE_THREAD;
+  return started(await request("POST", `/channels/${parent.id}/threads`, { body: { name, type, invitable } }));
+}
+
+/** Create a post with the files that were attached in its forum. */
+export async function createPost(forum: Channel, name: string, text: MessageIntent, tags: Id[]): Promise<Channel> {
+  const files = uploadsIn(forum.id);
+  const content = await resolveNames(text.content, forum.id);
+  const message = { content, flags: text.silent ? MessageFlag.SILENT : 0, attachments: attachmentsOf(files.map(sent)) };
+  const { message: _, ...made } = await request<Channel & { message: Message }>("POST", `/channels/${forum.id}/threads`, {
+    body: { name, message, applied_tags: tags },
+    // A wait in slow mode can take hours. The form shows the reason instead.
+    limited: (_, why) => {
+      throw why;
+    },
+  });
+  for (const one of files) dropUpload(one.key);
+  return started(made);
+}
+
+export interface ThreadChange {
+  name?: string;
+  archived?: boolean;
+  locked?: boolean;
+  invitable?: boolean;
+  auto_archive_duration?: number;
+  rate_limit_per_user?: number;
+  flags?: number;
+  applied_tags?: Id[];
+}
+
+export async function changeThread(id: Id, change: ThreadChange): Promise<void> {
+  noteThreads([await request<Channel>("PATCH", `/channels/${id}`, { body: change })]);
+}
+
+export async function deleteThread(id: Id): Promise<void> {
+  await request("DELETE", `/channels/${id}`);
+  leaving(id);
+}
+
+export async function addToThread(id: Id, userId: Id): Promise<void> {
+  await request("PUT", `/channels/${id}/thread-members/${userId === myId() ? "@me" : userId}`);
+  apply("THREAD_MEMBERS_UPDATE", { id, added_members: [{ id, user_id: userId }] });
+}
+
+export async function removeFromThread(id: Id, userId: Id): Promise<void> {
+  await request("DELETE", `/channels/${id}/thread-members/${userId === myId() ? "@me" : userId}`);
+  apply("THREAD_MEMBERS_UPDATE", { id, removed_member_ids: [userId] });
+}
+
+/** Return the IDs of all members of a thread. */
+export async function listThreadMembers(id: Id, guildId: Id): Promise<Id[]> {
+  const ids: Id[] = [];
+  for (;;) {
+    const query = { with_member: true, limit: MEMBERS_PAGE, after: ids.at(-1) };
+    const page = await request<{ user_id: Id; member?: Member }[]>("GET", `/channels/${id}/thread-members`, { query });
+    batch(() => page.forEach(({ member }) => member && noteMember(guildId, member)));
+    ids.push(...page.map((one) => one.user_id));
+    if (page.length < MEMBERS_PAGE) return ids;
+  }
+}
+
+export interface ThreadQuery {
+  name?: string;
+  /** Without it, both active and archived threads are found. */
+  archived?: boolean;
+  tag?: Id[];
+  tag_setting?: string;
+  sort_by: "last_message_time" | "creation_time" | "archive_time";
+}
+
+export interface FoundThreads {
+  threads: Channel[];
+  members: ThreadMember[];
+  has_more: boolean;
+  first_messages?: Message[];
+}
+
+/** Return a page of a channel's threads, the newest first. The threads are in the store afterwards. */
+export async function findThreads(parentId: Id, query: ThreadQuery, offset: number): Promise<FoundThreads> {
+  const found = await request<FoundThreads>("GET", `/channels/${parentId}/threads/search`, {
+    query: { ...query, name: query.name || undefined, sort_order: "desc", limit: PAGE, offset },
+  });
+  noteThreads(found.threads.map((one) => ({ ...one, member: found.members.find((each) => each.id === one.id) })));
+  meetMembers(channels[parentId]?.guild_id, found.threads.flatMap((one) => one.owner_id ?? []));
+  return found;
+}

@@ -1,0 +1,224 @@
+// Logging in and out, the gateway connection in between, and the own account.
+import { batch } from "solid-js";
+import { request, useToken, whenAnswered } from "../../api/client.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import { Connection } from "../../gateway/socket.ts";
+import type { AuthSession, OwnUser } from "../../core/api/types.ts";
+import { gateway } from "../../i18n/gateway.ts";
+import { ALERT_DEVICE, wanted } from "../../store/notifications/alertPrefs.ts";
+import { apply } from "../../store/index.ts";
+import { forget, keep, read } from "../../store/shell/kept.ts";
+import * as outbox from "../../store/messages/outbox.ts";
+import { DEVICE } from "../../store/shell/prefs.ts";
+import { onStaleMentions } from "../../store/notifications/reads.ts";
+import * as store from "../../store/users/session.ts";
+import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
+import { scheduleRecount } from "../notifications/recount.ts";
+import { flush } from "../messages/send.ts";
+
+export let connection: Connection | null = null;
+
+// After a long outage, the gateway's next attempt may be 15 seconds away. An answer to any request ends the pause.
+whenAnswered(() => connection?.hurry());
+
+/** Log in with the token that this browser has stored, if any. */
+export function resume(): void {
+  const kept = store.token();
+  if (kept) start(kept);
+  else void forgetEnded();
+}
+
+/** Send a gateway command. */
+export function command(op: number, d: unknown): void {
+  connection?.send(op, d);
+}
+
+/** Time after which a silent server counts as away. */
+const SILENT_MS = 4000;
+
+/** Show what this browser knows, if the server does not answer at the start. */
+function recall(): void {
+  if (store.session.phase === "coming") import("../shell/offline.ts").then((offline) => offline.recall()).catch(() => {});
+}
+
+function start(token: string): void {
+  connection?.stop();
+  useToken(token, lost);
+  store.began(token);
+  setTimeout(recall, SILENT_MS);
+  onStaleMentions(scheduleRecount);
+  connection = new Connection(token, {
+    dispatch(name, d) {
+      // In one step: files that come back must find the message that waits for them.
+      batch(() => {
+        if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);
+        apply(name, d);
+      });
+      if (name === "READY" || name === "RESUMED") flush();
+    },
+    state(state) {
+      store.connectionIs(state);
+      if (state === "waiting") recall();
+    },
+    void: end,
+  });
+}
+
+/** End the session because the server no longer accepts the token. */
+export function lost(): void {
+  end(gateway.loggedOut);
+}
+
+/** The place of the last refused token, until the server has said whether somebody ended its session. */
+const REFUSED = "refused";
+
+/** Delete everything that this browser keeps if somebody ended its session, such as that of a lost laptop. */
+async function forgetEnded(): Promise<void> {
+  const token = read<string | null>(REFUSED, null);
+  if (!token) return;
+  try {
+    const { ended } = await request<{ ended: boolean }>("POST", "/auth/sessions/ended", { body: { token } });
+    keep(REFUSED, null);
+    // Another window may have logged in meanwhile.
+    if (ended && !read(store.TOKEN, null)) await clean();
+  } catch {
+    // Without an answer, the next start asks again.
+  }
+}
+
+/** Delete drafts, unsent messages and files, and all settings that do not belong to the device. */
+async function clean(): Promise<void> {
+  forget(...DEVICE, ...VOICE_DEVICE, ...ALERT_DEVICE);
+  await (await import("../../store/messages/files.ts")).dropFiles(() => true);
+  await (await import("../../core/messages/shared.ts")).dropShared();
+}
+
+function end(reason: string): void {
+  const refused = reason ? store.token() : null;
+  connection?.stop();
+  connection = null;
+  useToken(null);
+  batch(() => {
+    outbox.leave();
+    store.ended(reason);
+  });
+  if (!refused) return;
+  keep(REFUSED, refused);
+  void forgetEnded();
+}
+
+export interface Ticket {
+  ticket: string;
+  backup: boolean;
+}
+
+export interface LoggedIn {
+  token?: string;
+  mfa?: boolean;
+  ticket?: string;
+  backup?: boolean;
+}
+
+/** Log in with username and password. Return a ticket if the account also needs a code. */
+export async function logIn(login: string, password: string): Promise<Ticket | null> {
+  return enter(await request("POST", "/auth/login", { body: { login, password, undelete: true } }));
+}
+
+/** Begin the session of a log-in's reply. Return a ticket instead if the account also needs a code. */
+export function enter(reply: LoggedIn): Ticket | null {
+  if (reply.token) {
+    start(reply.token);
+    return null;
+  }
+  return { ticket: reply.ticket ?? "", backup: reply.backup ?? true };
+}
+
+/** Finish a log-in with a code of the authenticator app, or with a recovery code. */
+export async function logInWithCode(ticket: string, code: string): Promise<void> {
+  const digits = code.replace(/[\s-]/g, "");
+  const how = /^\d{6}$/.test(digits) ? "totp" : "backup";
+  const body = { ticket, code: how === "totp" ? digits : code.trim() };
+  start((await request<{ token: string }>("POST", `/auth/mfa/${how}`, { body })).token);
+}
+
+export interface Registration {
+  /** The people who may create an account on this server. */
+  mode: "open" | "invite" | "closed";
+  /** Whether the server sends e-mail. */
+  mail: boolean;
+  /** The address of the pages on which passkeys work. */
+  passkey_origin: string | null;
+  providers: Provider[];
+}
+
+/** A provider of single sign-on. `mode` says which of its people may create an account. */
+export interface Provider {
+  id: string;
+  name: string;
+  mode: Registration["mode"];
+}
+
+/** Return what this server offers to people who are not logged in. */
+export function registration(): Promise<Registration> {
+  return request("GET", "/auth/registration");
+}
+
+/** Create an account by a claim link or an invite, or freely if the server is open. */
+export async function register(
+  username: string, password: string, by: { claim?: string; invite?: string } = {},
+): Promise<void> {
+  const reply = await request<{ token: string }>("POST", "/auth/register", { body: { username, password, ...by } });
+  start(reply.token);
+}
+
+/** Set a new password with a reset link, and log in. Return false if the account also needs a code. */
+export async function resetPassword(link: string, password: string, code: string): Promise<boolean> {
+  const body = { token: link, password, ...(code && { code }) };
+  const reply = await request<{ token?: string }>("POST", "/auth/reset", { body });
+  if (reply.token) start(reply.token);
+  return !!reply.token;
+}
+
+/** Log out, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
+export async function logOut(ended = false): Promise<void> {
+  if (wanted()) await (await import("../notifications/push.ts")).turnOff();
+  try {
+    if (!ended) await request("POST", "/auth/logout", { body: {} });
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+  }
+  end("");
+  await clean();
+}
+
+export async function listSessions(): Promise<AuthSession[]> {
+  return (await request<{ user_sessions: AuthSession[] }>("GET", "/auth/sessions")).user_sessions;
+}
+
+export async function endSessions(hashes: string[], password: string): Promise<void> {
+  await request("POST", "/auth/sessions/logout", { body: { session_id_hashes: hashes, password } });
+}
+
+export interface Profile {
+  username?: string;
+  global_name?: string | null;
+  /** A data URI, or null for none. */
+  avatar?: string | null;
+  banner?: string | null;
+  accent_color?: number | null;
+  bio?: string | null;
+  pronouns?: string | null;
+  email?: string | null;
+  password?: string;
+  new_password?: string;
+}
+
+/** Change the account. A new password gives a new token. */
+export async function changeAccount(change: Profile): Promise<void> {
+  const reply = await request<OwnUser & { token?: string }>("PATCH", "/users/@me", { body: change });
+  apply("USER_UPDATE", reply);
+  if (reply.token) {
+    store.tokenIs(reply.token);
+    useToken(reply.token, lost);
+  }
+}

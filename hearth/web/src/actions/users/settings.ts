@@ -1,0 +1,23 @@
+// Changes of the settings that all clients of the person share.
+import { unwrap } from "solid-js/store";
+import { request } from "../../api/client.ts";
+import { apply } from "../../store/index.ts";
+import { type SharedSettings, settings } from "../../store/users/settings.ts";
+import { inTurn } from "../shell/inTurn.ts";
+
+const send = inTurn();
+
+/** Change settings. They apply at once, and return to the old ones if the server refuses. */
+export async function changeSettings(change: Partial<SharedSettings>): Promise<void> {
+  const names = Object.keys(change) as (keyof SharedSettings)[];
+  const before = structuredClone(Object.fromEntries(names.map((name) => [name, unwrap(settings[name])])));
+  apply("USER_SETTINGS_UPDATE", change);
+  try {
+    const next = await send(() => request<Partial<SharedSettings>>("PATCH", "/users/@me/settings", { body: change }));
+    // Events of earlier changes may have arrived since.
+    if (next) apply("USER_SETTINGS_UPDATE", next);
+  } catch (error) {
+    apply("USER_SETTINGS_UPDATE", before);
+    throw error;
+  }
+}

@@ -1,0 +1,146 @@
+// Passkeys and single sign-on: logging in, proofs in place of the password, and the own ways to log in.
+import { request } from "../../api/client.ts";
+import { createCredential, getCredential } from "../../core/users/passkeys.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import { addFieldWords } from "../../core/api/refusals.ts";
+import type { Id } from "../../core/api/types.ts";
+import { signIn as text } from "../../i18n/signIn.ts";
+import { carryOver } from "../../store/shell/carried.ts";
+import { keep, read } from "../../store/shell/kept.ts";
+import { myId } from "../../store/users/session.ts";
+import { proofIs, type WaysIn, waysInAre } from "../../store/users/waysIn.ts";
+import { enter, type LoggedIn, registration, type Ticket } from "./session.ts";
+
+addFieldWords(text.refused);
+
+const PASSKEYS = "/users/@me/mfa/webauthn/credentials";
+const IDENTITIES = "/users/@me/sso/identities";
+
+function post<T>(path: string, body: object = {}): Promise<T> {
+  return request<T>("POST", path, { body });
+}
+
+/** Return whether the link for a new operator can still create an account. */
+export async function claimLinkWorks(claim: string): Promise<boolean> {
+  return (await request<{ valid: boolean }>("POST", "/auth/claim/check", { body: { claim } })).valid;
+}
+
+/** Load the ways in which the person can log in, and those that the server offers. */
+export async function loadWaysIn(): Promise<void> {
+  const me = myId();
+  const [own, server] = await Promise.all([request<WaysIn>("GET", "/users/@me/ways-in"), registration()]);
+  waysInAre(me, { ...own, passkeyOrigin: server.passkey_origin, providers: server.providers });
+}
+
+async function keepProof(path: string, body: object): Promise<void> {
+  const reply = await post<{ proof: string; expires_in: number }>(path, body);
+  proofIs(reply.proof, reply.expires_in);
+}
+
+// Passkeys
+
+/** Get a challenge, let the browser answer it, and return the body of the second request. */
+async function answered(path: string, ask: typeof getCredential, body?: object): Promise<object> {
+  const { ticket, challenge } = await post<{ ticket: string; challenge: string }>(path, body);
+  try {
+    return { ticket, credential: await ask(challenge) };
+  } catch (error) {
+    // Browsers don't tell whether the person cancelled or had no passkey.
+    throw new Refusal(400, 0, (error as Error).name === "InvalidStateError" ? text.refused.PASSKEY_EXISTS : text.noPasskey);
+  }
+}
+
+/** Log in with a passkey. Return a ticket if the account also needs a code. */
+export async function logInWithPasskey(): Promise<Ticket | null> {
+  const body = await answered("/auth/passwordless/start", getCredential);
+  return enter(await post("/auth/conditional/finish", { ...body, undelete: true }));
+}
+
+export async function proveWithPasskey(): Promise<void> {
+  await keepProof("/users/@me/proofs/passkey", await answered("/users/@me/proofs/passkey/start", getCredential));
+}
+
+export async function addPasskey(name: string, password: string): Promise<void> {
+  await post(PASSKEYS, { name, ...(await answered(PASSKEYS, createCredential, { password })) });
+  await loadWaysIn();
+}
+
+export async function renamePasskey(id: Id, name: string): Promise<void> {
+  await request("PATCH", `${PASSKEYS}/${id}`, { body: { name } });
+  await loadWaysIn();
+}
+
+export async function deletePasskey(id: Id, password: string): Promise<void> {
+  await request("DELETE", `${PASSKEYS}/${id}`, { body: { password } });
+  await loadWaysIn();
+}
+
+// Single sign-on
+
+/** This browser keeps these values while the person is at a provider. Without the ticket, the provider's answer is worthless. */
+export interface Visit {
+  purpose: "login" | "link" | "proof";
+  ticket: string;
+  /** The provider's name. */
+  name: string;
+  /** The page where the visit began. */
+  from: string;
+  invite?: string;
+}
+
+/** In the storage of all windows, because some providers send a link by mail. */
+const VISIT = "visit";
+
+/** Leave the page for a provider. To `link` an account, give the password. */
+export async function visit(
+  provider: { id: string; name: string }, purpose: Visit["purpose"], more: { password?: string; invite?: string } = {},
+): Promise<void> {
+  const started = await post<{ url: string; redirect_uri: string; ticket: string }>(
+    purpose === "login" ? "/auth/sso/start" : "/users/@me/sso/start",
+    { provider: provider.id, purpose, password: more.password },
+  );
+  const { origin } = new URL(started.redirect_uri);
+  if (origin !== location.origin) throw new Refusal(400, 0, text.elsewhere({ address: origin }));
+  keep(VISIT, { purpose, ticket: started.ticket, name: provider.name, from: location.pathname, invite: more.invite } satisfies Visit);
+  // Forms that asked for a proof are still filled in afterwards.
+  if (purpose === "proof") carryOver();
+  location.assign(started.url);
+}
+
+/** Return the visit that this browser began, once. */
+export function takeVisit(): Visit | null {
+  const found = read<Visit | null>(VISIT, null);
+  keep(VISIT, null);
+  return found;
+}
+
+/** A person whom the provider knows, and who has no account here. */
+export interface Newcomer {
+  ticket: string;
+  mode: "open" | "invite" | "closed";
+  username: string;
+  global_name: string | null;
+}
+
+/** Finish a visit with the query that the provider sent. Return what a log-in still needs, if anything. */
+export async function finishVisit(
+  { purpose, ticket }: Visit, provider: string, query: URLSearchParams,
+): Promise<{ second?: Ticket | null; newcomer?: Newcomer }> {
+  const body = { ticket, provider, code: query.get("code"), state: query.get("state") ?? "", iss: query.get("iss") };
+  if (purpose === "login") {
+    const { login, newcomer } = await post<{ login?: LoggedIn; newcomer?: Newcomer }>("/auth/sso/finish", { ...body, undelete: true });
+    return { second: login && enter(login), newcomer };
+  }
+  await (purpose === "link" ? post(IDENTITIES, body) : keepProof("/users/@me/proofs/sso", body));
+  return {};
+}
+
+/** Create the account of a newcomer, and log in. */
+export async function registerNewcomer({ ticket, global_name }: Newcomer, username: string, invite?: string): Promise<void> {
+  enter(await post("/auth/sso/register", { ticket, username, global_name, invite }));
+}
+
+export async function unlink(id: Id, password: string): Promise<void> {
+  await request("DELETE", `${IDENTITIES}/${id}`, { body: { password } });
+  await loadWaysIn();
+}

@@ -1,0 +1,104 @@
+// Actions on DMs, friends, blocked users and notification settings.
+import { request } from "../../api/client.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import { type Channel, ChannelType, type Id, type User } from "../../core/api/types.ts";
+import { channels, noteChannel } from "../../store/guilds/channels.ts";
+import { apply } from "../../store/index.ts";
+import { leaving } from "../../store/shell/place.ts";
+
+type Told = Channel & { recipients: User[] };
+
+const OWN = "/users/@me/channels";
+
+/** Requests for new groups, by the people in them. */
+const running = new Map<string, Promise<Id>>();
+/** Requests whose answer was lost, and the private channels that there were before. */
+const unanswered = new Map<string, Set<Id>>();
+
+const keyOf = (userIds: Id[]) => [...userIds].sort().join();
+
+/** Open the DM with one person, or create a group with several. Return its ID. */
+export function openDm(userIds: Id[]): Promise<Id> {
+  const key = keyOf(userIds);
+  const now = running.get(key) ?? (userIds.length > 1 ? newGroup(userIds, key) : create(userIds)).finally(() => running.delete(key));
+  running.set(key, now);
+  return now;
+}
+
+async function create(userIds: Id[]): Promise<Id> {
+  const channel = await request<Told>("POST", OWN, { body: { recipients: userIds } });
+  noteChannel(channel);
+  return channel.id;
+}
+
+/** Create a group, or return the one that an earlier request created without an answer. */
+async function newGroup(userIds: Id[], key: string): Promise<Id> {
+  const before = unanswered.get(key) ?? new Set(Object.keys(channels));
+  if (unanswered.has(key)) {
+    const made = (await request<Told[]>("GET", OWN)).find(
+      (one) => one.type === ChannelType.GROUP_DM && !before.has(one.id) && keyOf(one.recipients.map((user) => user.id)) === key,
+    );
+    unanswered.delete(key);
+    if (made) {
+      noteChannel(made);
+      return made.id;
+    }
+  }
+  try {
+    return await create(userIds);
+  } catch (error) {
+    if (error instanceof Refusal && error.passing) unanswered.set(key, before);
+    throw error;
+  }
+}
+
+export async function closeDm(channelId: Id): Promise<void> {
+  leaving(channelId);
+  await request("DELETE", `/channels/${channelId}`);
+}
+
+export async function addFriendByName(username: string): Promise<void> {
+  await request("POST", "/users/@me/relationships", { body: { username } });
+}
+
+/** Send a friend request, or accept one. */
+export async function befriend(userId: Id): Promise<void> {
+  await request("PUT", `/users/@me/relationships/${userId}`, { body: {} });
+}
+
+export async function block(userId: Id): Promise<void> {
+  await request("PUT", `/users/@me/relationships/${userId}`, { body: { type: 2 } });
+}
+
+/** Remove a friend, a friend request or a block. */
+export async function unfriend(userId: Id): Promise<void> {
+  await request("DELETE", `/users/@me/relationships/${userId}`);
+}
+
+/** Change the notification settings of a guild, or of DMs with "@me". */
+export async function changeNotifications(guildId: Id | "@me", change: Record<string, unknown>): Promise<void> {
+  await request("PATCH", `/users/@me/guilds/${guildId}/settings`, { body: change });
+}
+
+/** Save a note about a person. An empty note is deleted. */
+export async function saveNote(userId: Id, note: string): Promise<void> {
+  await request("PUT", `/users/@me/notes/${userId}`, { body: { note } });
+  apply("USER_NOTE_UPDATE", { id: userId, note });
+}
+
+/** Give a friend a nickname that only this person sees. */
+export async function nameFriend(userId: Id, nickname: string | null): Promise<void> {
+  await request("PATCH", `/users/@me/relationships/${userId}`, { body: { nickname } });
+}
+
+/** Add people to a group and return its ID. A DM stays as it is, and a new group begins. */
+export async function addToGroup(channelId: Id, userIds: Id[]): Promise<Id> {
+  const channel = channels[channelId];
+  if (channel?.type === ChannelType.DM) return openDm([...(channel.recipient_ids ?? []), ...userIds]);
+  for (const userId of userIds) await request("PUT", `/channels/${channelId}/recipients/${userId}`, { body: {} });
+  return channelId;
+}
+
+export async function removeFromGroup(channelId: Id, userId: Id): Promise<void> {
+  await request("DELETE", `/channels/${channelId}/recipients/${userId}`);
+}

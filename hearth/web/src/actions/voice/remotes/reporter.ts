@@ -1,0 +1,28 @@
+// Reports this tab's call status to the server while a remote polls it.
+import { createEffect, createMemo, createRoot, on } from "solid-js";
+import { request } from "../../../api/client.ts";
+import type { RemoteStatus } from "../../../core/voice/remotes/signals.ts";
+import { own } from "../../../store/voice/voice.ts";
+
+/** How long changes are reported after a request. The server keeps a status equally long. */
+const REPORT_FOR_MS = 8000;
+
+let reportUntil = 0;
+
+export const isInCall = (): boolean => own.phase !== "none" && own.phase !== "failed";
+
+const status = (): RemoteStatus => ({ in_call: isInCall(), self_mute: own.selfMute || own.selfDeaf, self_deaf: own.selfDeaf });
+
+/** Send the status. The server's next request makes up for a lost report. */
+const report = () => void request("PUT", "/voice/remote-status", { body: status(), limited: () => {} }).catch(() => {});
+
+export function handleStatusRequest(): void {
+  reportUntil = Date.now() + REPORT_FOR_MS;
+  // Other tabs share this login, and must not contradict the one with the call.
+  if (isInCall()) report();
+}
+
+createRoot(() => {
+  const callState = createMemo(() => isInCall() && JSON.stringify(status()));
+  createEffect(on(callState, () => Date.now() < reportUntil && report(), { defer: true }));
+});

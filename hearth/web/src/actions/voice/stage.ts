@@ -1,0 +1,41 @@
+// Actions on a stage: open and close it, ask to speak, and invite speakers.
+import { request } from "../../api/client.ts";
+import type { Channel, Id } from "../../core/api/types.ts";
+import { myId } from "../../store/users/session.ts";
+import * as store from "../../store/voice/voice.ts";
+
+/** Open a stage, or change its topic. `notify` mentions everyone who can see it. */
+export async function openStage(channelId: Id, topic: string, notify: boolean, isPublic: boolean): Promise<void> {
+  const body = { topic, privacy_level: isPublic ? 1 : 2 };
+  if (store.stages[channelId]) await request("PATCH", `/stage-instances/${channelId}`, { body });
+  else await request("POST", "/stage-instances", { body: { ...body, channel_id: channelId, send_start_notification: notify } });
+}
+
+export async function closeStage(channelId: Id): Promise<void> {
+  await request("DELETE", `/stage-instances/${channelId}`);
+}
+
+async function changeOwn(channel: Channel, change: { suppress?: boolean; request_to_speak_timestamp?: string | null }): Promise<void> {
+  await request("PATCH", `/guilds/${channel.guild_id}/voice-states/@me`, { body: { channel_id: channel.id, ...change } });
+}
+
+/** Ask to speak, or cancel the request. */
+export async function askToSpeak(channel: Channel, on: boolean): Promise<void> {
+  await changeOwn(channel, { request_to_speak_timestamp: on ? new Date().toISOString() : null });
+}
+
+/** Accept or decline an invitation to speak. */
+export async function answerInvitation(channel: Channel, yes: boolean): Promise<void> {
+  await changeOwn(channel, yes ? { request_to_speak_timestamp: null } : { suppress: true, request_to_speak_timestamp: null });
+}
+
+/** Join the speakers, which needs MUTE_MEMBERS, or move yourself to the audience. */
+export async function setOnStage(channel: Channel, on: boolean): Promise<void> {
+  await changeOwn(channel, { suppress: !on, request_to_speak_timestamp: null });
+}
+
+/** Invite somebody to speak, or move them to the audience. */
+export async function letSpeak(channel: Channel, userId: Id, on: boolean): Promise<void> {
+  if (userId === myId()) return setOnStage(channel, on);
+  await request("PATCH", `/guilds/${channel.guild_id}/voice-states/${userId}`, { body: { channel_id: channel.id, suppress: !on } });
+}

@@ -1,0 +1,100 @@
+// The person's current voice connection, what it is told about the device, and the push-to-talk key.
+import { encodersFor } from "../../core/voice/quality.ts";
+import type { Channel, Id, VoiceState } from "../../core/api/types.ts";
+import { isPrivate, may } from "../../store/guilds/channels.ts";
+import { isStage, myChannel, own, silenced } from "../../store/voice/voice.ts";
+import * as device from "../../store/voice/voiceDevice.ts";
+import { watchedUsers } from "../../store/voice/voiceRoom.ts";
+import type { Sound } from "../../voice/sounds.ts";
+import type { Talk, Wishes } from "../../voice/talk.ts";
+import { command } from "../users/session.ts";
+
+let talk: Talk | null = null;
+/** Whether the push-to-talk key is held. */
+let held = false;
+/** Separate from `held`, which ends when the window loses focus. */
+let remoteUntil = 0;
+let sentFlags = "";
+
+export const currentTalk = (): Talk | null => talk;
+
+/** Use another connection from now on, and return the one before. */
+export function replaceTalk(next: Talk | null): Talk | null {
+  const before = talk;
+  talk = next;
+  return before;
+}
+
+export const encryptionMode = (channel?: Channel): string => (channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred"));
+
+/** Return how the person wants to speak and hear now. */
+export function wishes(): Wishes {
+  const channel = myChannel();
+  const push = device.mode() === "push" || (channel !== undefined && !may(channel, "USE_VAD"));
+  return {
+    muted: own.selfMute || silenced(),
+    deafened: own.selfDeaf,
+    push,
+    held,
+    remoteUntil,
+    thresholdDb: device.threshold(),
+    microphone: device.microphone(),
+    speaker: device.speaker(),
+    treat: { echo: device.echo(), noise: device.noise(), gain: device.gain() },
+    volumes: device.volumes(),
+    streamVolumes: Object.fromEntries(watchedUsers().map((userId) => [userId, device.streamVolumeOf(userId)])),
+    encoders: encodersFor(channel, device.streamQuality()),
+    direct: device.direct() && channel !== undefined && isPrivate(channel),
+    channelId: own.channelId,
+    encryption: encryptionMode(channel),
+  };
+}
+
+/** Keep the microphone open until a time of `performance.now()`, unless it is muted. */
+export function holdRemotely(until: number): void {
+  if (until === remoteUntil) return;
+  remoteUntil = until;
+  talk?.wish(wishes());
+}
+
+export function playSound(which: Sound): void {
+  if (device.sounds()) void import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker()));
+}
+
+/** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */
+export function ask(channelId: Id | null, guildId: Id | null): void {
+  sentFlags = JSON.stringify(flags());
+  command(4, { guild_id: guildId, channel_id: channelId, ...flags() });
+}
+
+/** Send the flags if they have changed. The server takes a repeated request as a wish to reconnect. */
+export function sendFlags(): void {
+  if (JSON.stringify(flags()) !== sentFlags) ask(own.channelId, own.guildId);
+}
+
+const flags = () => ({ self_mute: own.selfMute || own.selfDeaf, self_deaf: own.selfDeaf, self_video: own.camera !== null });
+
+/** Return whether the server's voice state is out of date. */
+export function differs(voice: VoiceState): boolean {
+  const { selfMute, selfDeaf, camera } = own;
+  return voice.self_mute !== (selfMute || selfDeaf) || voice.self_deaf !== selfDeaf || voice.self_video !== (camera !== null);
+}
+
+/** Return whether a key types text into a field. */
+function writing(event: KeyboardEvent): boolean {
+  const target = event.target as HTMLElement | null;
+  return event.key.length === 1 && (target?.matches?.("input, textarea, [contenteditable]") ?? false);
+}
+
+if (typeof addEventListener === "function") {
+  const hold = (on: boolean) => {
+    if (held === on) return;
+    held = on;
+    talk?.wish(wishes());
+  };
+  addEventListener("keydown", (event) => {
+    if (own.phase !== "none" && event.code === device.pushKey() && !writing(event)) hold(true);
+  });
+  addEventListener("keyup", (event) => event.code === device.pushKey() && hold(false));
+  addEventListener("blur", () => hold(false));
+}

@@ -1,0 +1,101 @@
+// Components of messages and modals: buttons, selects, layout and inputs. The key `type` tells them apart.
+import type { Id, Message } from "../api/types.ts";
+
+export interface ComponentEmoji {
+  id?: Id;
+  name: string;
+  animated?: boolean;
+}
+
+export interface Button {
+  type: 2;
+  /** 1 primary, 2 secondary, 3 success, 4 danger, 5 link, 6 purchase. */
+  style: number;
+  custom_id?: string;
+  label?: string;
+  emoji?: ComponentEmoji;
+  url?: string;
+  disabled?: boolean;
+}
+
+export interface Option {
+  label: string;
+  value: string;
+  description?: string;
+  emoji?: ComponentEmoji;
+  default?: boolean;
+}
+
+/** A component that takes a number of values. */
+interface Choosing {
+  custom_id: string;
+  min_values?: number;
+  max_values?: number;
+  required?: boolean;
+}
+
+/** A select of the bot's options (3), of users (5), roles (6), both (7), or channels (8). */
+export interface Select extends Choosing {
+  type: 3 | 5 | 6 | 7 | 8;
+  placeholder?: string;
+  disabled?: boolean;
+  options?: Option[];
+  default_values?: { id: Id }[];
+  channel_types?: number[];
+}
+
+export interface Media {
+  url: string;
+  proxy_url: string;
+  /** These are known for files of the message only. */
+  attachment_id?: Id;
+  width?: number | null;
+  height?: number | null;
+  content_type?: string | null;
+}
+
+export interface MediaItem {
+  media: Media;
+  description: string | null;
+  spoiler: boolean;
+}
+
+export type Text = { type: 10; content: string };
+export type Thumbnail = MediaItem & { type: 11 };
+export type Row = { type: 1; components: (Button | Select)[] };
+export type Section = { type: 9; components: Text[]; accessory: Button | Thumbnail };
+export type Gallery = { type: 12; items: MediaItem[] };
+export type FileDisplay = { type: 13; file: Media; name: string; size: number; spoiler: boolean };
+export type Separator = { type: 14; spacing: number; divider: boolean };
+export type Container = { type: 17; components: Component[]; accent_color: number | null; spoiler: boolean };
+export type Component = Row | Button | Select | Section | Text | Thumbnail | Gallery | FileDisplay | Separator | Container;
+
+export interface TextInput {
+  type: 4;
+  custom_id: string;
+  /** 1 for one line, 2 for paragraphs. */
+  style: number;
+  label?: string;
+  value?: string;
+  placeholder?: string;
+  required?: boolean;
+  min_length?: number;
+  max_length?: number;
+}
+
+export type FileUpload = Choosing & { type: 19 };
+/** A radio group (21) or a checkbox group (22). */
+export type Group = Choosing & { type: 21 | 22; options: Option[] };
+export type Checkbox = { type: 23; custom_id: string; default?: boolean };
+export type Input = TextInput | Select | FileUpload | Group | Checkbox;
+export type ModalPart = Text | { type: 1; components: [TextInput] } | { type: 18; label: string; description?: string; component: Input };
+
+/** Return the content of a message, or the texts of the components that stand in its place. */
+export const textOf = (message: Message): string => message.content || texts(message.components ?? [], false).join("\n\n");
+
+function texts(components: Component[], hidden: boolean): string[] {
+  return components.flatMap((one) => {
+    if (one.type === 10) return hidden ? `||${one.content.replaceAll("||", "")}||` : one.content;
+    return one.type === 9 || one.type === 17 ? texts(one.components, hidden || (one.type === 17 && one.spoiler)) : [];
+  });
+}

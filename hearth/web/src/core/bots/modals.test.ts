@@ -1,0 +1,44 @@
+// Answers to modals, and the texts of components.
+import { expect, test } from "vitest";
+import { type Component, type Group, type ModalPart, type TextInput, textOf } from "./components.ts";
+import type { Modal } from "./interactions.ts";
+import { faultOf, firstAnswer, shapeOf, submission } from "./modals.ts";
+import type { Message } from "../api/types.ts";
+
+const name: TextInput = { type: 4, custom_id: "name", style: 1, min_length: 2, max_length: 3 };
+const options = ["a", "b", "c"].map((value) => ({ label: value, value, default: value === "b" }));
+const boxes: Group = { type: 22, custom_id: "boxes", options, min_values: 2 };
+
+test("an answer is checked as the server checks it", () => {
+  expect(faultOf(name, "  ")).toEqual({ kind: "required" });
+  expect(faultOf({ ...name, required: false }, "")).toBeUndefined();
+  expect(faultOf(name, "🔥")).toEqual({ kind: "short", count: 2 });
+  expect(faultOf(name, "🔥🔥🔥")).toBeUndefined();
+  expect(faultOf(name, "abcd")).toEqual({ kind: "long", count: 3 });
+  expect(faultOf(boxes, ["a"])).toEqual({ kind: "few", count: 2 });
+  expect(faultOf(boxes, ["a", "b", "c"])).toBeUndefined();
+  expect(faultOf({ type: 19, custom_id: "file" }, ["0", "1"])).toEqual({ kind: "many", count: 1 });
+});
+
+test("files of several inputs are numbered through", () => {
+  const [one, two] = [new File([], "one"), new File([], "two")] as [File, File];
+  const parts = ["x", "y"].map((id): ModalPart => ({ type: 18, label: id, component: { type: 19, custom_id: id } }));
+  const { components, files } = submission(parts, [[one], [two]]);
+  expect(files).toEqual([one, two]);
+  expect(components).toMatchObject([{ component: { values: ["0"] } }, { component: { values: ["1"] } }]);
+  expect(firstAnswer({ type: 18, label: "", component: boxes })).toEqual(["b"]);
+});
+
+test("modals differ by what they show, not by their IDs", () => {
+  const modal = (input: Partial<TextInput>) => ({ application: { id: "1" }, title: "T", components: [{ type: 1, components: [{ ...name, ...input }] }] }) as Modal<ModalPart>;
+  expect(shapeOf(modal({ custom_id: "other" }))).toBe(shapeOf(modal({})));
+  expect(shapeOf(modal({ value: "ann" }))).not.toBe(shapeOf(modal({})));
+});
+
+test("the text of a hidden container stays a spoiler", () => {
+  const components: Component[] = [
+    { type: 10, content: "The end:" },
+    { type: 17, accent_color: null, spoiler: true, components: [{ type: 10, content: "all ||is|| well" }] },
+  ];
+  expect(textOf({ content: "", components } as Message)).toBe("The end:\n\n||all is well||");
+});

@@ -1,0 +1,110 @@
+// Scheduled events: their types, and the rules of repetition that the form offers.
+import type { Id, User } from "../api/types.ts";
+
+export const Where = { STAGE: 1, VOICE: 2, ELSEWHERE: 3 } as const;
+export const Status = { SCHEDULED: 1, ACTIVE: 2, COMPLETED: 3, CANCELED: 4 } as const;
+const Frequency = { YEARLY: 0, MONTHLY: 1, WEEKLY: 2, DAILY: 3 } as const;
+
+export interface Rule {
+  start: string;
+  end?: string | null;
+  frequency: number;
+  interval?: number;
+  by_weekday?: number[] | null;
+  by_n_weekday?: { n: number; day: number }[] | null;
+  by_month?: number[] | null;
+  by_month_day?: number[] | null;
+  time_zone?: string;
+}
+
+export interface Planned {
+  id: Id;
+  guild_id: Id;
+  channel_id: Id | null;
+  creator_id: Id | null;
+  name: string;
+  description: string | null;
+  image: string | null;
+  scheduled_start_time: string;
+  scheduled_end_time: string | null;
+  status: number;
+  entity_type: number;
+  entity_metadata: { location: string } | null;
+  recurrence_rule: Rule | null;
+  /** The last three are in replies only. */
+  creator?: User;
+  user_count?: number;
+  user_rsvp?: object | null;
+}
+
+/** One date of a series. */
+export interface Occurrence {
+  event_exception_id: Id;
+  original_scheduled_start_time: string;
+  scheduled_start_time: string;
+  scheduled_end_time: string | null;
+  is_canceled: boolean;
+  has_exception: boolean;
+  attends: boolean;
+}
+
+export const RHYTHMS = ["never", "daily", "weekdays", "weekly", "fortnightly", "monthlyWeekday", "monthlyLastWeekday", "monthlyDay", "monthlyLastDay", "yearly"] as const;
+/** Only bots create `custom` rules. */
+export type Rhythm = (typeof RHYTHMS)[number] | "custom";
+
+const WEEKDAYS = [0, 1, 2, 3, 4];
+
+export const timeZone = (): string => new Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** Return the number of a day among the same weekdays of its month: 2 for the second Monday. */
+export const nthOf = (day: Date): number => Math.ceil(day.getDate() / 7);
+
+/** Return whether a series with this rhythm can begin at `start`. */
+export function canStartOn(rhythm: Rhythm, start: Date): boolean {
+  const daysLeft = new Date(start.getFullYear(), start.getMonth() + 1, 0).getDate() - start.getDate();
+  if (rhythm === "monthlyLastWeekday") return daysLeft < 7;
+  return rhythm !== "monthlyLastDay" || daysLeft === 0;
+}
+
+/** Return the rule of a series that begins at `start`, in the reader's time zone. */
+export function ruleOf(rhythm: (typeof RHYTHMS)[number], start: Date, end: Date | null): Rule | null {
+  // Rules count from Monday.
+  const day = (start.getDay() + 6) % 7;
+  const days = {
+    never: null,
+    daily: { frequency: Frequency.DAILY },
+    weekdays: { frequency: Frequency.DAILY, by_weekday: WEEKDAYS },
+    weekly: { frequency: Frequency.WEEKLY, by_weekday: [day] },
+    fortnightly: { frequency: Frequency.WEEKLY, interval: 2, by_weekday: [day] },
+    monthlyWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: nthOf(start), day }] },
+    monthlyDay: { frequency: Frequency.MONTHLY, by_month_day: [start.getDate()] },
+    monthlyLastWeekday: { frequency: Frequency.MONTHLY, by_n_weekday: [{ n: -1, day }] },
+    monthlyLastDay: { frequency: Frequency.MONTHLY, by_month_day: [-1] },
+    yearly: { frequency: Frequency.YEARLY, by_month: [start.getMonth() + 1], by_month_day: [start.getDate()] },
+  }[rhythm];
+  return days && { ...days, start: start.toISOString(), end: end?.toISOString() ?? null, time_zone: timeZone() };
+}
+
+/** Return the rhythm that a rule has. */
+export function rhythmOf(rule: Rule | null): Rhythm {
+  if (!rule) return "never";
+  const { frequency, by_weekday, by_n_weekday, by_month, by_month_day } = rule;
+  if (frequency === Frequency.DAILY) return !by_weekday ? "daily" : by_weekday.join() === WEEKDAYS.join() ? "weekdays" : "custom";
+  if ([by_weekday, by_n_weekday, by_month, by_month_day].some((list) => list && list.length > 1)) return "custom";
+  if (by_month_day?.[0] === -1) return frequency === Frequency.MONTHLY ? "monthlyLastDay" : "custom";
+  if (by_n_weekday?.[0]?.n === -1) return "monthlyLastWeekday";
+  if (frequency === Frequency.WEEKLY) return rule.interval === 2 ? "fortnightly" : "weekly";
+  if (frequency === Frequency.MONTHLY) return by_n_weekday ? "monthlyWeekday" : "monthlyDay";
+  return "yearly";
+}
+
+/** Return a time as a field for date and time holds it: local, and without a zone. */
+export function fieldTime(time: string | number | null | undefined): string {
+  if (!time) return "";
+  const at = new Date(time);
+  return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+export function coverUrl(event: Pick<Planned, "id" | "image">): string | undefined {
+  return event.image ? `/cdn/guild-events/${event.id}/${event.image}.webp?size=1024` : undefined;
+}

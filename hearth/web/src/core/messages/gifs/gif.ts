@@ -1,0 +1,73 @@
+// Finds the GIFs in messages, and tells when two are the same.
+import { hostedUrl } from "../../api/cdn.ts";
+import { fileName, isSpoiler } from "../media/files.ts";
+import { isAnimated } from "../media/preview.ts";
+import type { Attachment, Embed, EmbedPicture, Message } from "../../api/types.ts";
+
+export interface Gif {
+  /** A signed URL on this server. */
+  src: string;
+  /** The link that posts this GIF. Uploads have none. */
+  url: string | null;
+  title: string;
+  width: number;
+  height: number;
+  video: boolean;
+  /** Bytes of an upload. */
+  size?: number | null;
+}
+
+export interface GifLibrary {
+  favorites: (Gif & { key: string })[];
+  recent: Gif[];
+  provider: string | null;
+}
+
+function gifOf(media: Attachment | EmbedPicture, title = ""): Gif {
+  const src = media.proxy_url ?? media.url;
+  return { src, url: null, title, width: media.width ?? 300, height: media.height ?? 200, video: false };
+}
+
+export function attachmentGif(file: Attachment): Gif | undefined {
+  return isAnimated(file) ? { ...gifOf(file, fileName(file)), size: file.size } : undefined;
+}
+
+/** Return whether an embed is shown without a card. Imported GIFs are images with a video. */
+export function isBareMedia(embed: Embed): boolean {
+  return embed.type === "image" || embed.type === "gifv";
+}
+
+/** Return one of an embed's images, or its video, if it is a GIF that this server has. */
+export function embedGif(embed: Embed, media: EmbedPicture | undefined): Gif | undefined {
+  if (!media || !hostedUrl(media.proxy_url ?? media.url)) return undefined;
+  const video = media === embed.video;
+  if (video ? !isBareMedia(embed) : !isAnimated(media)) return undefined;
+  return { ...gifOf(media, embed.title), video, url: (isBareMedia(embed) && embed.url) || null };
+}
+
+/** Return the GIFs of a message, except spoilers. */
+export function gifsIn(message: Pick<Message, "content" | "attachments" | "embeds">): Gif[] {
+  const embeds = message.content.includes("||") ? [] : message.embeds.filter(isBareMedia);
+  return [
+    ...message.attachments.filter((file) => !isSpoiler(file)).map(attachmentGif),
+    ...embeds.map((embed) => embedGif(embed, embed.video) ?? embedGif(embed, embed.thumbnail)),
+  ].filter((gif) => gif !== undefined);
+}
+
+/** Return whether a message's text is only the link of an image or GIF that it displays. */
+export function isOnlyMediaLink({ content, embeds }: Pick<Message, "content" | "embeds">): boolean {
+  const embed = embeds?.[0];
+  if (!embed || !isBareMedia(embed) || embed.url !== content.trim()) return false;
+  return Boolean(hostedUrl(embed.video?.url) ?? hostedUrl(embed.thumbnail?.url));
+}
+
+export function isSameGif(a: Gif, b: Gif): boolean {
+  if (a.url || b.url) return a.url === b.url;
+  // A reposted upload has a new URL.
+  if (a.size && b.size) return a.size === b.size && a.width === b.width && a.height === b.height;
+  return a.src.split("?")[0] === b.src.split("?")[0];
+}
+
+export function uniqueGifs(gifs: Gif[]): Gif[] {
+  return gifs.filter((gif, index) => gifs.findIndex((other) => isSameGif(gif, other)) === index);
+}

@@ -1,0 +1,26 @@
+// Rules for a new username and password, checked here so that a form marks all invalid fields at once.
+// The server has the last word: it also knows reserved and taken names.
+import { refusals } from "../../i18n/refusals.ts";
+import { fieldWords } from "../api/refusals.ts";
+
+const USERNAME = { least: 2, most: 32 };
+const PASSWORD = { least: 8, most: 128 };
+
+/** Return a username as the server stores it. */
+export function normalUsername(text: string): string {
+  return text.normalize("NFKC").toLowerCase().trim();
+}
+
+function length(text: string, { least, most }: { least: number; most: number }): string {
+  const count = [...text].length;
+  return count < least || count > most ? refusals.length({ least, most }) : "";
+}
+
+/** Return what is wrong with a new account, by field. An empty object means that both fields are valid. */
+export function problems(username: string, password: string): { username?: string; password?: string } {
+  const name = normalUsername(username);
+  const valid = /^[a-z0-9._]+$/.test(name) && !name.includes("..");
+  const wrongName = length(name, USERNAME) || (valid ? "" : fieldWords("USERNAME_INVALID_CHARACTERS", ""));
+  const wrongPassword = length(password, PASSWORD);
+  return { ...(wrongName && { username: wrongName }), ...(wrongPassword && { password: wrongPassword }) };
+}

@@ -1,0 +1,20 @@
+// The parts that show interactions with bots, and automod's alerts. They are loaded when a channel needs one of them.
+import { type Component, type JSX, lazy, Suspense } from "solid-js";
+
+/** Return a part that loads its code when it is first shown. */
+export function later<Props extends Record<string, unknown>>(load: () => Promise<{ default: Component<Props> }>): Component<Props> {
+  const Part = lazy(load);
+  return (props): JSX.Element => (
+    <Suspense>
+      <Part {...props} />
+    </Suspense>
+  );
+}
+
+const marks = () => import("./answers/Marks.tsx");
+
+export const Used = later(async () => ({ default: (await marks()).Used }));
+export const Thinking = later(async () => ({ default: (await marks()).Thinking }));
+export const OnlyYou = later(async () => ({ default: (await marks()).OnlyYou }));
+export const AutomodAlert = later(() => import("../moderation/automod/Alert.tsx"));
+export const Invocations = later(() => import("./answers/Invocations.tsx"));

@@ -1,0 +1,199 @@
+// The commands of bots at the composer of a channel: the picker, the fields of the chosen command, and the "Apps" menu.
+import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
+import { loadCommands } from "../../../actions/bots/commands.ts";
+import { CommandType, type Entry, isNamedIn, labelOf, OptionType, restAfter, search } from "../../../core/bots/commands.ts";
+import { fieldsIn } from "../../../core/bots/commandValues.ts";
+import { BUILTIN_COMMANDS, type BuiltinCommand, builtinIn } from "../../../core/messages/editor/shorthand.ts";
+import type { Channel, Id } from "../../../core/api/types.ts";
+import { commands as words } from "../../../i18n/commands.ts";
+import { editor } from "../../../i18n/editor.ts";
+import { commandDraft, commandsOf, isCurrent, outdate, placeOf, setCommandDraft, usableIn } from "../../../store/bots/commands.ts";
+import { nameIn } from "../../../store/guilds/guilds.ts";
+import { session } from "../../../store/users/session.ts";
+import { Flame } from "../../../ui/Icon.tsx";
+import type { MenuItem } from "../../../ui/Menu.tsx";
+import { say } from "../../../ui/toast.tsx";
+import { isAvailable } from "../../messages/composer/builtins.ts";
+import { Face } from "../../users/Face.tsx";
+import { CommandForm } from "./CommandForm.tsx";
+import { commandHooks, type Hooks, setCommandHooks } from "./hooks.ts";
+import { List, navigation } from "./List.tsx";
+import { runFromMenu } from "./run.ts";
+
+/** Longest wait before changed commands load again. The wait is random, so that the members of a community do not all ask at once. */
+const SPREAD_MS = 2000;
+
+interface Props {
+  channel: Channel;
+  /** The text of the composer, and whether the person may write there. */
+  text: string;
+  writable: boolean;
+  area: () => HTMLTextAreaElement | undefined;
+  write: (text: string) => void;
+  clear: () => void;
+  /** Whether menus and command mentions use this composer. */
+  active: boolean;
+  onHooks: (hooks: Hooks) => void;
+}
+
+type Row = Entry | BuiltinCommand;
+
+const isBuiltin = (row: Row | undefined) => typeof row === "string";
+
+export default function Commands(props: Props): JSX.Element {
+  const { id, guild_id: guildId } = props.channel;
+  const place = createMemo(() => placeOf(props.channel));
+  const known = createMemo(() => commandsOf(place()));
+  const usable = createMemo(() => usableIn(props.channel, known()));
+  const slash = createMemo(() => usable().filter((one) => one.command.type === CommandType.SLASH));
+  const botName = (botId: Id) => nameIn(guildId, botId);
+  const draft = () => (props.writable ? commandDraft(id) : undefined);
+
+  const [failed, setFailed] = createSignal(false);
+  const load = () => {
+    const at = place();
+    if (at) void loadCommands(at).then(() => setFailed(false), () => setFailed(true));
+  };
+  createEffect(() => {
+    const at = place();
+    if (!at || session.connection !== "ready" || isCurrent(at)) return;
+    const timer = setTimeout(load, known() && !wanted() && !draft() ? Math.random() * SPREAD_MS : 0);
+    onCleanup(() => clearTimeout(timer));
+  });
+
+  const [dismissed, setDismissed] = createSignal(false);
+  const [focused, setFocused] = createSignal(document.activeElement === props.area());
+  const typed = () => props.text.slice(1);
+  const listing = createMemo(() => props.text.startsWith("/") && !dismissed() && !draft() && focused());
+  const wanted = createMemo(() => listing() && place() !== undefined);
+  const waiting = () => wanted() && !builtinIn(props.text) && !known() && !failed() && session.connection === "ready";
+  const found = createMemo(() => (wanted() ? search(slash(), typed(), botName) : []));
+  const rows = createMemo((): Row[] => {
+    if (!listing()) return [];
+    const builtins = BUILTIN_COMMANDS.filter((name) => name.startsWith(typed()) && isAvailable(name, props.channel));
+    const builtinFirst = builtinIn(props.text) && !found().some((entry) => entry.label === typed());
+    return builtinFirst ? [...builtins, ...found()] : [...found(), ...builtins];
+  });
+  // "/s" marks sarcasm, so Enter must not turn it into /shrug.
+  const list = navigation(rows, () => (isBuiltin(rows()[0]) && (typed().length < 2 || waiting()) ? -1 : 0));
+  const ownerOf = (row: Row) => (isBuiltin(row) ? editor.builtIn : botName(row.botId));
+  const botOf = (row: Row) => (isBuiltin(row) ? undefined : row.botId);
+  const follow = (event: FocusEvent) => event.target === props.area() && setFocused(event.type === "focusin");
+  for (const name of ["focusin", "focusout"] as const) {
+    addEventListener(name, follow);
+    onCleanup(() => removeEventListener(name, follow));
+  }
+  // No event tells of changes in a DM.
+  createEffect(on(wanted, (open) => open && (!guildId || failed()) && outdate(place() as Id)));
+
+  const begin = (entry: Entry, rest = "") => setCommandDraft(id, { entry, fields: fieldsIn(entry, rest), errors: new Map() });
+  const choose = (entry: Row) => {
+    if (isBuiltin(entry)) return props.write(`/${entry} `);
+    begin(entry, restAfter(entry, typed()) ?? "");
+    props.clear();
+  };
+  createEffect(
+    on([() => props.text, known], () => {
+      if (!props.text.startsWith("/")) setDismissed(false);
+      // A space after the whole name chooses a command, unless several bots have it.
+      const [only, other] = found();
+      const rest = only && !other ? restAfter(only, typed()) : null;
+      if (only && (rest === "" || (rest && only.options.length))) choose(only);
+    }, { defer: true }),
+  );
+
+  const hooks: Hooks = {
+    highlighted: () => list.highlighted(),
+    filling: () => draft() !== undefined,
+    key(event) {
+      if (!rows().length && !waiting()) return false;
+      const entry = list.current() ?? (event.key === "Tab" ? rows()[0] : undefined);
+      const isComplete = entry === typed() && ["shrug", "tableflip", "unflip"].includes(typed());
+      if (event.key === "Enter" && (isComplete || (!entry && !waiting()))) return false;
+      // The list closes first, or it could take the focus with it.
+      if (event.key === "Tab" && event.shiftKey) setFocused(false);
+      if (event.key === "Escape") setDismissed(true);
+      else if ((event.key === "Enter" || (event.key === "Tab" && entry)) && !event.shiftKey) entry && choose(entry);
+      else if (!list.move(event)) return false;
+      event.preventDefault();
+      event.stopPropagation();
+      return true;
+    },
+    refuses() {
+      const isTyped = (entry: Entry) => isNamedIn(entry, typed());
+      const denied = props.text.startsWith("/") && !builtinIn(props.text) && !slash().some(isTyped) && known()?.entries.find(isTyped);
+      if (denied) say(words.denied({ name: `/${labelOf(denied.command)}` }), true);
+      return Boolean(denied);
+    },
+    takeFile(file) {
+      const now = draft();
+      const options = now?.entry.options.filter((one) => one.type === OptionType.ATTACHMENT) ?? [];
+      const option = options.find((one) => !now?.fields.get(one.name)?.file) ?? options[0];
+      if (now && option && file) setCommandDraft(id, { ...now, fields: new Map(now.fields).set(option.name, { text: "", file }), errors: new Map() });
+      return option !== undefined;
+    },
+    async open(commandId, name) {
+      if (place()) await loadCommands(place() as Id).catch(() => {});
+      const all = props.writable ? slash().filter((one) => one.command.id === commandId) : [];
+      const entry = all.find((one) => one.name === name) ?? (all.length === 1 ? all[0] : undefined);
+      if (entry) return begin(entry);
+      if (!all.length) return say(failed() ? words.notLoaded : words.gone, true);
+      // The mention names a command whose subcommand is still to be chosen.
+      setCommandDraft(id, undefined);
+      if (!props.text) props.write(`/${name} `);
+      props.area()?.focus();
+    },
+    menu(type, targetId, onRun) {
+      const entries = usable().filter((one) => one.command.type === type);
+      const item = (entry: Entry, index: number): MenuItem => ({
+        text: entry.label,
+        sign: <Face id={entry.botId} guildId={guildId} size={20} />,
+        note: botName(entry.botId),
+        apart: index > 0 && entries[index - 1]?.botId !== entry.botId,
+        run() {
+          onRun?.();
+          void runFromMenu(id, entry, targetId);
+        },
+      });
+      return entries.length ? [{ text: words.apps, items: entries.map(item) }] : [];
+    },
+  };
+  props.onHooks(hooks);
+  createEffect(() => props.active && setCommandHooks(hooks));
+  onCleanup(() => commandHooks() === hooks && setCommandHooks(undefined));
+
+  return (
+    <>
+      <Show when={rows().length || waiting()}>
+        <List
+          label={words.list}
+          of={list}
+          tabindex={0}
+          status={waiting() ? words.loading : undefined}
+          heading={(entry, before) => !typed() && (!before || botOf(entry) !== botOf(before)) && ownerOf(entry)}
+          onChoose={choose}
+        >
+          {(entry) => (
+            <>
+              <Show when={botOf(entry)} fallback={<Flame size={28} />}>
+                {(botId) => <Face id={botId()} guildId={guildId} size={28} />}
+              </Show>
+              <span class="grow" data-lines>
+                <bdi class="cut">
+                  <b>/{isBuiltin(entry) ? entry : entry.label}</b>
+                </bdi>
+                <bdi class="soft small cut">{isBuiltin(entry) ? editor.commands[entry] : entry.description}</bdi>
+              </span>
+              <bdi class="soft small cut" data-owner>
+                {ownerOf(entry)}
+              </bdi>
+            </>
+          )}
+        </List>
+      </Show>
+      <Show when={draft()?.entry} keyed>
+        {(entry) => <CommandForm channel={props.channel} entry={entry} usable={slash()} onClose={() => props.area()?.focus()} />}
+      </Show>
+    </>
+  );
+}

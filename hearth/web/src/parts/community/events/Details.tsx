@@ -1,0 +1,125 @@
+// Below an open event: the people who attend, and the next dates of its series.
+import { createResource, createSignal, For, Index, type JSX, onMount, Show } from "solid-js";
+import { Portal } from "solid-js/web";
+import { attendDate, changeDate, listAttendees, listDates } from "../../../actions/community/planned.ts";
+import { fieldTime, type Occurrence, type Planned, Status } from "../../../core/community/planned.ts";
+import { dialogs } from "../../../i18n/dialogs.ts";
+import { events } from "../../../i18n/events.ts";
+import { nameIn } from "../../../store/guilds/guilds.ts";
+import { Button, IconButton } from "../../../ui/Button.tsx";
+import { Dialog } from "../../../ui/Dialog.tsx";
+import { TextField } from "../../../ui/Field.tsx";
+import { loaded } from "../../../ui/loaded.ts";
+import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
+import { sending } from "../../../ui/sending.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { Face } from "../../users/Face.tsx";
+import { UserButton } from "../../users/UserButton.tsx";
+import styles from "./Events.module.css";
+import { answer, mayChange, whenOf } from "./words.ts";
+
+const text = events.dates;
+
+/** `loads` changes whenever the event was loaded again. */
+export function Details(props: { event: Planned; loads: number; reload: () => Promise<void> }): JSX.Element {
+  const { event } = props;
+  const [people] = createResource(() => props.loads, () => listAttendees(event));
+  const [dates] = createResource(() => props.loads, async () => (event.recurrence_rule ? listDates(event) : []));
+  const [menu, setMenu] = createSignal<{ at: Spot; date: Occurrence } | null>(null);
+  const [moving, setMoving] = createSignal<Occurrence | null>(null);
+  const run = (work: () => Promise<unknown>) => void attempt(work).then(props.reload);
+  const items = (date: Occurrence): MenuItem[] => {
+    const list: MenuItem[] = [];
+    if (!date.is_canceled) list.push({ text: text.move, icon: "clock", run: () => setMoving(date) });
+    if (date.has_exception) list.push({ text: text.restore, icon: "back", run: () => run(() => changeDate(event, date, null)) });
+    if (!date.is_canceled) list.push({ text: text.cancel, icon: "close", bad: true, run: () => run(() => changeDate(event, date, { is_canceled: true })) });
+    return list;
+  };
+  const unlisted = () => (event.user_count ?? 0) - (loaded(people)?.length ?? Infinity);
+  let first!: HTMLElement;
+  // The button that opened the details is gone.
+  onMount(() => first.parentElement?.querySelector<HTMLElement>("button")?.focus());
+  return (
+    <>
+      <section ref={first} class={styles.part}>
+        <Show when={event.creator_id}>{(id) => <p class="soft small">{events.by({ name: nameIn(event.guild_id, id()) })}</p>}</Show>
+        <h3>{events.people}</h3>
+        <ul class={styles.people}>
+          <For each={loaded(people)} fallback={<li class="soft">{people.loading ? "…" : events.nobody}</li>}>
+            {(id) => (
+              <li>
+                <UserButton id={id} guildId={event.guild_id}>
+                  <Face id={id} guildId={event.guild_id} size={24} /> <span class="cut">{nameIn(event.guild_id, id)}</span>
+                </UserButton>
+              </li>
+            )}
+          </For>
+          <Show when={unlisted() > 0 && !people.loading}>
+            <li class="soft">{events.others({ count: unlisted() })}</li>
+          </Show>
+        </ul>
+      </section>
+      <Show when={loaded(dates)?.length}>
+        <section class={styles.part}>
+          <h3>{text.title}</h3>
+          <ul class={styles.dates}>
+            <Index each={loaded(dates)}>
+              {(date, index) => (
+                <li>
+                  <span class="grow">
+                    <Show when={date().is_canceled} fallback={whenOf(date())}>
+                      <s class="soft">{whenOf(date())}</s>
+                    </Show>{" "}
+                    <Show when={date().has_exception}>
+                      <span class={styles.mark}>{date().is_canceled ? text.canceled : text.moved}</span>
+                    </Show>
+                  </span>
+                  <Show when={!date().is_canceled}>
+                    <Button class={styles.attend} kind="quiet" icon={date().attends ? "check" : undefined} aria-pressed={date().attends} onClick={() => run(() => answer(event, () => attendDate(event, date(), !date().attends)))}>
+                      {date().attends ? events.attending : events.attend}
+                    </Button>
+                  </Show>
+                  <Show when={mayChange(event)}>
+                    <IconButton icon="dots" label={events.more({ name: whenOf(date()) })} aria-haspopup="menu" disabled={index === 0 && event.status === Status.ACTIVE} onClick={(click) => setMenu({ at: below(click.currentTarget), date: date() })} />
+                  </Show>
+                </li>
+              )}
+            </Index>
+          </ul>
+        </section>
+      </Show>
+      <Show when={menu()} keyed>
+        {({ at, date }) => <Menu label={whenOf(date)} at={at} items={items(date)} onClose={() => setMenu(null)} />}
+      </Show>
+      <Show when={moving()} keyed>
+        {(date) => <Move event={event} date={date} onClose={() => void (setMoving(null), props.reload())} />}
+      </Show>
+    </>
+  );
+}
+
+function Move(props: { event: Planned; date: Occurrence; onClose: () => void }): JSX.Element {
+  const [start, setStart] = createSignal(fieldTime(props.date.scheduled_start_time));
+  const { busy, error, send } = sending(async () => {
+    await changeDate(props.event, props.date, { scheduled_start_time: new Date(start()).toISOString(), scheduled_end_time: null });
+    props.onClose();
+  });
+  return (
+    <Portal>
+      <Dialog
+        title={text.move}
+        intro={text.moveIntro}
+        onClose={props.onClose}
+        onSubmit={() => void send()}
+        cancel
+        actions={
+          <Button type="submit" kind="primary" busy={busy()}>
+            {dialogs.save}
+          </Button>
+        }
+      >
+        <TextField label={events.form.start} type="datetime-local" required value={start()} error={error()} onInput={(input) => setStart(input.currentTarget.value)} />
+      </Dialog>
+    </Portal>
+  );
+}

@@ -1,0 +1,106 @@
+// The events of a community: their list, one event with its details, and the form on top of both.
+import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createStore, reconcile } from "solid-js/store";
+import { listEvents } from "../../../actions/community/planned.ts";
+import { type Planned, timeZone } from "../../../core/community/planned.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { common } from "../../../i18n/common.ts";
+import { events as text } from "../../../i18n/events.ts";
+import { mayIn } from "../../../store/guilds/channels.ts";
+import { plannedIn } from "../../../store/community/planned.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Dialog } from "../../../ui/Dialog.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import { calm } from "../../../ui/loaded.ts";
+import { Details } from "./Details.tsx";
+import { EventCard } from "./EventCard.tsx";
+import { EventForm } from "./EventForm.tsx";
+import styles from "./Events.module.css";
+
+/** While many people answer, the list is loaded again once in this time. */
+const FRESH_MS = 2000;
+
+export default function Events(props: { guildId: Id; eventId?: Id; create?: boolean; onClose: () => void }): JSX.Element {
+  const { guildId } = props;
+  const [openId, setOpenId] = createSignal(props.eventId);
+  const [form, setForm] = createSignal<{ event?: Planned } | null>(props.create ? {} : null);
+  const [list, setList] = createStore<Planned[]>([]);
+  const [error, setError] = createSignal("");
+  // Each load counts, so that the details of an event follow it.
+  const [loads, setLoads] = createSignal(0);
+  let asked = 0;
+  const reload = async () => {
+    const own = ++asked;
+    try {
+      const found = await listEvents(guildId);
+      if (own !== asked) return;
+      setList(reconcile(found));
+      setError("");
+      setLoads(own);
+    } catch (failure) {
+      setError(reasonOf(failure));
+    }
+  };
+  const known = calm(() => plannedIn(guildId), FRESH_MS);
+  createEffect(on(known, reload));
+  const open = () => list.find((one) => one.id === openId());
+  const mayCreate = () => mayIn(guildId, "CREATE_EVENTS") || mayIn(guildId, "MANAGE_EVENTS");
+  const card = (event: Planned, whole = false) => (
+    <EventCard event={event} whole={whole} reload={reload} onOpen={() => setOpenId(event.id)} onEdit={() => setForm({ event })} onLeave={props.onClose} />
+  );
+  return (
+    <>
+      <Dialog
+        wide
+        title={text.title}
+        intro={text.zone({ zone: timeZone().replaceAll("_", " ") })}
+        onClose={props.onClose}
+        actions={
+          <Show when={!open()} fallback={<Button icon="back" onClick={() => setOpenId()}>{text.all}</Button>}>
+            <Show when={mayCreate()} fallback={<Button onClick={props.onClose}>{common.close}</Button>}>
+              <Button kind="primary" icon="plus" onClick={() => setForm({})}>
+                {text.create}
+              </Button>
+            </Show>
+          </Show>
+        }
+      >
+        <Show when={error()}>
+          <p class="bad" role="alert">
+            {error()}
+          </p>
+        </Show>
+        <Show when={open()} keyed>
+          {(event) => (
+            <>
+              {card(event, true)}
+              <Details event={event} loads={loads()} reload={reload} />
+            </>
+          )}
+        </Show>
+        <Show when={loads() && !open()}>
+          <Show when={openId()}>
+            <p class="soft" role="status">
+              {text.gone}
+            </p>
+          </Show>
+          <For
+            each={list}
+            fallback={
+              <div class={styles.none}>
+                <Icon name="calendar" size={40} />
+                <p>{text.none}</p>
+              </div>
+            }
+          >
+            {(event) => card(event)}
+          </For>
+        </Show>
+      </Dialog>
+      <Show when={form()} keyed>
+        {({ event }) => <EventForm guildId={guildId} event={event} onSaved={() => void (setForm(null), reload())} onClose={() => setForm(null)} />}
+      </Show>
+    </>
+  );
+}

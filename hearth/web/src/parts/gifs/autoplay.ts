@@ -1,7 +1,0 @@
-// Decides whether GIFs play by themselves on this device.
-import { gifAutoplay } from "../../store/prefs.ts";
-import { media } from "../../ui/media.ts";
-
-const reducedMotion = media("(prefers-reduced-motion: reduce)");
-
-export const autoplaysGifs = (): boolean => gifAutoplay() ?? !reducedMotion();

@@ -1,0 +1,70 @@
+// The ways to another community: create one, bring one over, or join one with an invite link.
+import { createSignal, type JSX, Show } from "solid-js";
+import { acceptInvite } from "../../actions/guilds/guilds.ts";
+import { myRequests } from "../../actions/community/welcome.ts";
+import { parseInvite } from "../../core/moderation/invites.ts";
+import { dialogs } from "../../i18n/dialogs.ts";
+import { safety } from "../../i18n/safety.ts";
+import { session } from "../../store/users/session.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
+import { TextField } from "../../ui/Field.tsx";
+import { navigate } from "../../ui/router.ts";
+import { sending } from "../../ui/sending.ts";
+import { Way } from "../../ui/Way.tsx";
+import { openDialog } from "../shell/dialogs.ts";
+import { enter } from "./joined.ts";
+
+const text = dialogs.add;
+
+export default function AddGuild(props: { onClose: () => void }): JSX.Element {
+  const [link, setLink] = createSignal("");
+  const [asked, setAsked] = createSignal(false);
+  myRequests().then((found) => setAsked(found.length > 0), () => {});
+  const invite = () => parseInvite(link(), location.origin);
+  const hint = () => {
+    const pasted = invite();
+    if (pasted.kind === "foreign") return safety.invite.foreign({ host: pasted.host });
+    return pasted.kind === "invalid" && link().trim() ? safety.invite.invalid : text.inviteHint;
+  };
+  const { busy, error, send } = sending(async () => {
+    const pasted = invite();
+    if (pasted.kind === "invalid") return;
+    if (pasted.kind === "foreign") {
+      window.open(pasted.url, "_blank", "noopener,noreferrer");
+      return props.onClose();
+    }
+    const joined = await acceptInvite(pasted.code);
+    props.onClose();
+    enter(joined);
+  });
+  const go = (path: string) => {
+    props.onClose();
+    navigate(path);
+  };
+  return (
+    <Dialog
+      title={text.title}
+      intro={text.intro}
+      cancel
+      onClose={props.onClose}
+      onSubmit={() => void send()}
+      actions={
+        <Button type="submit" kind="primary" busy={busy()} disabled={invite().kind === "invalid"}>
+          {invite().kind === "foreign" ? safety.invite.open : text.joinAction}
+        </Button>
+      }
+    >
+      <Way autofocus icon="plus" title={text.create} about={text.createHint} onClick={() => go("/welcome#new")} />
+      <Show when={session.me?.operator}>
+        <Way icon="download" title={text.bring} about={text.bringHint} onClick={() => go("/console/imports")} />
+      </Show>
+      <TextField label={text.invite} placeholder={`${location.origin}/invite/…`} hint={hint()} error={invite().kind === "local" ? error() : undefined} value={link()} onInput={(event) => setLink(event.currentTarget.value)} />
+      <Show when={asked()}>
+        <Button icon="clock" onClick={() => openDialog({ kind: "requests" })}>
+          {text.requests}
+        </Button>
+      </Show>
+    </Dialog>
+  );
+}

@@ -1,0 +1,83 @@
+// Creates an invite, to scan, share or copy.
+import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createInvite } from "../../actions/guilds/guilds.ts";
+import { registration } from "../../actions/users/session.ts";
+import { ownAuthority } from "../../actions/console/setup.ts";
+import { createTargetedInvite } from "../../actions/community/welcome.ts";
+import { P, resolve } from "../../core/guilds/permissions.ts";
+import { inviteLink } from "../../core/console/setup.ts";
+import type { Id } from "../../core/api/types.ts";
+import { dialogs } from "../../i18n/dialogs.ts";
+import { hiddenChannels } from "../../i18n/hiddenChannels.ts";
+import { channelName, channels, mayIn, worldOf } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
+import { SelectField, TextField } from "../../ui/Field.tsx";
+import { copy } from "../../ui/clipboard.ts";
+import { allHidden, HiddenChannels, hiddenIn } from "../imports/HiddenChannels.tsx";
+import { span } from "../shell/durations.ts";
+import { InviteCode, localHint, ShareInvite } from "./sharing.tsx";
+import { InviteOptions } from "../community/welcome/InviteOptions.tsx";
+import styles from "../shell/Pair.module.css";
+
+const text = dialogs.invite;
+
+const AGES: [string, string][] = [...[3600, 86_400, 604_800, 2_592_000].map((age): [string, string] => [String(age), span(age)]), ["0", text.never]];
+const USES: [string, string][] = [["0", text.unlimited], ...[1, 5, 25, 100].map((count): [string, string] => [String(count), text.times({ count })])];
+
+export default function InvitePeople(props: { channelId: Id; onClose: () => void }): JSX.Element {
+  const [age, setAge] = createSignal("604800");
+  const [uses, setUses] = createSignal("0");
+  const [roleIds, setRoleIds] = createSignal<Id[]>([]);
+  const [file, setFile] = createSignal<File>();
+  const [invite] = createResource(
+    () => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), list: file() }),
+    async ({ list, ...options }) => {
+      const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
+      const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
+      return { code, link: inviteLink(code, location.origin, authority) };
+    },
+  );
+  const [closed, setClosed] = createSignal(false);
+  registration().then((server) => setClosed([server, ...server.providers].every((way) => way.mode === "closed")), () => {});
+  const channel = () => channels[props.channelId];
+  const guildId = () => channel()?.guild_id ?? "";
+  const community = () => guilds[guildId()]?.name ?? "";
+  /** Return whether a newcomer with the invite's roles sees the channel. */
+  const seen = () => {
+    const world = worldOf(guildId());
+    const newcomer = { user: { id: "" }, roles: roleIds(), communication_disabled_until: null };
+    return !world || (resolve(world, newcomer, channel() ?? null, 0) & P.VIEW_CHANNEL) !== 0n;
+  };
+  // The earlier link has other limits than the fields show, so nobody may pass it on.
+  const shown = () => (invite.error || invite.loading ? undefined : invite.latest);
+  const link = () => shown()?.link ?? "";
+  return (
+    <Dialog
+      title={text.title({ community: community() })}
+      intro={seen() ? (closed() ? text.introClosed : text.intro)({ channel: `#${channel() ? channelName(channel()!) : ""}` }) : hiddenChannels.landing({ channel: `#${channel()?.name}` })}
+      onClose={props.onClose}
+      onSubmit={() => void copy(link())}
+      actions={
+        <>
+          <ShareInvite community={community()} link={link()} />
+          <Button type="submit" kind="primary" icon="copy" disabled={!link()} autofocus>
+            {text.copy}
+          </Button>
+        </>
+      }
+    >
+      <Show when={!seen() && allHidden(guildId()) && mayIn(guildId(), "ADMINISTRATOR")}>
+        <HiddenChannels guildId={guildId()} hidden={hiddenIn(guildId())} />
+      </Show>
+      <InviteCode code={shown()?.code} />
+      <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
+      <div class={styles.pair}>
+        <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
+        <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
+      </div>
+      <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile} />
+    </Dialog>
+  );
+}

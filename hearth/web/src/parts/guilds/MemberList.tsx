@@ -1,0 +1,151 @@
+// Members who can see a channel: first by separately shown roles, then online, then offline.
+import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
+import { subscribe } from "../../actions/guilds/members.ts";
+import { P, resolve } from "../../core/guilds/permissions.ts";
+import type { Channel, Id } from "../../core/api/types.ts";
+import { shell } from "../../i18n/shell.ts";
+import { worldOf } from "../../store/guilds/channels.ts";
+import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
+import { type Item, listKey, lists } from "../../store/guilds/lists.ts";
+import { session } from "../../store/users/session.ts";
+import { statusOf } from "../../store/users/users.ts";
+import { CustomStatus } from "../users/CustomStatus.tsx";
+import { Face } from "../users/Face.tsx";
+import styles from "./MemberList.module.css";
+import { UserBadges } from "../users/UserBadges.tsx";
+import { showProfile } from "../users/profile.ts";
+
+const text = shell.members;
+
+const ROW_PX = 44;
+/** Rows rendered above and below the visible part. */
+const AHEAD = 10;
+/** Rows that the server sends at a time. */
+const STEP = 100;
+
+/** Compute the list for a community whose members are all known here. The server sends that of larger ones. */
+function computed(channel: Channel): Item[] {
+  const guildId = channel.guild_id as Id;
+  const world = worldOf(guildId);
+  if (!world) return [];
+  const now = Date.now();
+  const seen = Object.values(members[guildId] ?? {}).filter((one) => resolve(world, one, channel, now) & P.VIEW_CHANNEL);
+  const hoisted = rolesOf(guildId).filter((role) => role.hoist && role.id !== guildId);
+  const groups = new Map<string, Id[]>([...hoisted.map((role) => [role.id, []] as [string, Id[]]), ["online", []], ["offline", []]]);
+  for (const member of seen) {
+    const id = member.user.id;
+    const role = hoisted.find((one) => member.roles.includes(one.id));
+    const group = statusOf(id) === "offline" ? "offline" : (role?.id ?? "online");
+    groups.get(group)?.push(id);
+  }
+  const order = new Intl.Collator();
+  return [...groups]
+    .filter(([, ids]) => ids.length)
+    .flatMap(([id, ids]): Item[] => [
+      { group: { id, count: ids.length } },
+      ...ids
+        .map((one) => ({ one, name: nameIn(guildId, one) }))
+        .sort((a, b) => order.compare(a.name, b.name))
+        .map(({ one }) => ({ member: one })),
+    ]);
+}
+
+export default function MemberList(props: { channel: Channel }): JSX.Element {
+  const guildId = () => props.channel.guild_id as Id;
+  const large = () => (guilds[guildId()]?.member_count ?? 0) > Object.keys(members[guildId()] ?? {}).length;
+  const [top, setTop] = createSignal(0);
+  const [height, setHeight] = createSignal(800);
+  let scroller!: HTMLElement;
+
+  const told = () => lists[listKey(guildId(), props.channel.member_list_id ?? "everyone")];
+  // Each person keeps one item, and with it the elements of their row, when others come or go.
+  const kept = new Map<Id, Item>();
+  const same = (item: Item | undefined) => {
+    if (!item || !("member" in item)) return item;
+    if (!kept.has(item.member)) kept.set(item.member, item);
+    return kept.get(item.member);
+  };
+  const items = createMemo<(Item | undefined)[]>(() => {
+    const list = large() ? told() : undefined;
+    if (!list) return computed(props.channel).map(same);
+    const all = list.groups.reduce((sum, group) => sum + group.count + 1, 0);
+    return Array.from({ length: all }, (_, i) => same(list.items[i]));
+  });
+  const first = () => Math.max(0, Math.floor(top() / ROW_PX) - AHEAD);
+  const last = () => Math.min(items().length, Math.ceil((top() + height()) / ROW_PX) + AHEAD);
+  const window = createMemo(() => items().slice(first(), last()));
+
+  // For a large community, the server sends the part of the list that is on screen.
+  createEffect(
+    on([large, () => props.channel.id, () => Math.floor(first() / STEP), () => session.connection], ([big, channel, step, connection]) => {
+      if (!big || connection !== "ready") return;
+      const ranges: [number, number][] = [[0, STEP - 1]];
+      for (const at of [step, step + 1]) if (at > 0) ranges.push([at * STEP, at * STEP + STEP - 1]);
+      subscribe(guildId(), channel, ranges);
+    }),
+  );
+  onMount(() => {
+    const sizes = new ResizeObserver(() => setHeight(scroller.clientHeight));
+    sizes.observe(scroller);
+    onCleanup(() => sizes.disconnect());
+  });
+
+  return (
+    <aside ref={scroller} class={styles.list} aria-label={text.label} tabindex="0" onScroll={() => setTop(scroller.scrollTop)}>
+      <div class={styles.all} style={{ height: `${items().length * ROW_PX}px` }}>
+        <div class={styles.window} style={{ translate: `0 ${first() * ROW_PX}px` }}>
+          <For each={window()}>{(item) => <MemberRow item={item} guildId={guildId()} />}</For>
+        </div>
+      </div>
+    </aside>
+  );
+}
+
+export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.Element {
+  const item = () => props.item;
+  const group = () => {
+    const one = item();
+    return one && "group" in one ? one.group : null;
+  };
+  const member = () => {
+    const one = item();
+    return one && "member" in one ? one.member : null;
+  };
+  const title = (id: string) => (id === "online" ? text.online : id === "offline" ? text.offline : (rolesOf(props.guildId).find((role) => role.id === id)?.name ?? ""));
+  return (
+    <div class={styles.row}>
+      <Show when={group()}>
+        {(one) => (
+          <h2 class={styles.group}>
+            {title(one().id)} <span>{one().count}</span>
+          </h2>
+        )}
+      </Show>
+      <Show when={member()}>
+        {(id) => (
+          <button
+            type="button"
+            class={styles.member}
+            data-user={id()}
+            data-away={statusOf(id()) === "offline" || undefined}
+            onClick={(event) => showProfile(id(), props.guildId, event.currentTarget)}
+          >
+            <Face id={id()} guildId={props.guildId} size={32} status />
+            <span class={styles.names}>
+              <span class={styles.name}>
+                <span class="cut" data-colour={colourIn(props.guildId, id()) ? "" : undefined} style={{ "--role": colourIn(props.guildId, id()) }}>
+                  {nameIn(props.guildId, id())}
+                </span>
+                <UserBadges id={id()} guildId={props.guildId} />
+              </span>
+              <CustomStatus id={id()} />
+            </span>
+          </button>
+        )}
+      </Show>
+      <Show when={!item()}>
+        <span class={styles.bone} aria-hidden="true" />
+      </Show>
+    </div>
+  );
+}

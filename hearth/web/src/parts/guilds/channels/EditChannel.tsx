@@ -1,0 +1,204 @@
+// Settings of a channel or category: its overview, threads, permissions and webhooks.
+import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
+import { changeChannel, voiceRegions } from "../../../actions/guilds/guilds.ts";
+import { retentionOf } from "../../../actions/moderation/retention/rules.ts";
+import { hasThreads, isForum } from "../../../core/threads/threads.ts";
+import { ChannelType, type Id } from "../../../core/api/types.ts";
+import { channelSettings } from "../../../i18n/channelSettings.ts";
+import { copies } from "../../../i18n/copies.ts";
+import { dialogs } from "../../../i18n/dialogs.ts";
+import { forums } from "../../../i18n/forums.ts";
+import { threadLinks } from "../../../i18n/threadLinks.ts";
+import { channelName, channels, isVoice, may } from "../../../store/guilds/channels.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Dialog } from "../../../ui/Dialog.tsx";
+import { Choice, SelectField, Switch, TextField } from "../../../ui/Field.tsx";
+import { attempt } from "../../../ui/toast.tsx";
+import { categoryOptions } from "./categories.ts";
+import { createPrivacyDraft } from "./privacyDraft.ts";
+import { PrivacyFields } from "./PrivacyFields.tsx";
+import { VoiceFields } from "./VoiceFields.tsx";
+import { afterDryRun, offerSync } from "../../moderation/members/dryRun.tsx";
+import { slowModes } from "../../shell/durations.ts";
+import { draftOf } from "../../shell/drafts.ts";
+import { EditorField } from "../../messages/editor/EditorField.tsx";
+import { askToDeleteChannel } from "../../shell/questions.ts";
+
+const Overwrites = lazy(() => import("./Overwrites.tsx"));
+const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
+const ThreadSettings = lazy(() => import("../../threads/forum/ThreadSettings.tsx"));
+const FollowerList = lazy(() => import("../../webhooks/FollowerList.tsx"));
+const WebhookList = lazy(() => import("../../webhooks/WebhookList.tsx"));
+
+const text = dialogs.channel;
+
+type Tab = "overview" | "threads" | "permissions" | "webhooks" | "followers" | "retention";
+
+export default function EditChannel(props: { channelId: Id; onClose: () => void }): JSX.Element {
+  const channel = () => channels[props.channelId];
+  const [tab, setTab] = createSignal<Tab>("overview");
+  const name = draftOf(`${props.channelId}.name`, () => channel()?.name ?? "");
+  const topic = draftOf(`${props.channelId}.topic`, () => channel()?.topic ?? "");
+  const slow = draftOf(`${props.channelId}.slow`, () => String(channel()?.rate_limit_per_user ?? 0));
+  const previews = draftOf(`${props.channelId}.previews`, () => String(channel()?.link_previews !== false));
+  const region = draftOf(`${props.channelId}.region`, () => channel()?.rtc_region ?? "");
+  const nsfw = draftOf(`${props.channelId}.nsfw`, () => String(channel()?.nsfw ?? false));
+  const type = draftOf(`${props.channelId}.type`, () => String(channel()?.type));
+  const parent = draftOf(`${props.channelId}.parent`, () => channel()?.parent_id ?? "");
+  const bitrate = draftOf(`${props.channelId}.bitrate`, () => String(channel()?.bitrate ?? 64_000));
+  const videoQuality = draftOf(`${props.channelId}.video`, () => String(channel()?.video_quality_mode ?? 1));
+  const encryption = draftOf(`${props.channelId}.encryption`, () => channel()?.voice_encryption ?? "preferred");
+  const userLimit = draftOf(`${props.channelId}.limit`, () => String(channel()?.user_limit || ""));
+  const guildId = channel()?.guild_id ?? "";
+  const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
+  const [regions, setRegions] = createSignal<[string, string][]>([]);
+  onMount(async () => {
+    const one = channel();
+    if (!one?.guild_id || !isVoice(one)) return;
+    // Without the list, all other settings still work.
+    const found = await voiceRegions(one.guild_id).catch(() => []);
+    setRegions(found.map(({ id, name }) => [id, name]));
+  });
+  const regionChoices = (): [string, string][] => {
+    const saved = channel()?.rtc_region;
+    const away: [string, string][] = saved && !regions().some(([id]) => id === saved) ? [[saved, `${saved} (${text.regionAway})`]] : [];
+    return [["", text.automatic], ...regions(), ...away];
+  };
+  const category = () => channel()?.type === ChannelType.CATEGORY;
+  const forum = () => isForum(channel());
+  const manage = () => may(channel(), "MANAGE_CHANNELS");
+  const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
+  const tabs = (): [Tab, string][] => {
+    const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
+    if (hasWebhooks() && channel()?.type === ChannelType.ANNOUNCEMENT) hooks.push(["followers", copies.followers.title]);
+    const threads: [Tab, string][] = manage() && (forum() || hasThreads(channel())) ? [["threads", forum() ? forums.posts : threadLinks.list]] : [];
+    const retention: [Tab, string][] = !category() && may(channel(), "ADMINISTRATOR") ? [["retention", channelSettings.retention]] : [];
+    return [["overview", text.overview], ...threads, ["permissions", text.permissions], ...hooks, ...retention];
+  };
+  /** Send only what was changed here: somebody else may have changed the rest. */
+  const apply = async () => {
+    const edited = channel();
+    const change = {
+      ...(name.changed() && { name: name().trim() }),
+      ...(topic.changed() && { topic: topic().trim() || null }),
+      ...(slow.changed() && { rate_limit_per_user: Number(slow()) }),
+      ...(region.changed() && { rtc_region: region() || null }),
+      ...(previews.changed() && { link_previews: previews() === "true" }),
+      ...(nsfw.changed() && { nsfw: nsfw() === "true" }),
+      ...(type.changed() && { type: Number(type()) }),
+      ...(parent.changed() && { parent_id: parent() || null }),
+      ...(bitrate.changed() && { bitrate: Number(bitrate()) }),
+      ...(videoQuality.changed() && { video_quality_mode: Number(videoQuality()) }),
+      ...(encryption.changed() && { voice_encryption: encryption() }),
+      ...(userLimit.changed() && { user_limit: Number(userLimit()) }),
+      ...(privacy.changed() && { permission_overwrites: privacy.overwrites() }),
+    };
+    if (Object.keys(change).length) await changeChannel(props.channelId, change);
+    for (const field of [name, topic, slow, region, previews, nsfw, type, parent, bitrate, videoQuality, encryption, userLimit]) field.clear();
+    props.onClose();
+    const movedTo = !change.permission_overwrites && channels[change.parent_id ?? ""];
+    if (edited && movedTo && may(edited, "MANAGE_ROLES")) void attempt(() => offerSync(edited, movedTo));
+  };
+  const save = () => {
+    if (!privacy.changed()) return void attempt(apply);
+    afterDryRun(guildId, { change: "overwrites", channel_id: props.channelId, permission_overwrites: privacy.overwrites() }, apply);
+  };
+  const canSave = () => manage() && (tab() === "overview" || (tab() === "permissions" && privacy.changed()));
+  return (
+    <Show when={channel()}>
+      {(one) => (
+        <Dialog
+          wide
+          title={`${category() || isVoice(one()) ? "" : "#"}${channelName(one())}`}
+          onClose={props.onClose}
+          onSubmit={() => canSave() && save()}
+          actions={
+            <Show when={canSave()}>
+              <Button kind="quiet" icon="trash" onClick={() => askToDeleteChannel(one())}>
+                {dialogs.delete}
+              </Button>
+              <span class="grow" />
+              <Button type="submit" kind="primary" disabled={!name().trim()}>
+                {dialogs.save}
+              </Button>
+            </Show>
+          }
+        >
+          <Choice plain label={text.settings} value={tab()} options={tabs()} onChange={setTab} />
+          <Show when={tab() === "overview"} fallback={
+            <Suspense>
+              <Show when={tab() === "permissions"}>
+                <Show when={manage() && may(one(), "MANAGE_ROLES")}>
+                  <PrivacyFields draft={privacy} isCategory={category()} />
+                </Show>
+                <Overwrites channelId={props.channelId} />
+              </Show>
+              <Show when={tab() === "threads"}>
+                <ThreadSettings channel={one()} onDone={() => void save()} />
+              </Show>
+              <Show when={tab() === "webhooks"}>
+                <WebhookList guildId={one().guild_id as Id} channelId={props.channelId} />
+              </Show>
+              <Show when={tab() === "retention"}>
+                <RetentionEditor target={retentionOf("channel", props.channelId)} />
+              </Show>
+              <Show when={tab() === "followers"}>
+                <FollowerList channelId={props.channelId} />
+              </Show>
+            </Suspense>
+          }>
+            <TextField label={dialogs.name} maxlength="100" disabled={!manage()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
+            <Show when={!category()}>
+              <EditorField guildId={guildId} label={forum() ? forums.guidelines : text.topic} maxLength={forum() ? 4096 : 1024} disabled={!manage()} value={topic()} onChange={topic.set} />
+              <SelectField label={text.category} options={categoryOptions(guildId, one().parent_id)} disabled={!manage()} value={parent()} onChange={(event) => parent.set(event.currentTarget.value)} />
+              <SelectField
+                label={text.slow}
+                hint={forum() ? forums.settings.slowPosts : text.slowHint}
+                options={slowModes(Number(slow()))}
+                disabled={!manage()}
+                value={slow()}
+                onChange={(event) => slow.set(event.currentTarget.value)}
+              />
+              <Show when={isVoice(one())}>
+                <VoiceFields bitrate={bitrate} videoQuality={videoQuality} userLimit={userLimit} encryption={one().type === ChannelType.STAGE ? undefined : encryption} disabled={!manage()} />
+              </Show>
+              <Show when={regions().length > 1}>
+                <SelectField
+                  label={text.region}
+                  hint={text.regionHint}
+                  options={regionChoices()}
+                  disabled={!manage()}
+                  value={region()}
+                  onChange={(event) => region.set(event.currentTarget.value)}
+                />
+              </Show>
+              <Switch
+                label={channelSettings.ageRestricted}
+                hint={channelSettings.ageRestrictedHint}
+                checked={nsfw() === "true"}
+                disabled={!manage()}
+                onChange={(on) => nsfw.set(String(on))}
+              />
+              <Show when={one().type === ChannelType.TEXT || one().type === ChannelType.ANNOUNCEMENT}>
+                <Switch
+                  label={channelSettings.announcement}
+                  hint={text.purposes.news}
+                  checked={Number(type()) === ChannelType.ANNOUNCEMENT}
+                  disabled={!manage()}
+                  onChange={(on) => type.set(String(on ? ChannelType.ANNOUNCEMENT : ChannelType.TEXT))}
+                />
+              </Show>
+              <Switch
+                label={text.previews}
+                hint={text.previewsHint}
+                checked={previews() === "true"}
+                disabled={!manage()}
+                onChange={(on) => previews.set(String(on))}
+              />
+            </Show>
+          </Show>
+        </Dialog>
+      )}
+    </Show>
+  );
+}

@@ -1,0 +1,37 @@
+// The question before a message is deleted.
+import type { JSX } from "solid-js";
+import { remove } from "../../actions/messages/messages.ts";
+import { brief } from "../../core/messages/brief.ts";
+import type { Message } from "../../core/api/types.ts";
+import { dialogs as text } from "../../i18n/dialogs.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { myId } from "../../store/users/session.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Dialog } from "../../ui/Dialog.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import { Markdown } from "./markup/Markdown.tsx";
+
+export default function DeleteMessage(props: { message: Message; onClose: () => void }): JSX.Element {
+  return (
+    <Dialog
+      title={text.confirm.message.title}
+      intro={text.confirm.message[props.message.author.id === myId() ? "text" : "kept"]}
+      onClose={props.onClose}
+      onSubmit={() => {
+        const gone = props.message;
+        props.onClose();
+        void attempt(() => remove(gone));
+      }}
+      actions={
+        <>
+          <Button onClick={props.onClose}>{text.cancel}</Button>
+          <Button type="submit" kind="bad" autofocus>
+            {text.confirm.message.action}
+          </Button>
+        </>
+      }
+    >
+      <Markdown text={brief(props.message)} guildId={channels[props.message.channel_id]?.guild_id} />
+    </Dialog>
+  );
+}

@@ -1,0 +1,170 @@
+// The content of a message: text, files, stickers, embeds and reactions, or the editor.
+import { createMemo, createSignal, type JSX, lazy, Show, Suspense, untrack } from "solid-js";
+import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
+import { createdMs } from "../../core/api/snowflake.ts";
+import { full, stamp } from "../../core/time/time.ts";
+import { type Channel, type Message, MessageFlag, MessageType } from "../../core/api/types.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { editing, setEditing } from "../../store/messages/targets.ts";
+import { isBlocked } from "../../store/users/relationships.ts";
+import { today } from "../../store/time/clock.ts";
+import { Button } from "../../ui/Button.tsx";
+import { AutomodAlert, later, OnlyYou, Thinking } from "../bots/AnswerHosts.tsx";
+import { Attachments } from "./media/Attachments.tsx";
+import { ComponentsHost } from "../bots/ComponentsHost.tsx";
+import { focusComposer } from "./composer/active.ts";
+import { MessageEditor } from "./editor/MessageEditor.tsx";
+import { Linked } from "./Linked.tsx";
+import { Markdown } from "./markup/Markdown.tsx";
+import styles from "./Message.module.css";
+import { actionsOf, isWrittenByPerson } from "./messageMenu.ts";
+import { Reactions } from "./reactions/Reactions.tsx";
+import { Stickers } from "./media/Stickers.tsx";
+import { SystemText } from "../users/SystemText.tsx";
+import { isLeaving, keepMessage } from "./undo.ts";
+
+const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
+const Poll = later(() => import("./polls/Poll.tsx"));
+const PollResult = later(() => import("./polls/Result.tsx"));
+const Forwarded = later(() => import("./copies/Forwarded.tsx"));
+
+interface Place {
+  id: string;
+  message: Message;
+  channel: Channel;
+  name: string;
+}
+
+/** The forms of a message. */
+type Form = "text" | "leaving" | "editor" | "blocked" | "thinking" | "alert" | "system";
+
+export function MessageBody(props: Place): JSX.Element {
+  const { id } = props;
+  const channelId = untrack(() => props.channel.id);
+  const [blockedShown, setBlockedShown] = createSignal(false);
+  const written = untrack(() => isWrittenByPerson(props.message));
+  const form = createMemo<Form>(() => {
+    if (isLeaving(id)) return "leaving";
+    if (editing(channelId) === id) return "editor";
+    if (props.message.type === 24) return "alert";
+    if (isBlocked(props.message.author.id) && !blockedShown()) return "blocked";
+    if (props.message.flags & MessageFlag.LOADING) return "thinking";
+    return written ? "text" : "system";
+  });
+  const edited = () => {
+    // Saving takes a moment. A person who has moved on keeps their next edit and the focus.
+    if (editing(channelId) !== id) return;
+    setEditing(channelId, null);
+    if (document.activeElement === document.body) focusComposer(channelId);
+  };
+  const shown = (what: Form): JSX.Element => {
+    switch (what) {
+      case "text":
+        return untrack(() => props.message.message_snapshots) ? <Forward {...props} /> : <Text {...props} />;
+      case "leaving":
+        return (
+          <p class={styles.leaving} role="status">
+            {words.leaving}
+            <Button onClick={() => keepMessage(id)}>{words.undo}</Button>
+          </p>
+        );
+      case "editor":
+        return <MessageEditor message={props.message} onDone={edited} />;
+      case "blocked":
+        return (
+          <button type="button" class={styles.blocked} onClick={() => setBlockedShown(true)}>
+            {words.blocked}
+          </button>
+        );
+      case "thinking":
+        return <Thinking id={id} name={props.name} />;
+      case "alert":
+        return <AutomodAlert message={props.message} guildId={props.channel.guild_id as string} />;
+      case "system":
+        if (untrack(() => props.message.type) === MessageType.THREAD_STARTER) return <Threaded {...props} />;
+        return (
+          <p class={styles.system}>
+            <SystemText message={props.message} name={props.name} channel={props.channel} />{" "}
+            <time class={styles.time} title={full(createdMs(id))}>
+              {stamp(createdMs(id), today())}
+            </time>
+          </p>
+        );
+    }
+  };
+  const onlyYou = untrack(() => props.message.flags & MessageFlag.EPHEMERAL) ? <OnlyYou message={props.message} /> : null;
+  const result = untrack(() => props.message.type === 46) && createMemo(() => form() === "system" && <PollResult message={props.message} />);
+  const reacted = createMemo(() => form() !== "leaving" && Boolean(props.message.reactions?.length));
+  const threaded = createMemo(() => Boolean(props.message.flags & MessageFlag.HAS_THREAD) || props.message.type === MessageType.THREAD_CREATED);
+  return (
+    <div class={styles.body} id={`b${id}`}>
+      {shown(form())}
+      {result && result()}
+      {onlyYou}
+      {reacted() ? <Reacted {...props} /> : null}
+      {threaded() ? <Threaded {...props} /> : null}
+    </div>
+  );
+}
+
+function Forward(props: Place): JSX.Element {
+  const inner = createMemo(() => ({ ...props.message, ...props.message.message_snapshots?.[0]?.message }));
+  return (
+    <Forwarded message={inner()}>
+      <Text {...props} message={inner()} />
+    </Forwarded>
+  );
+}
+
+function Text(props: Place): JSX.Element {
+  const guildId = () => props.channel.guild_id;
+  /** Whether there is more than text. One question for all kinds, because most messages have none. */
+  const more = createMemo(() => {
+    const { edited_timestamp, attachments, sticker_items, embeds, components, content, poll, flags } = props.message;
+    return Boolean(poll || flags & MessageFlag.PUBLISHED || edited_timestamp || attachments?.length || sticker_items?.length || embeds?.length || components?.length || content.includes("://"));
+  });
+  /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
+  const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
+  const text = createMemo(() => (isOnlyMediaLink(props.message) ? "" : props.message.content));
+  return (
+    <>
+      {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}
+      {more() ? (
+        <>
+          <Show when={!laidOut() && props.message.edited_timestamp}>
+            {(time) => (
+              <span class={styles.edited} title={full(Date.parse(time()))}>
+                {words.edited}
+              </span>
+            )}
+          </Show>
+          <Show when={props.message.flags & MessageFlag.PUBLISHED}>
+            <span class={styles.edited}>{words.published}</span>
+          </Show>
+          <Show when={props.message.poll}>
+            <Poll message={props.message} />
+          </Show>
+          <Attachments list={laidOut() ? [] : props.message.attachments} channelId={props.message.channel_id} />
+          <Stickers list={props.message.sticker_items} />
+          <Linked message={props.message} guildId={guildId()} />
+          <ComponentsHost message={props.message} />
+        </>
+      ) : null}
+    </>
+  );
+}
+
+function Threaded(props: Place): JSX.Element {
+  return (
+    <Suspense>
+      <UnderMessage message={props.message} channel={props.channel} />
+    </Suspense>
+  );
+}
+
+function Reacted(props: Place): JSX.Element {
+  const can = () => actionsOf(props.message, props.channel);
+  return (
+    <Reactions message={props.message} guildId={props.channel.guild_id} addable={Boolean(can().react)} onAdd={(beside) => can().react?.(beside)} />
+  );
+}

@@ -1,0 +1,119 @@
+// A message that the server does not have yet: on its way, or refused and waiting for the person.
+import { type JSX, Show } from "solid-js";
+import { discard, retry, takeBack } from "../../actions/messages/send.ts";
+import { countdown } from "../../core/time/duration.ts";
+import { clockTime, stamp } from "../../core/time/time.ts";
+import { common } from "../../i18n/common.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { colourIn, nameIn } from "../../store/guilds/guilds.ts";
+import { outgoingIn, waiting } from "../../store/messages/outbox.ts";
+import { density } from "../../store/shell/prefs.ts";
+import { myId } from "../../store/users/session.ts";
+import { today } from "../../store/time/clock.ts";
+import { uploadsOf } from "../../store/messages/uploads.ts";
+import { secondsLeft } from "../../ui/countdown.ts";
+import { focusComposer } from "./composer/active.ts";
+import { Face } from "../users/Face.tsx";
+import { Markdown } from "./markup/Markdown.tsx";
+import styles from "./Message.module.css";
+import { plainText } from "./markup/plainText.ts";
+import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
+import { Stickers } from "./media/Stickers.tsx";
+
+export function Pending(props: {
+  nonce: string;
+  channelId: string;
+  head: boolean;
+  reachable: boolean;
+  onFocus: () => void;
+}): JSX.Element {
+  const found = outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
+  const guildId = () => channels[props.channelId]?.guild_id;
+  const now = () => outgoingIn(props.channelId).find((one) => one.nonce === props.nonce);
+  const compact = () => density() === "compact";
+  const label = () => {
+    const text = plainText(found?.content ?? "", guildId()) || found?.stickers?.[0]?.name || words.brief.files;
+    return now()?.failed ? words.pending.failed({ text }) : words.pending.sending({ text });
+  };
+  const toComposer = () => {
+    takeBack(props.nonce);
+    focusComposer();
+  };
+  return (
+    <Show when={found}>
+      {(one) => (
+        <article
+          class={`${styles.message} ${styles.pending}`}
+          classList={{ [styles.head as string]: props.head }}
+          tabindex={props.reachable ? 0 : -1}
+          aria-label={label()}
+          onFocus={() => props.onFocus()}
+          data-pending={now()?.failed ? "failed" : "sending"}
+        >
+          <Show when={props.head && !compact()} fallback={compact() && <time class={styles.side}>{clockTime(one().at)}</time>}>
+            <span class={styles.face}>
+              <Face id={myId()} guildId={guildId()} />
+            </span>
+          </Show>
+          <div class={styles.who} classList={{ unseen: !props.head && !compact() }}>
+            <span class={styles.name} data-colour={colourIn(guildId(), myId()) ? "" : undefined} style={{ "--role": colourIn(guildId(), myId()) }}>
+              <bdi>{nameIn(guildId(), myId())}</bdi>
+            </span>
+            {memberRoleIcon(guildId(), myId())}
+            <time class={styles.time}>{stamp(one().at, today())}</time>
+          </div>
+          <div class={styles.body}>
+            <Show when={one().content}>
+              <Markdown class={styles.text} text={one().content} guildId={guildId()} />
+            </Show>
+            <Show when={now()?.files ?? one().files}>
+              {(files) => <p class="soft small">{files().map((file) => (file.spoken ? words.brief.voice : file.filename)).join(", ")}</p>}
+            </Show>
+            <Stickers list={one().stickers} />
+            <Show when={now()?.failed} fallback={<Waiting nonce={props.nonce} />}>
+              {(reason) => (
+                <p class={styles.failed} role="alert" data-free>
+                  {words.pending.notSent({ reason: reason() })}{" "}
+                  <button type="button" onClick={() => retry(props.nonce)}>
+                    {common.tryAgain}
+                  </button>{" "}
+                  <button type="button" onClick={toComposer}>
+                    {words.pending.toComposer}
+                  </button>{" "}
+                  <button type="button" onClick={() => discard(props.nonce)}>
+                    {words.pending.discard}
+                  </button>
+                </p>
+              )}
+            </Show>
+          </div>
+        </article>
+      )}
+    </Show>
+  );
+}
+
+/** Why a message is not sent yet: its files, slow mode, a limit, or trouble at the server. */
+function Waiting(props: { nonce: string }): JSX.Element {
+  const left = secondsLeft(() => waiting[props.nonce]?.until ?? 0);
+  const text = () => {
+    const file = uploadsOf(props.nonce).find((one) => one.state === "sending");
+    if (file) return words.pending.uploading({ name: file.filename, percent: Math.round(file.progress * 100) });
+    const why = waiting[props.nonce]?.why;
+    // The bar under the header says that the server does not answer.
+    if (!why || why === "silence") return "";
+    if (why === "full" || why === "trouble") return words.pending[why];
+    return left() ? words.pending[why]({ time: countdown(left()) }) : words.pending.soon;
+  };
+  return (
+    <Show when={text()}>
+      <p class={styles.waiting} role="status">
+        {text()}{" "}
+        <button type="button" data-free onClick={() => discard(props.nonce)}>
+          {common.cancel}
+        </button>
+      </p>
+    </Show>
+  );
+}

@@ -1,0 +1,38 @@
+// The panel with the pinned messages of a channel.
+import { createResource, type JSX, Show } from "solid-js";
+import { listPins, pin } from "../../actions/messages/messages.ts";
+import type { Channel } from "../../core/api/types.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { channels, may } from "../../store/guilds/channels.ts";
+import { Button } from "../../ui/Button.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import { jumpTo } from "./jump.ts";
+import { CardFoot, MessageCard, MessageList, Panel } from "../shell/Panel.tsx";
+import { againWhenBack } from "../shell/whenBack.ts";
+
+export default function Pins(props: { channel: Channel }): JSX.Element {
+  const [pins, { refetch }] = createResource(
+    () => [props.channel.id, channels[props.channel.id]?.last_pin_timestamp] as const,
+    ([id]) => listPins(id),
+  );
+  againWhenBack(pins, refetch);
+  const can = () => may(channels[props.channel.id], "PIN_MESSAGES");
+  return (
+    <Panel title={words.pins.title}>
+      <MessageList label={words.pins.title} found={pins} icon="pin" nothing={words.pins.none}>
+        {(message) => (
+          <MessageCard message={message}>
+            <CardFoot>
+              <Button onClick={() => jumpTo(message)}>{words.pins.jump}</Button>
+              <Show when={can()}>
+                <Button kind="quiet" onClick={() => void attempt(() => pin(message, false)).then(() => refetch())}>
+                  {words.unpin}
+                </Button>
+              </Show>
+            </CardFoot>
+          </MessageCard>
+        )}
+      </MessageList>
+    </Panel>
+  );
+}

@@ -1,0 +1,41 @@
+// In place of the composer if the person can't post: the reason, and the draft for copying.
+import { type JSX, Show } from "solid-js";
+import type { Channel } from "../../../core/api/types.ts";
+import { composer } from "../../../i18n/composer.ts";
+import { language } from "../../../i18n/index.ts";
+import { lost } from "../../../i18n/lost.ts";
+import { threadLinks } from "../../../i18n/threadLinks.ts";
+import { memberOf } from "../../../store/guilds/guilds.ts";
+import { myId } from "../../../store/users/session.ts";
+import { isDeleted, users } from "../../../store/users/users.ts";
+import { unmet } from "../../../store/moderation/verification.ts";
+import { viewing } from "../../../store/moderation/viewAs.ts";
+import { Icon } from "../../../ui/Icon.tsx";
+import { KeptText } from "../KeptText.tsx";
+import styles from "./Composer.module.css";
+
+export function Closed(props: { channel: Channel; label: string; text: string }): JSX.Element {
+  const why = () => {
+    if (isDeleted(users[props.channel.recipient_ids?.[0] ?? ""])) return composer.closed.deleted;
+    if (viewing()) return composer.closed.viewing({ channel: props.label });
+    if (memberOf(props.channel.guild_id, myId())?.holds || unmet[props.channel.guild_id ?? ""]) return composer.closed.held;
+    const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
+    const thread = props.channel.thread_metadata;
+    if (thread?.locked) return threadLinks.locked;
+    if (!until || Date.parse(until) <= Date.now()) return thread ? threadLinks.closed : composer.closed.channel({ channel: props.label });
+    const time = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "short" }).format(new Date(until));
+    return composer.closed.timedOut({ time });
+  };
+  return (
+    <>
+      <Show when={props.text.trim()}>
+        <div class={styles.kept}>
+          <KeptText text={props.text} guildId={props.channel.guild_id} note={lost.keptHere} />
+        </div>
+      </Show>
+      <p class={styles.closed}>
+        <Icon name="lock" size={18} /> {why()}
+      </p>
+    </>
+  );
+}

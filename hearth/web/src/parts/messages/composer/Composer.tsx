@@ -1,0 +1,358 @@
+// The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
+import { batch, createMemo, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import type { Planned } from "../../../actions/messages/scheduled.ts";
+import * as actions from "../../../actions/messages/messages.ts";
+import { send, type Written } from "../../../actions/messages/send.ts";
+import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
+import { emojiTag } from "../../../core/messages/emoji/names.ts";
+import { FIXED, pressed } from "../../../core/shell/keys.ts";
+import { type Channel, ChannelType, type Id, type Message } from "../../../core/api/types.ts";
+import { composer } from "../../../i18n/composer.ts";
+import { editor as labels } from "../../../i18n/editor.ts";
+import { gifs } from "../../../i18n/gifs.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { carried } from "../../../store/shell/carried.ts";
+import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../../store/guilds/channels.ts";
+import { editing, replyingTo, replyPings, setEditing, setReplyingTo } from "../../../store/messages/targets.ts";
+import { hasStickerPacks } from "../../../store/guilds/guilds.ts";
+import { messages, stretches } from "../../../store/messages/messages.ts";
+import { draft, draftOf } from "../../../store/messages/outbox.ts";
+import { place } from "../../../store/shell/place.ts";
+import { emoticons } from "../../../store/shell/prefs.ts";
+import { whenSettled } from "../../../store/shell/settled.ts";
+import { uploadsIn } from "../../../store/messages/uploads.ts";
+import { type Box, boxOf } from "../../../ui/beside.ts";
+import { IconButton } from "../../../ui/Button.tsx";
+import { narrow, touch } from "../../../ui/media.ts";
+import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
+import { longPress } from "../../../ui/press.ts";
+import { keepFocus } from "../../../ui/text/keepFocus.ts";
+import { attempt, say } from "../../../ui/toast.tsx";
+import type { Hooks } from "../../bots/commands/hooks.ts";
+import { openDialog } from "../../shell/dialogs.ts";
+import { attachFiles, attachPaste, canAttachMore, textFile } from "../editor/attachments.ts";
+import { Editor } from "../editor/Editor.tsx";
+import { withNames } from "../editor/labels.ts";
+import type { EditorModel } from "../editor/model.ts";
+import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
+import { onShortcut } from "../pickers/shortcut.ts";
+import { isPanelActive, registerComposer } from "./active.ts";
+import { lastEditable, runAction } from "./builtins.ts";
+import { Closed } from "./Closed.tsx";
+import styles from "./Composer.module.css";
+import { DropFiles } from "./DropFiles.tsx";
+import { Replying } from "./Replying.tsx";
+import { SlowMode } from "./SlowMode.tsx";
+import { typeAnywhere } from "./typeAnywhere.ts";
+import { Typing } from "./Typing.tsx";
+
+const loadCommands = () => import("../../bots/commands/Commands.tsx");
+const Commands = lazy(loadCommands);
+const Recorder = lazy(() => import("./Recorder.tsx"));
+const loadScheduledLine = () => import("./ScheduledLine.tsx");
+const ScheduledLine = lazy(loadScheduledLine);
+const SendLater = lazy(() => import("../scheduled/SendLater.tsx"));
+const ExpressionPicker = lazy(() => import("../pickers/ExpressionPicker.tsx"));
+const UploadTray = lazy(() => import("./UploadTray.tsx"));
+
+/** The number of characters that are left is shown from here on. */
+const NEARLY = 200;
+const TYPING_EVERY_MS = 8000;
+
+/** Return whether the text has little room beside the buttons. */
+const small = () => narrow() && touch();
+
+/** The reply and the edit that are open in a channel. */
+interface Open {
+  id: Id;
+  reply: Message | null;
+  ping: boolean;
+  editing: Id | null;
+}
+
+/** Whether the line about scheduled messages and the commands of bots have been loaded. */
+const [lineLoaded, setLineLoaded] = createSignal(false);
+const [commandsLoaded, setCommandsLoaded] = createSignal(false);
+
+export function Composer(props: { channel: Channel; name: string }): JSX.Element {
+  const id = props.channel.id;
+  const text = () => draftOf(id);
+  const inPanel = place().thread === id;
+  const before = carried(inPanel ? "threadComposer" : "composer", (): Open => ({ id, reply: replyingTo(id), ping: ping(), editing: editing(id) }));
+  const ping = () => replyPings(id);
+  if (before?.id === id) {
+    setReplyingTo(id, before.reply, before.ping);
+    setEditing(id, before.editing);
+  }
+  const [recording, setRecording] = createSignal(false);
+  const [planned, setPlanned] = createSignal<Planned | null>(null);
+  const [pickerAt, setPickerAt] = createSignal<Box | null>(null);
+  const [pickerTab, setPickerTab] = createSignal<PickerTab>("emoji");
+  const [menuAt, setMenuAt] = createSignal<Spot>();
+  const [commandHooks, setCommandHooks] = createSignal<Hooks>();
+  let editor: EditorModel | undefined;
+  const area = () => editor?.textarea();
+  let box!: HTMLDivElement;
+  let picker!: HTMLInputElement;
+  let typed = 0;
+  const guildId = () => props.channel.guild_id;
+  const label = () => {
+    if (props.channel.type === ChannelType.GROUP_DM) return props.name;
+    return isPrivate(props.channel) ? `@${props.name}` : signedName(props.channel);
+  };
+  const can = () => hasMessageAccess(channels[id]) && may(channels[id], "SEND_MESSAGES");
+  const canAttach = () => can() && may(channels[id], "ATTACH_FILES");
+  const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
+  const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
+  const parsed = createMemo(() => parseMessage(text(), emoticons()));
+  const left = () => MAX_MESSAGE_LENGTH - [...parsed().content].length;
+  const reply = () => replyingTo(id) ?? undefined;
+  const isActive = () => isPanelActive() === inPanel;
+
+  const canSendGifs = () => canAttach() || may(channels[id], "EMBED_LINKS");
+  const hasStickers = () => hasStickerPacks() || stickerGuilds(props.channel).length > 0;
+  const pickerTabs = () => (["emoji", canSendGifs() && "gifs", hasStickers() && "stickers"] as const).filter((tab) => tab !== false);
+  const pick = (tab: PickerTab, anchor: Element) => {
+    setPickerTab(tab);
+    setPickerAt(boxOf(anchor));
+  };
+  const togglePicker = (tab: PickerTab) => {
+    if (!isActive() || !can() || !pickerTabs().includes(tab)) return false;
+    if (!pickerAt()) pick(tab, box);
+    else if (pickerTab() === tab) setPickerAt(null);
+    else setPickerTab(tab);
+    return true;
+  };
+  onShortcut(FIXED.gifs, () => togglePicker("gifs"));
+  onShortcut(FIXED.emoji, () => togglePicker("emoji"));
+
+  const add = (files: File[]) => {
+    if (commandHooks()?.takeFile(files[0])) return;
+    if (!can()) return say(composer.files.notAllowed, true);
+    attachFiles(props.channel, files);
+    area()?.focus();
+  };
+  // One step, because the name of a command empties the text again.
+  const write = (next: string) => batch(() => draft(id, next));
+  typeAnywhere(() => (isActive() ? area() : undefined));
+  whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
+  whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
+
+  const input = (value: string) => {
+    write(value);
+    const now = Date.now();
+    if (value.trim() && now - typed > TYPING_EVERY_MS) {
+      typed = now;
+      void actions.type(id);
+    }
+  };
+  const dispatch = (written: Written, attached = false) => {
+    const to = reply();
+    send(id, { ...written, ...(to ? { replyTo: to.id, ping: ping() } : {}) }, attached);
+    if (to) setReplyingTo(id, null);
+  };
+  /** Return whether the message can be sent, and tell the user if it is too long. */
+  const validate = () => {
+    if (left() < 0) say(composer.tooLong({ count: MAX_MESSAGE_LENGTH - left(), limit: MAX_MESSAGE_LENGTH }), true);
+    return left() >= 0 && (parsed().content !== "" || uploadsIn(id).length > 0);
+  };
+  const run = async (action: ActionIntent) => {
+    const [source, to] = [text(), reply()];
+    write("");
+    const succeeded = await attempt(() => runAction(action, props.channel, to));
+    if (!succeeded) write([source, text()].filter(Boolean).join("\n"));
+    else if (to && to === reply()) setReplyingTo(id, null);
+  };
+  const submit = () => {
+    if (!ready() || commandHooks()?.refuses()) return;
+    const action = parseAction(text());
+    if (action) return void run(action);
+    if (!validate()) return;
+    dispatch(parsed(), true);
+    write("");
+    typed = 0;
+  };
+  const plan = (written: Pick<Planned, "content" | "stickers" | "attached">) =>
+    setPlanned({ ...written, channelId: id, replyTo: reply()?.id, ping: ping() });
+  const scheduledText = () => scheduledContent(text(), emoticons());
+  const planText = () => {
+    if (parseAction(text())) say(labels.errors.notSchedulable, true);
+    else if (validate()) plan({ content: scheduledText(), attached: true });
+  };
+  // Small screens have no room for the clock.
+  const held = longPress(() => ready() && planText());
+  // The person may have closed the dialog and gone on writing, also in another channel.
+  const sentLater = (message: Planned) => {
+    if (replyingTo(id)?.id === message.replyTo) setReplyingTo(id, null);
+    if (message.attached && scheduledText() === message.content) write("");
+  };
+  const editLast = () => {
+    const last = lastEditable(stretches[id]?.ids.flatMap((messageId) => messages[messageId] ?? []) ?? []);
+    if (last) setEditing(id, last.id);
+  };
+  const keys = (event: KeyboardEvent) => {
+    if (commandHooks()?.key(event)) return true;
+    if (pressed(event) === FIXED.last && !text()) editLast();
+    else if (event.key === "Escape" && reply()) setReplyingTo(id, null);
+    else return false;
+    return true;
+  };
+  const textToFile = () => {
+    add([textFile(withNames(text(), guildId()))]);
+    editor?.insert("", { from: 0, to: editor.doc().text.length });
+  };
+  const menuItems = () => {
+    const items: MenuItem[] = [];
+    if (canAttach()) items.push({ text: labels.upload, icon: "clip", run: () => picker.click() });
+    if (left() < 0 && canAttachMore(props.channel)) items.push({ text: labels.textAsFile, icon: "note", run: textToFile });
+    if (may(channels[id], "SEND_POLLS")) {
+      items.push({ text: words.createPoll, icon: "poll", run: () => openDialog({ kind: "poll", channelId: id }) });
+    }
+    if (ready() && narrow()) items.push({ text: composer.later, icon: "clock", run: planText });
+    return items;
+  };
+
+  return (
+    <div class={styles.composer} onMouseDown={keepFocus}>
+      <Show when={reply()}>
+        <Replying guildId={guildId()} channelId={id} />
+      </Show>
+      <Show when={commandsLoaded()}>
+        <Suspense>
+          <Commands
+            channel={props.channel}
+            text={text()}
+            writable={can()}
+            active={isActive()}
+            area={area}
+            write={(next) => editor?.insert(next, { from: 0, to: editor.doc().text.length })}
+            clear={() => write("")}
+            onHooks={setCommandHooks}
+          />
+        </Suspense>
+      </Show>
+      <Show when={can()} fallback={<Closed channel={props.channel} label={label()} text={text()} />}>
+        <Show when={uploadsIn(id).length}>
+          <Suspense>
+            <UploadTray channelId={id} />
+          </Suspense>
+        </Show>
+        <Show when={recording()}>
+          <Suspense>
+            <Recorder
+              channelId={id}
+              onSend={(file) => dispatch({ files: [file] })}
+              onClose={() => {
+                setRecording(false);
+                area()?.focus();
+              }}
+            />
+          </Suspense>
+        </Show>
+        <div ref={box} class={styles.box} hidden={recording() || commandHooks()?.filling()}>
+          <Show when={canAttach()}>
+            <input
+              ref={picker}
+              class="unseen"
+              type="file"
+              multiple
+              tabindex="-1"
+              aria-label={composer.filesToAttach}
+              onChange={() => {
+                if (picker.files?.length) add([...picker.files]);
+                picker.value = "";
+              }}
+            />
+          </Show>
+          <Show when={menuItems().length}>
+            <IconButton
+              icon="plus"
+              label={labels.add}
+              tip="above"
+              aria-haspopup="menu"
+              onClick={(event) => setMenuAt(below(event.currentTarget))}
+            />
+          </Show>
+          <Editor
+            ref={(model) => {
+              editor = model;
+              registerComposer(model);
+            }}
+            frameless
+            allowSilent
+            channel={props.channel}
+            value={text()}
+            emojiLabel={composer.emoji}
+            attributes={{
+              "data-composer": "",
+              placeholder: small() || inPanel ? composer.short : composer.placeholder({ channel: label() }),
+              "aria-label": composer.placeholder({ channel: label() }),
+              "aria-controls": commandHooks()?.highlighted() && "choices",
+              "aria-activedescendant": commandHooks()?.highlighted(),
+            }}
+            onPickEmoji={(button) => pick("emoji", button)}
+            onChange={input}
+            onSubmit={submit}
+            onKey={keys}
+            onPaste={(event) => attachPaste(event, props.channel)}
+          />
+          <Show when={left() < NEARLY}>
+            <span class={styles.left} data-over={left() < 0 || undefined}>
+              {left()}
+            </span>
+          </Show>
+          <Show when={canSendGifs() && !((small() || place().thread) && text())}>
+            <IconButton icon="gif" label={gifs.label} tip="above" aria-keyshortcuts="Control+G" onClick={(event) => pick("gifs", event.currentTarget)} />
+          </Show>
+          <Show when={hasStickers() && !((small() || place().thread) && text())}>
+            <IconButton icon="sticker" label={composer.stickers} tip="above" onClick={(event) => pick("stickers", event.currentTarget)} />
+          </Show>
+          <Show when={ready()}>
+            <IconButton icon="clock" label={composer.later} tip="above" class={styles.clock} onClick={planText} />
+          </Show>
+          <Show when={canSpeak()} fallback={<IconButton icon="send" label={composer.send} tip="above" class={styles.send} disabled={!ready()} onClick={submit} onPointerDown={held} onContextMenu={(event) => event.preventDefault()} />}>
+            <IconButton icon="mic" label={composer.record} tip="above" onClick={() => setRecording(true)} />
+          </Show>
+        </div>
+      </Show>
+      <Show when={menuAt()}>
+        {(at) => <Menu label={labels.add} at={at()} items={menuItems()} onClose={() => setMenuAt(undefined)} />}
+      </Show>
+      <Show when={can() && pickerAt()} keyed>
+        {(spot) => (
+          <Suspense>
+            <ExpressionPicker
+              at={spot}
+              channel={props.channel}
+              tabs={pickerTabs()}
+              tab={pickerTab()}
+              onTab={setPickerTab}
+              onEmoji={(emoji) => editor?.insert(emoji.id ? emojiTag(emoji) : (emoji.name ?? ""))}
+              onSend={dispatch}
+              onSchedule={(sticker) => plan({ content: "", stickers: [sticker] })}
+              onUpload={canAttach() ? () => picker.click() : undefined}
+              onClose={() => setPickerAt(null)}
+            />
+          </Suspense>
+        )}
+      </Show>
+      <Show when={planned()}>
+        {(message) => (
+          <Suspense>
+            <SendLater message={message()} onDone={sentLater} onClose={() => setPlanned(null)} />
+          </Suspense>
+        )}
+      </Show>
+      <div class={styles.under}>
+        <Typing channelId={id} guildId={guildId()} />
+        <Show when={lineLoaded()}>
+          <Suspense>
+            <ScheduledLine channelId={id} />
+          </Suspense>
+        </Show>
+        <SlowMode channelId={id} />
+      </div>
+      <DropFiles channel={label()} inPanel={inPanel} onFiles={(files) => add([...files])} />
+    </div>
+  );
+}

@@ -1,0 +1,75 @@
+// The files in the composer, each with its progress, a description, and a way to remove it.
+import { For, type JSX, Match, Show, Switch } from "solid-js";
+import { cancelUpload, retryUpload } from "../../../actions/messages/media/uploads.ts";
+import { bytes } from "../../../core/time/duration.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { composer } from "../../../i18n/composer.ts";
+import { changeUpload, type Upload, uploadsIn } from "../../../store/messages/uploads.ts";
+import { IconButton } from "../../../ui/Button.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import styles from "./UploadTray.module.css";
+
+export default function UploadTray(props: { channelId: Id }): JSX.Element {
+  return (
+    <ul class={styles.tray} aria-label={composer.files.list}>
+      <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} channelId={props.channelId} />}</For>
+    </ul>
+  );
+}
+
+function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
+  const percent = () => Math.round(props.one.progress * 100);
+  const name = () => props.one.filename;
+  const words = composer.files;
+  return (
+    <li class={styles.entry} data-state={props.one.state}>
+      <div class={styles.picture} data-spoiler={props.one.spoiler || undefined}>
+        <Show when={props.one.preview} fallback={<Icon name="clip" size={32} />}>
+          <img src={props.one.preview} alt="" />
+        </Show>
+      </div>
+      <p class="cut small" dir="auto" title={name()}>
+        {name()}
+      </p>
+      <Switch>
+        <Match when={props.one.state === "there"}>
+          <input
+            class={styles.words}
+            dir="auto"
+            placeholder={props.one.preview ? words.describe : words.describeOther}
+            aria-label={words.describeFile({ name: name() })}
+            maxlength="1024"
+            value={props.one.description}
+            onInput={(event) => changeUpload(props.one.key, { description: event.currentTarget.value })}
+          />
+        </Match>
+        <Match when={props.one.state === "sending"}>
+          <div class={styles.progress}>
+            <progress max="100" value={percent()} aria-label={words.uploading({ name: name() })} />
+            <span class="small soft">{words.progress({ percent: percent(), size: bytes(props.one.size) })}</span>
+          </div>
+        </Match>
+        <Match when={true}>
+          <p class={styles.failed} role="alert">
+            {props.one.state === "lost" ? words.lostHere : props.one.error}
+          </p>
+        </Match>
+      </Switch>
+      <div class={styles.tools}>
+        <Show when={props.one.state === "failed"}>
+          <IconButton icon="send" size={16} label={words.retry({ name: name() })} onClick={() => retryUpload(props.channelId, props.one.key)} />
+        </Show>
+        <Show when={props.one.state !== "lost"}>
+          <IconButton
+            icon="eye"
+            size={16}
+            label={words.spoiler({ name: name() })}
+            pressed={props.one.spoiler}
+            onClick={() => changeUpload(props.one.key, { spoiler: !props.one.spoiler })}
+          />
+        </Show>
+        <IconButton icon="close" size={16} label={words.remove({ name: name() })} onClick={() => cancelUpload(props.one.key)} />
+      </div>
+    </li>
+  );
+}

@@ -1,0 +1,108 @@
+// Direct messages and groups, and the link to the friends page.
+import { createSignal, For, type JSX, lazy, Show, Suspense } from "solid-js";
+import { closeDm } from "../../../actions/users/social.ts";
+import { type Channel, ChannelType } from "../../../core/api/types.ts";
+import { shell } from "../../../i18n/shell.ts";
+import { channelName, privateList } from "../../../store/guilds/channels.ts";
+import { mutedChannel } from "../../../store/notifications/notify.ts";
+import { place, setPane } from "../../../store/shell/place.ts";
+import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
+import { relationships } from "../../../store/users/relationships.ts";
+import { Badge } from "../../../ui/Badge.tsx";
+import { IconButton } from "../../../ui/Button.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import { atPointer, type Spot } from "../../../ui/Menu.tsx";
+import { longPress } from "../../../ui/press.ts";
+import { follow, navigate } from "../../../ui/router.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { CustomStatus } from "../../users/CustomStatus.tsx";
+import { openDialog } from "../../shell/dialogs.ts";
+import { PrivateFace } from "../../users/Face.tsx";
+import { MoreButton } from "../../shell/MoreButton.tsx";
+import styles from "./PrivateList.module.css";
+
+const PrivateMenu = lazy(() => import("./PrivateMenu.tsx"));
+
+const text = shell.direct;
+
+export function PrivateList(): JSX.Element {
+  const requests = () => Object.values(relationships).filter((one) => one.type === 3).length;
+  return (
+    <nav class={styles.list} aria-label={shell.directMessages}>
+      <a class={styles.friends} href="/channels/@me" aria-current={place().guild === "@me" && place().channel === null ? "page" : undefined} onClick={(event) => {
+        follow(event);
+        setPane("none");
+      }}>
+        <Icon name="people" />
+        <span class="grow">{shell.friends}</span>
+        <Badge count={requests()} words={text.requests({ count: requests() })} />
+      </a>
+      <h2 class={styles.title}>
+        <span class="grow">{shell.directMessages}</span>
+        <IconButton icon="plus" size={16} label={text.add} onClick={() => openDialog({ kind: "dm" })} />
+      </h2>
+      <ul>
+        <For each={privateList()} fallback={<li class={styles.empty}>{text.nothing}</li>}>
+          {(channel) => <Entry channel={channel} />}
+        </For>
+      </ul>
+    </nav>
+  );
+}
+
+/** Take a direct message out of the list. */
+export function closeConversation(channelId: string): void {
+  if (place().channel === channelId) navigate("/channels/@me");
+  void attempt(() => closeDm(channelId));
+}
+
+function Entry(props: { channel: Channel }): JSX.Element {
+  const group = () => props.channel.type === ChannelType.GROUP_DM;
+  const count = () => mentionsIn(props.channel);
+  const [menu, setMenu] = createSignal<Spot | null>(null);
+  const open = (x: number, y: number) => setMenu(atPointer(x, y));
+  const name = () => channelName(props.channel);
+  const close = () => closeConversation(props.channel.id);
+  return (
+    <li class={styles.line}>
+      <a
+        class={styles.entry}
+        href={`/channels/@me/${props.channel.id}`}
+        aria-current={place().channel === props.channel.id ? "page" : undefined}
+        data-unread={isUnread(props.channel) || undefined}
+        data-muted={mutedChannel(props.channel) || undefined}
+        onClick={(event) => {
+          follow(event);
+          setPane("none");
+        }}
+        onPointerDown={longPress(open)}
+        onContextMenu={(event) => {
+          event.preventDefault();
+          open(event.clientX, event.clientY);
+        }}
+      >
+        <PrivateFace channel={props.channel} size={32} />
+        <span class={styles.names}>
+          <span class="cut">{name()}</span>
+          <Show when={group()} fallback={<CustomStatus id={props.channel.recipient_ids?.[0] ?? ""} />}>
+            <span class="cut soft">{text.members({ count: (props.channel.recipient_ids?.length ?? 0) + 1 })}</span>
+          </Show>
+        </span>
+        <Badge count={count()} words={text.unread({ count: count() })} />
+      </a>
+      <span class={styles.tools}>
+        <MoreButton name={name()} open={menu() !== null} onOpen={setMenu} />
+        <Show when={!group()}>
+          <IconButton icon="close" size={16} label={text.close({ name: name() })} onClick={close} />
+        </Show>
+      </span>
+      <Show when={menu()}>
+        {(at) => (
+          <Suspense>
+            <PrivateMenu channel={props.channel} at={at()} onRemove={close} onClose={() => setMenu(null)} />
+          </Suspense>
+        )}
+      </Show>
+    </li>
+  );
+}

@@ -1,0 +1,91 @@
+// A message while its author edits it. Enter saves the change, Escape cancels it.
+import { createSignal, type JSX, onMount } from "solid-js";
+import { edit } from "../../../actions/messages/messages.ts";
+import { convertEmoticons, MAX_MESSAGE_LENGTH } from "../../../core/messages/editor/shorthand.ts";
+import type { Message } from "../../../core/api/types.ts";
+import { composer } from "../../../i18n/composer.ts";
+import { messages } from "../../../i18n/messages.ts";
+import { carried } from "../../../store/shell/carried.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { emoticons } from "../../../store/shell/prefs.ts";
+import { touch } from "../../../ui/media.ts";
+import { keepFocus } from "../../../ui/text/keepFocus.ts";
+import { attempt, say } from "../../../ui/toast.tsx";
+import { attemptDelete } from "../messageMenu.ts";
+import { Editor } from "./Editor.tsx";
+import styles from "./MessageEditor.module.css";
+import type { EditorModel } from "./model.ts";
+
+/** Unsaved changes by message ID. They survive a visit to another channel. */
+const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
+
+export function MessageEditor(props: { message: Message; onDone: () => void }): JSX.Element {
+  const { id, content: original } = props.message;
+  const [text, setText] = createSignal(unsaved.get(id) ?? original);
+  let editor!: EditorModel;
+  // The editor fills its textarea in an effect of its own, which leaves the caret at the end.
+  onMount(() => {
+    const textarea = editor.textarea();
+    textarea.focus();
+    queueMicrotask(() => (textarea.scrollTop = textarea.scrollHeight));
+  });
+
+  function close(): void {
+    unsaved.delete(id);
+    props.onDone();
+  }
+
+  async function save(): Promise<void> {
+    const { message } = props;
+    if (text().trim() === message.content) return close();
+    if (!text().trim() && !message.attachments.length && !message.sticker_items?.length) {
+      attemptDelete(message);
+      return close();
+    }
+    await editor.loadMembers();
+    // Emoticons that were sent as text stay text.
+    const converts = emoticons() && convertEmoticons(original) === original;
+    const content = (converts ? convertEmoticons(text()) : text()).trim();
+    const count = Array.from(content).length;
+    if (count > MAX_MESSAGE_LENGTH) return say(composer.tooLong({ count, limit: MAX_MESSAGE_LENGTH }), true);
+    const submitted = unsaved.get(id);
+    await edit(message, content);
+    // Text typed during the request is not saved yet.
+    if (unsaved.get(id) === submitted) close();
+  }
+
+  const submit = () => void attempt(save);
+  const saveButton = () => (
+    <button type="button" onClick={submit}>
+      {messages.editor.save}
+    </button>
+  );
+  const cancelButton = () => (
+    <button type="button" onClick={close}>
+      {messages.editor.cancel}
+    </button>
+  );
+  return (
+    <div class={styles.edit} data-free>
+      <Editor
+        ref={(model) => (editor = model)}
+        channel={channels[props.message.channel_id]}
+        value={text()}
+        attributes={{ "data-edit": "", "aria-label": messages.editor.label }}
+        onChange={(value) => unsaved.set(id, setText(value))}
+        onSubmit={submit}
+        onKey={(event) => {
+          // The message row and the timeline have keys of their own.
+          event.stopPropagation();
+          if (event.key === "Escape") close();
+          return event.key === "Escape";
+        }}
+      />
+      <p class={styles.actions} onMouseDown={keepFocus}>
+        {touch()
+          ? [cancelButton(), saveButton()]
+          : messages.editor.keys({ save: saveButton(), cancel: cancelButton() })}
+      </p>
+    </div>
+  );
+}

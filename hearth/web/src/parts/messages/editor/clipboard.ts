@@ -1,0 +1,39 @@
+// Copy, cut and paste. Other programs get names, and a paste into an editor restores what the names stood for.
+import { type Doc, masked, slice, toPlain, toWire, wholeTokens } from "../../../core/messages/editor/document.ts";
+import { codeAt, scan } from "../../../core/messages/editor/syntax.ts";
+import { link } from "../../../core/messages/editor/format.ts";
+import { addressIn } from "../../../core/messages/links.ts";
+import type { EditorModel } from "./model.ts";
+
+const WIRE_TYPE = "application/x-hearth-message";
+
+/** The clipboards of phones drop custom types, so the page remembers its last copy too. */
+let lastCopy: Doc | undefined;
+
+export function handleCopy(event: ClipboardEvent, model: EditorModel): void {
+  const selection = model.selection();
+  if (selection.from === selection.to) return;
+  const { from, to } = wholeTokens(model.doc(), selection);
+  lastCopy = slice(model.doc(), from, to);
+  if (!lastCopy.tokens.length || !event.clipboardData) return;
+  event.preventDefault();
+  event.clipboardData.setData("text/plain", toPlain(lastCopy));
+  event.clipboardData.setData(WIRE_TYPE, toWire(lastCopy));
+  if (event.type === "cut") model.insert("");
+}
+
+export function handlePaste(event: ClipboardEvent, model: EditorModel): void {
+  const text = event.clipboardData?.getData("text/plain").replaceAll("\r\n", "\n");
+  const { from, to } = model.selection();
+  if (!text || codeAt(masked(model.doc()), from)) return;
+  const wire = event.clipboardData?.getData(WIRE_TYPE) || text;
+  const selected = model.doc().text.slice(from, to);
+  const url = addressIn(text);
+  const linksSelection = url && selected.trim() && !selected.includes("\n") && !addressIn(selected);
+  const isLastCopy = lastCopy && toPlain(lastCopy) === text && (wire === text || wire === toWire(lastCopy));
+  if (linksSelection) model.format((edit) => link(edit, url));
+  else if (lastCopy && isLastCopy) model.insert(lastCopy);
+  else if (scan(wire).some((region) => region.kind === "tag")) model.insert(wire);
+  else return;
+  event.preventDefault();
+}

@@ -1,0 +1,19 @@
+// Jumps to a message in any channel.
+import { isUnmet, loadThread } from "../../actions/threads/meeting.ts";
+import type { Message } from "../../core/api/types.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { setPane, setPanel } from "../../store/shell/place.ts";
+import { narrow } from "../../ui/media.ts";
+import { navigate, path } from "../../ui/router.ts";
+
+/** Open the channel of a message and highlight the message, also if it was highlighted before. */
+export function jumpTo(message: Pick<Message, "id" | "channel_id">): void {
+  if (isUnmet(message.channel_id)) return void loadThread(message.channel_id).then(() => jumpTo(message));
+  const channel = `/channels/${channels[message.channel_id]?.guild_id ?? "@me"}/${message.channel_id}`;
+  const to = `${channel}/${message.id}`;
+  const again = path() === to;
+  if (again) navigate(channel, { replace: true });
+  navigate(to, { replace: again });
+  setPane("none");
+  if (narrow()) setPanel("none");
+}

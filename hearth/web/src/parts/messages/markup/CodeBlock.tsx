@@ -1,0 +1,32 @@
+// A block of code with a button to copy it. Colours arrive once the highlighter is loaded.
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import type { Token } from "../../../core/messages/highlighting/tokenize.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { IconButton } from "../../../ui/Button.tsx";
+import { copy } from "../../../ui/clipboard.ts";
+import styles from "./CodeBlock.module.css";
+
+/** `children` replaces the text, for example to mark what a search found. */
+export function CodeBlock(props: { language: string; text: string; children?: JSX.Element }): JSX.Element {
+  // Each text has its own signal, so that a late result cannot replace an edited text.
+  const tokens = createMemo(() => {
+    const { language, text } = props;
+    const [result, setResult] = createSignal<Token[] | null>();
+    if (language && !props.children) {
+      import("./highlight.ts")
+        .then((module) => module.highlight(text, language))
+        .then(setResult, () => {}); // Without colors, code stays readable.
+    }
+    return result;
+  });
+  return (
+    <pre class={styles.block} dir="ltr" data-language={props.language || undefined}>
+      <code>
+        <Show when={tokens()()} fallback={props.children || props.text}>
+          {(all) => <For each={all()}>{([text, kind]) => (kind ? <span data-kind={kind}>{text}</span> : text)}</For>}
+        </Show>
+      </code>
+      <IconButton class={styles.copy} icon="copy" size={16} label={words.markdown.copyCode} tip="above" onClick={() => void copy(props.text)} />
+    </pre>
+  );
+}

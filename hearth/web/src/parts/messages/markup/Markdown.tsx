@@ -1,0 +1,258 @@
+// Markdown as elements. Text that people write becomes elements only here, and never HTML.
+import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
+import { withEmoji } from "../../../actions/messages/emojiNames.ts";
+import { emojiUrl } from "../../../core/api/cdn.ts";
+import { linkedApplication, linkedPlace, shorten } from "../../../core/messages/links.ts";
+import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../../../core/messages/markup/markdown.ts";
+import { flatten, parseEmoji } from "../../../core/messages/markup/inline.ts";
+import { classifyLink, type LinkNode, needsConfirmation } from "../../../core/messages/markup/linkSafety.ts";
+import { styled } from "../../../core/time/time.ts";
+import type { Message } from "../../../core/api/types.ts";
+import { markup } from "../../../i18n/markup.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
+import { trustedHosts } from "../../../store/messages/trustedHosts.ts";
+import { isBlocked } from "../../../store/users/relationships.ts";
+import { now } from "../../../store/time/clock.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import { CodeBlock } from "./CodeBlock.tsx";
+import styles from "./Markdown.module.css";
+import { followInternalLink } from "./leaveDialog.ts";
+import { Mention } from "./Mention.tsx";
+import { previewSource } from "./plainText.ts";
+
+/** Cuts a text into pieces, each with whether it is a search result. */
+export type Marker = (text: string) => [piece: string, hit: boolean][];
+
+interface How {
+  guildId?: string;
+  /** Finds search results, which are highlighted. */
+  marker?: Marker;
+  /**
+   * Without a form, the text is a block, as in a message.
+   * - inline: a title, in which block syntax is ordinary text
+   * - line: blocks are flattened into one line
+   * - preview: a line in which nothing is clickable and spoilers stay hidden
+   */
+  form?: "inline" | "line" | "preview";
+  /** Whether the text stands inside a link or button, so that its own links and mentions are not clickable. */
+  linked?: boolean;
+}
+
+export function Markdown(props: How & { text: string; class?: string }): JSX.Element {
+  const source = createMemo(() => withEmoji(props.text));
+  if (props.form) {
+    return (
+      <span dir="auto" class={`${styles.inline} ${props.class ?? ""}`}>
+        {each(props.form === "inline" ? parseInline(source()) : flatten(parse(source())), props)}
+      </span>
+    );
+  }
+  const tree = createMemo(() => parse(source()));
+  return (
+    <div data-text data-blocks={tree().some(isBlock) ? "" : undefined} dir="auto" class={`${styles.text} ${props.class ?? ""} ${onlyEmoji(tree()) ? styles.big : ""}`}>
+      {each(tree(), props)}
+    </div>
+  );
+}
+
+/** A text in which only emoji are markup, such as a status or a poll's answer. */
+export function EmojiText(props: { text: string | null | undefined }): JSX.Element {
+  return <span class={`${styles.inline} ${styles.isolated}`}>{each(parseEmoji(withEmoji(props.text ?? "")), {})}</span>;
+}
+
+/** A message in one line, as above a reply. */
+export function MessagePreview(props: { message: Message; guildId?: string }): JSX.Element {
+  const text = () => (isBlocked(props.message.author.id) ? words.blocked : previewSource(props.message));
+  return <Markdown form="preview" text={text()} guildId={props.guildId} />;
+}
+
+/** Return the elements of some nodes. Nodes never change: another text has other nodes. */
+function each(nodes: Node[], how: How): JSX.Element {
+  return untrack(() => nodes.map((node) => one(node, how)));
+}
+
+/** Return a text with its search results highlighted. */
+function marked(text: string, marker: Marker | undefined): JSX.Element {
+  return marker ? <For each={marker(text)}>{([piece, hit]) => (hit ? <mark class={styles.hit}>{piece}</mark> : piece)}</For> : text;
+}
+
+function one(node: Node, how: How): JSX.Element {
+  const inner = (nodes: Node[]) => each(nodes, how);
+  switch (node.type) {
+    case "text":
+      return marked(node.text, how.marker);
+    case "bold":
+      return <strong>{inner(node.children)}</strong>;
+    case "italic":
+      return <em>{inner(node.children)}</em>;
+    case "underline":
+      return <u>{inner(node.children)}</u>;
+    case "strike":
+      return <s>{inner(node.children)}</s>;
+    case "spoiler":
+      if (how.form === "preview") return <span class={styles.censored} role="img" aria-label={markup.spoiler} />;
+      return <Spoiler>{inner(node.children)}</Spoiler>;
+    case "quote":
+      return (
+        <blockquote class={styles.quote} dir="auto">
+          {inner(node.children)}
+        </blockquote>
+      );
+    case "subtext":
+      return (
+        <small class={styles.subtext} dir="auto">
+          {inner(node.children)}
+        </small>
+      );
+    case "heading":
+      return (
+        <p class={styles.heading} dir="auto" data-level={node.level}>
+          {inner(node.children)}
+        </p>
+      );
+    case "list":
+      return (
+        <Show when={node.ordered} fallback={<ul class={styles.list} dir="auto">{items(node, how)}</ul>}>
+          <ol class={styles.list} dir="auto" start={node.start} style={{ "--digits": String(Math.max(node.start + node.items.length - 1, ...(node.numbers ?? []))).length }}>
+            {items(node, how)}
+          </ol>
+        </Show>
+      );
+    case "code":
+      return (
+        <code class={styles.code} dir="ltr">
+          {marked(node.text, how.marker)}
+        </code>
+      );
+    case "codeblock":
+      return (
+        <CodeBlock language={node.language} text={node.text}>
+          {how.marker && marked(node.text, how.marker)}
+        </CodeBlock>
+      );
+    case "link":
+      return link(node, how);
+    case "emoji": {
+      // An emoji without a picture, as after an import, shows its name.
+      const [lost, setLost] = createSignal(false);
+      const name = `:${node.name}:`;
+      return <>{lost() ? name : <img class={styles.emoji} src={emojiUrl(node)} alt={name} title={name} loading="lazy" onError={() => setLost(true)} />}</>;
+    }
+    case "time":
+      return (
+        <time class={styles.time} dir="auto" title={styled(node.seconds, "F", 0)}>
+          {styled(node.seconds, node.style, node.style === "R" ? now(node.seconds * 1000) : 0)}
+        </time>
+      );
+    default:
+      return <Mention node={node} guildId={how.guildId} passive={isPassive(how)} />;
+  }
+}
+
+const isPassive = (how: How) => how.linked || how.form === "preview";
+
+function link(node: LinkNode, how: How): JSX.Element {
+  const kind = classifyLink(node);
+  const label = (kind === "bare" && !how.marker && address(node)) || each(node.children, { ...how, linked: true });
+  const anchor = (content: JSX.Element) =>
+    isPassive(how) ? (
+      <bdi class={styles.link}>{content}</bdi>
+    ) : (
+      <Link url={node.url} bare={kind === "bare"}>
+        {content}
+      </Link>
+    );
+  // A label that poses as another URL stays text, and the real target follows it.
+  return kind === "misleading" ? [<bdi>{label}</bdi>, " (", anchor(node.url), ")"] : anchor(label);
+}
+
+/** Return the elements of a long address, cut for the eye. A copy of the text has it whole. */
+function address({ children: [text], url }: Extract<Node, { type: "link" }>): JSX.Element {
+  const parts = text?.type === "text" && shorten(text.text);
+  if (!parts || safeUrl((text as { text: string }).text) !== url) return undefined;
+  const [scheme, shown, rest] = parts;
+  return (
+    <>
+      <span class={styles.rest}>{scheme}</span>
+      <span classList={{ [styles.short as string]: rest !== "" }}>{shown}</span>
+      <span class={styles.rest}>{rest}</span>
+    </>
+  );
+}
+
+function items(list: Extract<Node, { type: "list" }>, how: How): JSX.Element {
+  return list.items.map((nodes, index) => {
+    const number = list.numbers?.[index];
+    return number === undefined ? <li>{each(nodes, how)}</li> : <li value={number}>{each(nodes, how)}</li>;
+  });
+}
+
+/** Return the path of a link to a place that this account knows here; undefined for all other links. */
+function pathHere(url: string): string | undefined {
+  // A community keeps its IDs when it moves, so links with its former address lead here too.
+  const to = URL.canParse(url) && linkedPlace(url, new URL(url).origin);
+  if (!to) return undefined;
+  const own = new URL(url).origin === location.origin;
+  const known = to.channel ? (channels[to.channel]?.guild_id ?? "@me") === to.guild && channels[to.channel] : guilds[to.guild];
+  return own || known ? `/${["channels", to.guild, to.channel, to.message].filter(Boolean).join("/")}` : undefined;
+}
+
+/**
+ * A link. Places in Hearth open in this window; other pages open beside it and learn nothing about this page.
+ * Other sites need a confirmation, unless the link is `bare`: its text is its URL.
+ */
+export function Link(props: { url: string; bare?: boolean; class?: string; children: JSX.Element }): JSX.Element {
+  const [known, setKnown] = createSignal("");
+  const wanted = linkedApplication(props.url);
+  if (wanted) void import("../../../actions/oauth/oauth.ts").then(async ({ isApplication }) => (await isApplication(wanted.id)) && setKnown(wanted.path));
+  const href = () => (linkedApplication(props.url)?.path === known() ? known() : props.url);
+  const confirm = (event: MouseEvent) => {
+    const url = new URL(href(), location.origin);
+    const opens = event.button === 0 || event.button === 1;
+    if (!opens || event.defaultPrevented || url.origin === location.origin) return;
+    if (!needsConfirmation(url, props.bare ?? false, trustedHosts())) return;
+    event.preventDefault();
+    void attempt(async () => (await import("./LinkDialog.tsx")).confirmLink(url));
+  };
+  return (
+    <Show
+      when={pathHere(props.url)}
+      fallback={
+        <a class={props.class ?? styles.link} href={href()} target="_blank" rel="noreferrer noopener" title={href()} dir={props.bare ? "ltr" : undefined} onClick={confirm} onAuxClick={confirm}>
+          {props.children}
+        </a>
+      }
+    >
+      {(path) => (
+        <a class={props.class ?? styles.link} href={path()} title={props.url} onClick={followInternalLink}>
+          {props.children}
+        </a>
+      )}
+    </Show>
+  );
+}
+
+function Spoiler(props: { children: JSX.Element }): JSX.Element {
+  const [open, setOpen] = createSignal(false);
+  const reveal = (event: MouseEvent) => {
+    // The spoiler may be the label of a link.
+    event.preventDefault();
+    setOpen(true);
+  };
+  return (
+    <Show
+      when={open()}
+      fallback={
+        <button type="button" class={styles.spoiler} aria-label={words.markdown.spoiler} onClick={reveal}>
+          <span aria-hidden="true" inert>
+            {props.children}
+          </span>
+        </button>
+      }
+    >
+      <span class={styles.shown}>{props.children}</span>
+    </Show>
+  );
+}

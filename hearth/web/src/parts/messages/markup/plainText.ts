@@ -1,0 +1,44 @@
+// Messages as plain text with the names of people, roles and channels: for previews, labels and announcements.
+import { withEmoji } from "../../../actions/messages/emojiNames.ts";
+import { brief } from "../../../core/messages/brief.ts";
+import { type Node, parse, plain } from "../../../core/messages/markup/markdown.ts";
+import { styled } from "../../../core/time/time.ts";
+import type { Id, Message } from "../../../core/api/types.ts";
+import { ageGate } from "../../../i18n/ageGate.ts";
+import { markup } from "../../../i18n/markup.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { channelName, channels, mayIn } from "../../../store/guilds/channels.ts";
+import { nameIn, roles } from "../../../store/guilds/guilds.ts";
+import { isAgeGated } from "../../../store/moderation/ageGate.ts";
+
+/** Return a text without its marks. Every place that shows plain text uses this function. */
+export function plainText(text: string, guildId: Id | undefined): string {
+  return plain(parse(withEmoji(text)), (node) => nameOf(node, guildId));
+}
+
+/** Return the text that previews of a message show. */
+export function previewSource(message: Message): string {
+  return isAgeGated(message.channel_id) ? ageGate.hidden : brief(message);
+}
+
+/** Return a message in one line: its first line that has text, or words for what it has instead. */
+export function firstLine(message: Message, guildId: Id | undefined): string {
+  const lines = plainText(previewSource(message), guildId).split("\n");
+  return lines.find((line) => line.trim())?.trim() ?? "";
+}
+
+/** Return how a message shows a mention or a time. */
+export function nameOf(node: Node, guildId: Id | undefined): string {
+  if (node.type === "user") return `@${nameIn(guildId, node.id)}`;
+  if (node.type === "role") return `@${roleName(node.id, guildId)}`;
+  if (node.type === "channel") return `#${channels[node.id] ? channelName(channels[node.id]!) : words.markdown[mayIn(guildId, "ADMINISTRATOR") ? "channel" : "noAccess"]}`;
+  if (node.type === "command") return `/${node.name}`;
+  if (node.type === "everyone") return node.text;
+  if (node.type === "page") return markup.pages[node.page];
+  return node.type === "time" ? styled(node.seconds, node.style, Date.now()) : "";
+}
+
+function roleName(id: Id, guildId: Id | undefined): string {
+  // The role of everyone is called "@everyone".
+  return (guildId && roles[guildId]?.[id]?.name.replace(/^@/, "")) || words.markdown.role;
+}

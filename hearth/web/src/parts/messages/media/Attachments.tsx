@@ -1,0 +1,81 @@
+// The files of a message: images in a grid, players for video and audio, and a link or preview for other files.
+import { createComputed, createSignal, ErrorBoundary, For, type JSX, lazy, Match, onMount, Show, Suspense, Switch } from "solid-js";
+import { isExpired, renewUrls } from "../../../actions/messages/media/attachments.ts";
+import { hereUrl } from "../../../core/api/cdn.ts";
+import { isPicture } from "../../../core/messages/media/files.ts";
+import { ChannelFlag } from "../../../core/threads/threads.ts";
+import type { Attachment, Id } from "../../../core/api/types.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import styles from "./Attachments.module.css";
+import { FileLink } from "./FileLink.tsx";
+import { ImageGrid } from "./ImageGrid.tsx";
+import { Player } from "./Player.tsx";
+import { Spoiler } from "./Spoiler.tsx";
+
+const VoiceMessage = lazy(() => import("./VoiceMessage.tsx").then((loaded) => ({ default: loaded.VoiceMessage })));
+const FilePreview = lazy(() => import("./FilePreview.tsx"));
+
+export function Attachments(props: { list: Attachment[] | undefined; channelId?: Id }): JSX.Element {
+  const hideDownload = () => Boolean((channels[channels[props.channelId ?? ""]?.parent_id ?? ""]?.flags ?? 0) & ChannelFlag.HIDE_DOWNLOADS);
+  return (
+    <Show when={props.list?.length}>
+      <Files list={props.list ?? []} hideDownload={hideDownload()} />
+    </Show>
+  );
+}
+
+function Files(props: { list: Attachment[]; hideDownload: boolean }): JSX.Element {
+  const [files, setFiles] = createSignal<Attachment[]>([]);
+  createComputed(() => setFiles([...props.list]));
+  // URLs last for a day, and a page can stay open for longer.
+  let renewing = false;
+  const renew = async () => {
+    const stale = files();
+    if (renewing || !stale.some(isExpired)) return;
+    renewing = true;
+    const renewed = await renewUrls(stale);
+    if (files() === stale) setFiles(renewed);
+    renewing = false;
+  };
+  onMount(renew);
+  return (
+    <div class={styles.files} onPointerEnter={renew} onFocusIn={renew} on:error={{ capture: true, handleEvent: renew }}>
+      <Show when={files().some(isPicture)}>
+        <ImageGrid images={files().filter(isPicture)} hideDownload={props.hideDownload} />
+      </Show>
+      <For each={files().filter((file) => !isPicture(file))}>
+        {(file) => (
+          <Spoiler file={file}>
+            <OtherFile file={file} hideDownload={props.hideDownload} />
+          </Spoiler>
+        )}
+      </For>
+    </div>
+  );
+}
+
+function OtherFile(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
+  // TypeScript shares its extensions with a video format that browsers do not play.
+  const kind = () => (/\.m?ts$/.test(props.file.filename) ? "text" : props.file.content_type?.split("/")[0]);
+  return (
+    <Switch>
+      <Match when={kind() === "audio" && props.file.waveform}>
+        {(waveform) => (
+          <Suspense fallback={<div class={styles.awaited} />}>
+            <VoiceMessage url={hereUrl(props.file.url)} seconds={props.file.duration_secs ?? 0} waveform={waveform()} />
+          </Suspense>
+        )}
+      </Match>
+      <Match when={kind() === "audio" || kind() === "video"}>
+        <Player {...props} />
+      </Match>
+      <Match when={true}>
+        <ErrorBoundary fallback={<FileLink file={props.file} />}>
+          <Suspense fallback={<FileLink file={props.file} />}>
+            <FilePreview {...props} />
+          </Suspense>
+        </ErrorBoundary>
+      </Match>
+    </Switch>
+  );
+}

@@ -1,0 +1,73 @@
+// The emoji picker: emoji of communities first, then all others by group.
+import { createMemo, type JSX } from "solid-js";
+import { emojiTable as all, loadEmoji } from "../../../actions/messages/emojiNames.ts";
+import { emojiUrl } from "../../../core/api/cdn.ts";
+import type { Emoji } from "../../../core/api/types.ts";
+import { pickers } from "../../../i18n/pickers.ts";
+import { allowedEmojis, emojiGuilds } from "../../../store/guilds/channels.ts";
+import { remembered } from "../../../store/shell/kept.ts";
+import { skinTone } from "../../../store/shell/prefs.ts";
+import { attempt } from "../../../ui/toast.tsx";
+import type { Asked } from "./EmojiPickerHost.tsx";
+import { type Group, Picker, type Tile } from "./Picker.tsx";
+import { PickerPanel } from "./PickerPanel.tsx";
+import { SkinTone } from "./SkinTone.tsx";
+
+const [recent, setRecent] = remembered<Emoji[]>("recentEmoji", []);
+const MOST_RECENT = 16;
+const MOST_FOUND = 80;
+
+export default function EmojiPicker(props: { asked: Asked; onClose: () => void }): JSX.Element {
+  return (
+    <PickerPanel label={pickers.emoji.label} at={props.asked.at} onClose={props.onClose}>
+      <EmojiGrid asked={props.asked} onClose={props.onClose} />
+    </PickerPanel>
+  );
+}
+
+export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void }): JSX.Element {
+  // A resource would suspend the open panel around this grid.
+  void attempt(loadEmoji);
+  const choose = (emoji: Emoji) => {
+    const same = (one: Emoji) => one.id === emoji.id && one.name === emoji.name;
+    setRecent([emoji, ...recent().filter((one) => !same(one))].slice(0, MOST_RECENT));
+    props.asked.choose(emoji);
+  };
+  const tile = (emoji: Emoji, name: string): Tile => ({
+    label: `:${name}:`,
+    words: name.toLowerCase(),
+    picture: emoji.id ? emojiUrl(emoji) : undefined,
+    glyph: emoji.name ?? "",
+    choose: () => choose(emoji),
+  });
+  const plain = (one: { text: string; names: string[] }) =>
+    tile({ id: null, name: all()?.withTone(one.text, skinTone()) ?? one.text }, one.names[0] ?? one.text);
+  const own = createMemo(() =>
+    emojiGuilds(props.asked.guildId).map((guild): Group => [
+      guild.id === props.asked.guildId ? pickers.thisCommunity : guild.name,
+      allowedEmojis(guild).filter((one) => one.available !== false).map(({ id, name, animated }) => tile({ id, name, animated }, name ?? "")),
+    ]),
+  );
+  const groups = createMemo((): Group[] => [
+    ...own(),
+    ...(all()?.GROUPS ?? []).map(([name, list]): Group => [pickers.emoji.groups[name], list.map(plain)]),
+  ]);
+  const search = (query: string) => {
+    const name = query.replace(/[\s:]+/g, "_");
+    const mine = own().flatMap(([, list]) => list.filter((one) => one.words.includes(name)));
+    return [...mine, ...(all()?.findEmoji(query.replaceAll(":", ""), MOST_FOUND) ?? []).map(plain)];
+  };
+  return (
+    <Picker
+      find={pickers.emoji.find}
+      nothing={all() ? pickers.emoji.none : pickers.emoji.loading}
+      columns={8}
+      first={[[pickers.emoji.recent, recent().map((emoji) => tile(emoji, emoji.id ? (emoji.name ?? "") : (all()?.nameOf(emoji.name ?? "") ?? "")))]]}
+      groups={groups()}
+      tabs
+      beside={<SkinTone />}
+      search={search}
+      onClose={props.onClose}
+    />
+  );
+}

@@ -1,0 +1,31 @@
+// The place of the emoji picker in the page. The picker itself loads when it is first opened.
+import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import type { Emoji, Id } from "../../../core/api/types.ts";
+import { type Box, boxOf } from "../../../ui/beside.ts";
+
+const EmojiPicker = lazy(() => import("./EmojiPicker.tsx"));
+
+export interface Asked {
+  at: Box;
+  guildId?: Id;
+  choose: (emoji: Emoji) => void;
+}
+
+const [asked, setAsked] = createSignal<Asked | null>(null);
+
+/** Open the picker beside an element; `choose` gets the chosen emoji. */
+export function openPicker(beside: Element, guildId: Id | undefined, choose: (emoji: Emoji) => void): void {
+  setAsked({ at: boxOf(beside), guildId, choose });
+}
+
+export function EmojiPickerHost(): JSX.Element {
+  return (
+    <Show when={asked()} keyed>
+      {(now) => (
+        <Suspense>
+          <EmojiPicker asked={now} onClose={() => setAsked(null)} />
+        </Suspense>
+      )}
+    </Show>
+  );
+}

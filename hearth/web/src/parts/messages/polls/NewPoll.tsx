@@ -1,0 +1,97 @@
+// The form of a new poll.
+import { For, type JSX, Show } from "solid-js";
+import { createStore } from "solid-js/store";
+import { createPoll, type PollForm } from "../../../actions/messages/polls.ts";
+import { makeNonce } from "../../../core/api/snowflake.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { polls } from "../../../i18n/polls.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { Button, IconButton } from "../../../ui/Button.tsx";
+import { Dialog } from "../../../ui/Dialog.tsx";
+import { SelectField, Switch, TextField } from "../../../ui/Field.tsx";
+import { sending } from "../../../ui/sending.ts";
+import { span } from "../../shell/durations.ts";
+import { EmojiButton } from "./EmojiButton.tsx";
+import styles from "./polls.module.css";
+
+const text = polls.form;
+
+const MOST_ANSWERS = 10;
+const HOURS = [1, 4, 8, 24, 72, 168, 336];
+
+export default function NewPoll(props: { channelId: Id; onClose: () => void }): JSX.Element {
+  const blank = () => ({ text: "", emoji: null });
+  const [form, setForm] = createStore<PollForm>({ question: "", answers: [blank(), blank()], hours: 24, multiple: false });
+  const nonce = makeNonce(Date.now(), Math.random);
+  const given = () => form.answers.filter((one) => one.text.trim() || one.emoji);
+  const ready = () => form.question.trim() !== "" && given().length > 0;
+  const post = sending(() => createPoll(props.channelId, { ...form, answers: given() }, nonce).then(props.onClose));
+  let list!: HTMLDivElement;
+  const focus = (index: number) => [...list.querySelectorAll<HTMLElement>("input[maxlength]")].at(index)?.focus();
+  const add = () => {
+    setForm("answers", form.answers.length, blank());
+    focus(-1);
+  };
+  const remove = (index: number) => {
+    setForm("answers", (all) => all.filter((_, at) => at !== index));
+    focus(Math.max(0, index - 1));
+  };
+  // A poll cannot be edited, so Enter in a field must not post it too early.
+  const next = (event: KeyboardEvent, index: number) => {
+    if (event.key !== "Enter" || event.ctrlKey || event.metaKey) return;
+    event.preventDefault();
+    if (index + 1 < form.answers.length) focus(index + 1);
+    else if (form.answers[index]?.text && form.answers.length < MOST_ANSWERS) add();
+  };
+  return (
+    <Dialog
+      title={text.title}
+      intro={text.intro}
+      cancel
+      onClose={props.onClose}
+      onSubmit={() => ready() && void post.send()}
+      actions={
+        <Button type="submit" kind="primary" busy={post.busy()} disabled={!ready()}>
+          {text.post}
+        </Button>
+      }
+    >
+      <TextField label={text.question} maxlength="300" dir="auto" autocomplete="off" value={form.question} onInput={(event) => setForm("question", event.currentTarget.value)} onKeyDown={(event) => next(event, -1)} />
+      <div ref={list} class={styles.answers}>
+        <For each={form.answers}>
+          {(answer, index) => (
+            <div class={styles.line}>
+              <TextField
+                label={text.answer({ number: index() + 1 })}
+                maxlength="55"
+                dir="auto"
+                autocomplete="off"
+                value={answer.text}
+                onInput={(event) => setForm("answers", index(), "text", event.currentTarget.value)}
+                onKeyDown={(event) => next(event, index())}
+              />
+              <EmojiButton name={text.answer({ number: index() + 1 })} guildId={channels[props.channelId]?.guild_id} emoji={answer.emoji} onChange={(emoji) => setForm("answers", index(), { emoji })} />
+              <Show when={form.answers.length > 2}>
+                <IconButton icon="close" label={text.remove({ number: index() + 1 })} onClick={() => remove(index())} />
+              </Show>
+            </div>
+          )}
+        </For>
+        <Show when={form.answers.length < MOST_ANSWERS}>
+          <div>
+            <Button icon="plus" onClick={add}>
+              {text.add}
+            </Button>
+          </div>
+        </Show>
+      </div>
+      <SelectField label={text.duration} options={HOURS.map((one) => [String(one), span(one * 3600)])} value={String(form.hours)} onChange={(event) => setForm("hours", Number(event.currentTarget.value))} />
+      <Switch label={text.multiple} checked={form.multiple} onChange={(on) => setForm("multiple", on)} />
+      <Show when={post.error()}>
+        <p class="bad" role="alert">
+          {post.error()}
+        </p>
+      </Show>
+    </Dialog>
+  );
+}

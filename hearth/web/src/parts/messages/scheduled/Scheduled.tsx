@@ -1,0 +1,168 @@
+// The messages that the server sends later, each with ways to change, send and delete it.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { meetThread } from "../../../actions/threads/meeting.ts";
+import { refreshScheduled, reschedule, schedule, unschedule } from "../../../actions/messages/scheduled.ts";
+import { previewUrl } from "../../../core/messages/media/preview.ts";
+import { bytes } from "../../../core/time/duration.ts";
+import { MAX_MESSAGE_LENGTH, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
+import { fileName } from "../../../core/messages/media/files.ts";
+import { stamp } from "../../../core/time/time.ts";
+import { dialogs } from "../../../i18n/dialogs.ts";
+import { later } from "../../../i18n/later.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { scheduled as text } from "../../../i18n/scheduled.ts";
+import { channelName, channels, isPrivate } from "../../../store/guilds/channels.ts";
+import { authorName } from "../../../store/guilds/guilds.ts";
+import { messages } from "../../../store/messages/messages.ts";
+import { emoticons } from "../../../store/shell/prefs.ts";
+import { reasonOf, type ScheduledMessage, scheduled } from "../../../store/messages/scheduled.ts";
+import { today } from "../../../store/time/clock.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Dialog } from "../../../ui/Dialog.tsx";
+import { TextField } from "../../../ui/Field.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import { attempt } from "../../../ui/toast.tsx";
+import { confirm } from "../../shell/dialogs.ts";
+import { EditorField } from "../editor/EditorField.tsx";
+import type { EditorModel } from "../editor/model.ts";
+import { Markdown } from "../markup/Markdown.tsx";
+import { Stickers } from "../media/Stickers.tsx";
+import styles from "./Scheduled.module.css";
+
+/** Return a time as a field for date and time has it: local, without a zone. */
+function fieldTime(ms: number): string {
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
+export default function Scheduled(props: { onClose: () => void }): JSX.Element {
+  const [editing, setEditing] = createSignal<string | null>(null);
+  void refreshScheduled().catch(() => null);
+  // The last deleted message can be scheduled again.
+  const [gone, setGone] = createSignal<ScheduledMessage | null>(null);
+  const remove = async (one: ScheduledMessage) => {
+    // Deleted files can't come back.
+    if (one.attachments.length) return confirm({ ...text.ask, action: dialogs.delete, run: () => unschedule(one) });
+    const kept = { ...one };
+    if (await attempt(() => unschedule(one))) setGone(kept);
+  };
+  const undo = async (one: ScheduledMessage) => {
+    const message = { channelId: one.channel_id, content: one.content, replyTo: one.reply_to ?? undefined, ping: one.ping, stickers: one.sticker_items };
+    if (await attempt(() => schedule(message, Date.parse(one.scheduled_at)))) setGone(null);
+  };
+  return (
+    <Dialog title={text.title} wide onClose={props.onClose}>
+      <Show when={gone()}>
+        {(one) => (
+          <p class={styles.gone} role="status">
+            {text.removed} <Button onClick={() => void undo(one())}>{words.undo}</Button>
+          </p>
+        )}
+      </Show>
+      <ul class={styles.list}>
+        <For each={scheduled.list ?? []} fallback={<li class="soft">{text.none}</li>}>
+          {(one) => (
+            <li>
+              <Show when={editing() === one.id} fallback={<Entry one={one} onEdit={() => setEditing(one.id)} onRemove={() => void remove(one)} />}>
+                <Edit one={one} onDone={() => setEditing(null)} />
+              </Show>
+            </li>
+          )}
+        </For>
+      </ul>
+    </Dialog>
+  );
+}
+
+function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () => void }): JSX.Element {
+  meetThread(() => props.one.channel_id);
+  const place = () => {
+    const channel = channels[props.one.channel_id];
+    return channel ? `${isPrivate(channel) ? "@" : "#"}${channelName(channel)}` : text.elsewhere;
+  };
+  const reply = () => {
+    const to = messages[props.one.reply_to ?? ""];
+    return to ? text.reply({ name: authorName(channels[props.one.channel_id]?.guild_id, to.author) }) : text.replyElsewhere;
+  };
+  return (
+    <>
+      <p class="soft small">{text.where({ channel: place(), time: stamp(Date.parse(props.one.scheduled_at), today()) })}</p>
+      <Show when={props.one.reply_to}>
+        <p class="soft small">{reply()}</p>
+      </Show>
+      <Show when={props.one.content}>
+        <Markdown class={styles.text} text={props.one.content} guildId={channels[props.one.channel_id]?.guild_id} />
+      </Show>
+      <Stickers list={props.one.sticker_items} size={64} />
+      <Show when={props.one.attachments.length}>
+        <ul class={styles.files} aria-label={text.files}>
+          <For each={props.one.attachments}>
+            {(file) => (
+              <li>
+                <Show when={file.width && file.content_type?.startsWith("image/")} fallback={<Icon name="clip" size={20} />}>
+                  <img src={previewUrl(file, { width: 96, height: 96 }, { cover: true, still: true })} alt={file.description ?? ""} />
+                </Show>
+                <span class="cut" dir="auto">
+                  {fileName(file)}
+                </span>
+                <span class="soft small">{bytes(file.size)}</span>
+              </li>
+            )}
+          </For>
+        </ul>
+      </Show>
+      <Show when={props.one.error}>
+        <p class="bad small">{reasonOf(props.one)}</p>
+      </Show>
+      <div class={styles.buttons}>
+        <Button onClick={props.onEdit}>{words.edit}</Button>
+        <Button onClick={() => void attempt(() => reschedule(props.one, { atMs: Date.now() }))}>{text.now}</Button>
+        <Button kind="quiet" onClick={props.onRemove}>
+          {dialogs.delete}
+        </Button>
+      </div>
+    </>
+  );
+}
+
+function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element {
+  const [content, setContent] = createSignal(props.one.content);
+  const [time, setTime] = createSignal(fieldTime(Date.parse(props.one.scheduled_at)));
+  const [wrong, setWrong] = createSignal("");
+  const empty = () => !content().trim() && !props.one.attachments.length && !props.one.sticker_items.length;
+  let editor!: EditorModel;
+  const save = async () => {
+    const atMs = new Date(time()).getTime();
+    if (!(atMs > Date.now())) return setWrong(later.remind.past);
+    if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
+    if (await attempt(() => reschedule(props.one, { content: scheduledContent(content(), emoticons()), atMs }))) props.onDone();
+  };
+  return (
+    <div class={styles.edit}>
+      <EditorField
+        ref={(model) => (editor = model)}
+        label={text.text}
+        channel={channels[props.one.channel_id]}
+        maxLength={MAX_MESSAGE_LENGTH}
+        allowSilent
+        value={content()}
+        onChange={setContent}
+      />
+      <TextField
+        label={later.remind.own}
+        type="datetime-local"
+        value={time()}
+        error={wrong()}
+        onInput={(event) => {
+          setTime(event.currentTarget.value);
+          setWrong("");
+        }}
+      />
+      <div class={styles.buttons}>
+        <Button kind="primary" disabled={empty() || !time()} onClick={() => void save()}>
+          {dialogs.save}
+        </Button>
+        <Button onClick={props.onDone}>{dialogs.cancel}</Button>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,162 @@
+// The search field: words, and filters as pieces that can be removed.
+import { createMemo, createSignal, createUniqueId, For, type JSX, onMount, Show } from "solid-js";
+import { findMembers } from "../../../actions/guilds/members.ts";
+import { find } from "../../../actions/messages/search.ts";
+import { begunFilter, splitFilters, withFilter } from "../../../core/messages/search.ts";
+import type { Channel } from "../../../core/api/types.ts";
+import { search as words } from "../../../i18n/search.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
+import { search } from "../../../store/messages/search.ts";
+import offered from "../../../ui/Choices.module.css";
+import { Icon } from "../../../ui/Icon.tsx";
+import { say } from "../../../ui/toast.tsx";
+import { Face } from "../../users/Face.tsx";
+import { type Choice, choicesFor, filterFor, wordsOf } from "./choices.ts";
+import { takeEarly } from "./EarlySearch.tsx";
+import styles from "./Search.module.css";
+
+/** `onDown` moves the focus to the results. */
+export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.Element {
+  const id = createUniqueId();
+  const early = takeEarly();
+  const [text, setText] = createSignal(early.text || search.text);
+  const [open, setOpen] = createSignal(false);
+  const [chosen, setChosen] = createSignal(-1);
+  let input!: HTMLInputElement;
+  const guildId = () => props.channel.guild_id;
+  const choices = createMemo<Choice[]>(() => (open() ? choicesFor(text(), props.channel) : []));
+
+  onMount(() => {
+    input.focus();
+    // Text that was typed while the panel loaded goes on; an old search is replaced.
+    if (early.text) write(early.text);
+    else input.select();
+    setOpen(search.phase === "idle");
+    if (early.text && early.entered) run();
+  });
+
+  const write = (next: string) => {
+    setText(next);
+    setOpen(true);
+    const begun = begunFilter(next);
+    // Enter takes the first suggestion only for a filter that is being typed.
+    setChosen(begun ? 0 : -1);
+    const of = guildId();
+    if ((begun?.kind === "from" || begun?.kind === "mentions") && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
+  };
+  const run = (filters = search.filters) => {
+    const { words: left, typed } = splitFilters(text());
+    let all = filters;
+    for (const { kind, value } of typed) {
+      const filter = filterFor(kind, value, props.channel);
+      if (!filter) return say(words.notFound({ filter: `${kind}:${value}` }), true);
+      all = withFilter(all, filter);
+    }
+    setOpen(false);
+    setText(left);
+    void find({ text: left, filters: all });
+  };
+  const take = (choice: Choice) => {
+    const { filter } = choice;
+    input.focus();
+    if (!filter) return write(text().replace(/\S*$/, `${choice.kind}:`));
+    setText(text().slice(0, begunFilter(text())?.from ?? text().length));
+    run(withFilter(search.filters, filter));
+  };
+  const drop = (at: number) => {
+    run(search.filters.filter((_, i) => i !== at));
+    setOpen(false);
+    input.focus();
+  };
+  const keys = (event: KeyboardEvent) => {
+    const list = choices();
+    const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
+    if (step && list.length) setChosen((Math.max(chosen(), step < 0 ? 0 : -1) + step + list.length) % list.length);
+    else if (event.key === "ArrowDown") {
+      if (search.messages.length) props.onDown();
+      else setOpen(true);
+    } else if (event.key === "Enter" || (event.key === "Tab" && !event.shiftKey && list[chosen()] && begunFilter(text()))) {
+      const choice = list[chosen()];
+      if (choice) take(choice);
+      else run();
+    } else if (event.key === "Escape" && list.length) setOpen(false);
+    else if (event.key === "Backspace" && input.selectionEnd === 0 && search.filters.length) drop(search.filters.length - 1);
+    else return;
+    event.preventDefault();
+    event.stopPropagation();
+  };
+
+  return (
+    <form role="search" class={styles.search} data-search onSubmit={(event) => event.preventDefault()}>
+      {/* A click beside the text goes to the text. */}
+      <div class={styles.box} onClick={(event) => event.target === event.currentTarget && input.focus()}>
+        <Icon name="search" size={18} />
+        <For each={search.filters}>
+          {(filter, at) => (
+            <button type="button" class={styles.filter} aria-label={words.remove({ filter: wordsOf(filter, guildId()) })} onClick={() => drop(at())}>
+              <span class="cut">{wordsOf(filter, guildId())}</span>
+              <Icon name="close" size={12} />
+            </button>
+          )}
+        </For>
+        <input
+          ref={input}
+          role="combobox"
+          dir="auto"
+          aria-label={words.label}
+          aria-expanded={choices().length > 0}
+          aria-controls={choices().length ? id : undefined}
+          aria-activedescendant={choices()[chosen()] ? `${id}-${chosen()}` : undefined}
+          aria-autocomplete="list"
+          placeholder={search.filters.length ? "" : guildId() ? words.placeholder({ name: guilds[guildId() as string]?.name ?? "" }) : words.here}
+          autocomplete="off"
+          spellcheck={false}
+          enterkeyhint="search"
+          maxlength="1024"
+          value={text()}
+          onInput={(event) => write(event.currentTarget.value)}
+          onKeyDown={keys}
+          onPointerDown={() => setOpen(true)}
+          onBlur={() => setOpen(false)}
+        />
+        <Show when={text() || search.filters.length}>
+          <button
+            type="button"
+            class={styles.clear}
+            aria-label={words.clear}
+            onClick={() => {
+              setText("");
+              run([]);
+              setOpen(true);
+              input.focus();
+            }}
+          >
+            <Icon name="close" size={16} />
+          </button>
+        </Show>
+      </div>
+      <Show when={choices().length}>
+        <div role="listbox" id={id} aria-label={words.filters} class={`${offered.choices} ${styles.below}`}>
+          <For each={choices()}>
+            {(choice, at) => (
+              <div
+                role="option"
+                id={`${id}-${at()}`}
+                aria-selected={at() === chosen()}
+                class={offered.choice}
+                onPointerDown={(event) => {
+                  event.preventDefault();
+                  take(choice);
+                }}
+              >
+                <Show when={choice.userId}>{(user) => <Face id={user()} guildId={guildId()} size={24} />}</Show>
+                <b class="cut">{choice.label}</b>
+                <span class="soft small cut grow">{choice.note}</span>
+              </div>
+            )}
+          </For>
+        </div>
+      </Show>
+    </form>
+  );
+}

@@ -1,0 +1,36 @@
+// New messages for screen readers. The list itself stays silent.
+import { createMemo, type JSX } from "solid-js";
+import { compare, createdMs } from "../../../core/api/snowflake.ts";
+import { clockTime } from "../../../core/time/time.ts";
+import { brief } from "../../../core/messages/brief.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { messages as words } from "../../../i18n/messages.ts";
+import { authorName } from "../../../store/guilds/guilds.ts";
+import { messages, stretches } from "../../../store/messages/messages.ts";
+import { myId } from "../../../store/users/session.ts";
+import { plainText } from "../markup/plainText.ts";
+
+export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
+  // `id` is the newest message so far: null until the channel is loaded, "" if it is empty.
+  const text = createMemo<{ id: string | null; said: string }>(
+    (before) => {
+      const stretch = stretches[props.channelId];
+      if (!stretch?.atEnd) return before;
+      const id = stretch.ids.at(-1) ?? "";
+      const message = messages[id];
+      if (id === before.id) return before;
+      // After a deletion, the newest message is one that was said before.
+      const old = before.id === null || (id !== "" && compare(id, before.id || "0") < 0);
+      if (!message || old || message.author.id === myId()) return { id, said: "" };
+      const name = authorName(props.guildId, message.author);
+      const said = words.timeline.said({ name, time: clockTime(createdMs(message.id)), text: plainText(brief(message), props.guildId) });
+      return { id, said };
+    },
+    { id: null, said: "" },
+  );
+  return (
+    <p class="unseen" aria-live="polite" data-announcer>
+      {text().said}
+    </p>
+  );
+}

@@ -1,0 +1,66 @@
+// One row of the timeline: a message, sent or not yet, with the date or the mark "New" above it.
+import { createMemo, type JSX, Show } from "solid-js";
+import { longDate } from "../../../core/time/time.ts";
+import type { Channel } from "../../../core/api/types.ts";
+import { messages } from "../../../i18n/messages.ts";
+import { Message } from "../Message.tsx";
+import { Pending } from "../Pending.tsx";
+import type { Place } from "./rows.ts";
+import styles from "./Timeline.module.css";
+
+export function Row(props: {
+  key: string;
+  channel: Channel;
+  place: Place | undefined;
+  marked: boolean;
+  /** Whether Tab reaches this row. */
+  last: boolean;
+  onFocus: () => void;
+  onJump: (messageId: string) => void;
+}): JSX.Element {
+  const { key } = props;
+  const head = () => props.place?.head ?? true;
+  const marks = createMemo(() => Boolean(props.place?.fresh || props.place?.day));
+  const one = key.startsWith("~") ? (
+    <Pending nonce={key.slice(1)} channelId={props.channel.id} head={head()} reachable={props.last} onFocus={props.onFocus} />
+  ) : (
+    <Message
+      id={key}
+      channel={props.channel}
+      head={head()}
+      marked={props.marked}
+      reachable={props.last}
+      onFocus={props.onFocus}
+      onJump={props.onJump}
+    />
+  );
+  return (
+    <div class={styles.row} classList={{ [styles.head as string]: head() }} data-key={key}>
+      {marks() ? <Marks place={props.place} /> : null}
+      {one}
+    </div>
+  );
+}
+
+/** The lines above a message: the date, and the mark "New". */
+function Marks(props: { place: Place | undefined }): JSX.Element {
+  return (
+    <>
+      <Show when={props.place?.day}>
+        {(day) => (
+          <p class={styles.day} classList={{ [styles.fresh as string]: props.place?.fresh ?? false }}>
+            <span>{longDate(day())}</span>
+            <Show when={props.place?.fresh}>
+              <b>{messages.timeline.new}</b>
+            </Show>
+          </p>
+        )}
+      </Show>
+      <Show when={props.place?.fresh && !props.place.day}>
+        <p class={styles.new}>
+          <b>{messages.timeline.new}</b>
+        </p>
+      </Show>
+    </>
+  );
+}

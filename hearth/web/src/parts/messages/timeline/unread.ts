@@ -1,0 +1,61 @@
+// The number of unread messages in a channel, and the first of them, also if they are not loaded.
+import { type Accessor, createEffect, createSignal, on, onCleanup } from "solid-js";
+import * as actions from "../../../actions/messages/messages.ts";
+import { compare } from "../../../core/api/snowflake.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { changes, messages, stretches } from "../../../store/messages/messages.ts";
+import { isKeptUnread } from "../../../store/notifications/reads.ts";
+import { myId } from "../../../store/users/session.ts";
+
+export interface UnreadNews {
+  count: Accessor<number>;
+  /** Whether `count` is the true number. Otherwise, there may be more. */
+  counted: Accessor<boolean>;
+  first: Accessor<Id | undefined>;
+  /** Load the first unread message. */
+  load: () => Promise<void>;
+}
+
+/** Pause between two counts by the server, while messages come and go. */
+const AGAIN_MS = 2000;
+
+/** `after` is the last message that the person has read; null if nothing is new. */
+export function unreadNews(channelId: Id, after: Accessor<Id | null>): UnreadNews {
+  const [total, setTotal] = createSignal<(actions.Count & { after: Id }) | null>(null);
+  const ids = () => stretches[channelId]?.ids ?? [];
+  const unread = (id: Id) => compare(id, after() ?? "0") > 0 && (isKeptUnread(channelId) || messages[id]?.author.id !== myId());
+  /** Whether the first unread message is loaded. */
+  const complete = () => {
+    const last = after();
+    const stretch = stretches[channelId];
+    return !last || !stretch || stretch.atStart || compare(stretch.ids[0] ?? "0", last) <= 0;
+  };
+  const whole = () => complete() && (stretches[channelId]?.atEnd ?? false);
+  const known = () => (total()?.after === after() ? total() : null);
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const ask = async () => {
+    timer = undefined;
+    const last = after();
+    if (!last || whole()) return;
+    try {
+      setTotal({ ...(await actions.countAfter(channelId, last)), after: last });
+    } catch {
+      // The bar then shows the number of loaded messages.
+    }
+  };
+  createEffect(
+    on([whole, after, changes], ([all, last]) => {
+      if (!all && last && stretches[channelId]) timer ??= setTimeout(() => void ask(), known() ? AGAIN_MS : 0);
+    }),
+  );
+  onCleanup(() => clearTimeout(timer));
+  return {
+    count: () => (after() ? (whole() ? undefined : known()?.count) ?? ids().filter(unread).length : 0),
+    counted: () => whole() || known()?.capped === false,
+    first: () => ids().find(unread),
+    load: async () => {
+      const last = after();
+      if (last && !complete()) await actions.around(channelId, last);
+    },
+  };
+}

@@ -1,0 +1,39 @@
+// Keeps the open channel's retention rules current, and shows them if there are any.
+import { createEffect, createMemo, type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
+import { loadChannelRules } from "../../../actions/moderation/retention/rules.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { channelRules, ruleEdits, updateCounts } from "../../../store/moderation/retention/rules.ts";
+
+const RetentionBanner = lazy(() => import("./RetentionBanner.tsx"));
+
+/** Messages load first, and skipping through channels costs no requests. */
+const DELAY_MS = 500;
+/** The server's rule changes without an event. This is well within its grace period. */
+const REFRESH_MS = 3_600_000;
+
+export function RetentionNotice(props: { channelId: Id }): JSX.Element {
+  const rules = createMemo(() => channelRules[props.channelId]?.filter((rule) => rule.message_days || rule.file_days) ?? []);
+  const updates = createMemo(() => {
+    const channel = channels[props.channelId];
+    return [props.channelId, channel?.parent_id, channel?.guild_id].map((id) => id && updateCounts[id]).join();
+  });
+  createEffect(() => {
+    const id = props.channelId;
+    ruleEdits();
+    updates();
+    const refresh = () => {
+      void loadChannelRules(id);
+      timer = setTimeout(refresh, REFRESH_MS);
+    };
+    let timer = setTimeout(refresh, DELAY_MS);
+    onCleanup(() => clearTimeout(timer));
+  });
+  return (
+    <Show when={rules().length}>
+      <Suspense>
+        <RetentionBanner rules={rules()} />
+      </Suspense>
+    </Show>
+  );
+}

@@ -1,0 +1,270 @@
+// Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
+import { createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
+import { hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { worker } from "../../actions/shell/worker.ts";
+import { playAlert } from "../../actions/voice/sounds.ts";
+import { avatarUrl } from "../../core/api/cdn.ts";
+import { messageOf, pathOf, type Pushed, tagOf } from "../../core/notifications/pushed.ts";
+import { compare } from "../../core/api/snowflake.ts";
+import { type Channel, ChannelType, type Id, type Message } from "../../core/api/types.ts";
+import { notifications as text } from "../../i18n/notifications.ts";
+import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
+import { alertOf, isHeldBack, preferences } from "../../store/notifications/alerts.ts";
+import { channelName, channels, isPrivate } from "../../store/guilds/channels.ts";
+import { setReplyingTo } from "../../store/messages/targets.ts";
+import { authorName, guilds } from "../../store/guilds/guilds.ts";
+import { addStore } from "../../store/index.ts";
+import { messages } from "../../store/messages/messages.ts";
+import type { SavedMessage } from "../../store/messages/saved.ts";
+import { isOnScreen } from "../../store/shell/place.ts";
+import { isBeingRead, lastRead, totalMentions } from "../../store/notifications/reads.ts";
+import { myId, session, token } from "../../store/users/session.ts";
+import { users } from "../../store/users/users.ts";
+import { ringing, voicesIn } from "../../store/voice/voice.ts";
+import { navigate, path } from "../../ui/router.ts";
+import { firstLine } from "../messages/markup/plainText.ts";
+import { showCount } from "./badge.ts";
+import { isLeader, joinWindows } from "./leader.ts";
+import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
+
+/** Pause between two sounds for the same channel. */
+const SOUND_MS = 30_000;
+const RING_MS = 3000;
+
+/** The tag of the notification for many channels at once. The server uses the same. */
+const BURST = "burst";
+
+/** Channels of communities that notify on their own within this time. More share one notification. */
+const BURST_MS = 60_000;
+const BURST_CHANNELS = 3;
+
+/** The notification on screen for a channel. */
+interface Shown {
+  /** Messages since the person last read the channel. */
+  count: number;
+  last: Id;
+  guild: Id | undefined;
+  /** When the channel notified last, by the page's clock. */
+  at: number;
+  /** Whether the notification of a burst tells of the channel. */
+  inBurst: boolean;
+}
+
+const shown = new Map<Id, Shown>();
+const soundAt = new Map<Id, number>();
+/** Notifications of this window, for browsers in which the service worker does not run. */
+const plain = new Map<string, Notification>();
+
+/** Return whether the person has a channel before their eyes. */
+const isOpen = (channelId: Id): boolean =>
+  isBeingRead(channelId) || (isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
+
+/** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
+function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {
+  if (!preferences.show_text) {
+    return { title: text.hidden[isPrivate(channel) ? "direct" : kind], body: count > 1 ? text.count({ count }) : "" };
+  }
+  const name = authorName(channel.guild_id, message.author);
+  const line = firstLine(message, channel.guild_id);
+  const said = count > 1 ? text.more({ text: line, count: count - 1 }) : line;
+  if (channel.type === ChannelType.DM) return { title: name, body: said };
+  const community = guilds[channel.guild_id ?? ""]?.name;
+  const title = community ? text.place({ channel: channelName(channel), community }) : channelName(channel);
+  return { title, body: text.said({ name, text: said }) };
+}
+
+/** Return the title and text of the notification for all these channels, with the newest message. */
+function wordsOfBurst(message: Message, channel: Channel, all: Shown[]): { title: string; body: string } {
+  const messages = all.reduce((sum, one) => sum + one.count, 0);
+  const title = text.burst({ messages, count: new Set(all.map((one) => one.guild)).size });
+  if (!preferences.show_text) return { title, body: "" };
+  const place = text.place({ channel: channelName(channel), community: guilds[channel.guild_id ?? ""]?.name ?? "" });
+  const name = authorName(channel.guild_id, message.author);
+  return { title, body: text.burstSaid({ name, place, text: firstLine(message, channel.guild_id) }) };
+}
+
+function hear(message: Message): void {
+  if (message.author.id === myId()) return seen(message.channel_id);
+  const channel = channels[message.channel_id];
+  if (!channel || isOpen(channel.id)) return;
+  const kind = alertOf(message, Date.now());
+  if (!kind) return;
+  const now = performance.now();
+  const before = shown.get(channel.id);
+  const one = { count: (before?.count ?? 0) + 1, last: message.id, guild: channel.guild_id, at: now, inBurst: before?.inBurst ?? false };
+  shown.set(channel.id, one);
+  const recent = [...shown.values()].filter((each) => each.guild && now - each.at < BURST_MS);
+  const burst = Boolean(channel.guild_id) && recent.length > BURST_CHANNELS;
+  if (burst) one.inBurst = true;
+  if (!isLeader()) return;
+  const tag = burst ? BURST : tagOf(channel.id);
+  const loud = now - (soundAt.get(tag) ?? -SOUND_MS) >= SOUND_MS;
+  // Browsers keep a page silent until the first click. The notification then makes the sound of the system.
+  const mute = navigator.userActivation?.hasBeenActive === false;
+  if (loud) soundAt.set(tag, now);
+  if (loud && !mute) playAlert(kind);
+  void show({
+    ...(burst ? wordsOfBurst(message, channel, recent) : wordsOf(message, channel, kind, one.count)),
+    navigate: `/channels/${channel.guild_id ?? "@me"}/${channel.id}/${message.id}`,
+    tag,
+    icon: preferences.show_text && !burst ? avatarUrl(message.author) : undefined,
+    silent: !(loud && mute && messageSound()),
+  });
+}
+
+/** Show a notification if this device wants them. */
+async function show(notification: Pushed["notification"]): Promise<void> {
+  if (!wanted() || !("Notification" in window) || Notification.permission !== "granted") return;
+  const running = (await worker())?.active;
+  if (running) return running.postMessage({ web_push: 8030, notification } satisfies Pushed);
+  const { title, navigate: to, ...options } = notification;
+  try {
+    const made = new Notification(title, options);
+    made.onclick = () => {
+      window.focus();
+      navigate(to);
+      made.close();
+    };
+    plain.set(notification.tag ?? "", made);
+  } catch {
+    // Android shows notifications through the service worker only.
+  }
+}
+
+/** Show a notification of this page, to test the browser's settings. */
+export const showTest = (): Promise<void> =>
+  show({ title: text.heading, body: text.here.on, navigate: "/settings/notifications", tag: "test", silent: true });
+
+/** Close a notification that is no longer news. */
+async function close(tag: string): Promise<void> {
+  plain.get(tag)?.close();
+  plain.delete(tag);
+  for (const one of (await (await worker())?.getNotifications({ tag })) ?? []) one.close();
+}
+
+function seen(channelId: Id): void {
+  const wasInBurst = shown.get(channelId)?.inBurst;
+  shown.delete(channelId);
+  soundAt.delete(tagOf(channelId));
+  void close(tagOf(channelId));
+  if (wasInBurst && ![...shown.values()].some((one) => one.inBurst)) void close(BURST);
+}
+
+/** Close the notification of a channel, unless a newer message came after the one that was read. */
+function read(d: { channel_id: Id; message_id: Id }): void {
+  if (compare(d.message_id, shown.get(d.channel_id)?.last ?? "0") >= 0) seen(d.channel_id);
+}
+
+/** Close notifications of channels that were read while this page had no connection. */
+function catchUp(): void {
+  for (const [id, { last }] of shown) {
+    const channel = channels[id];
+    if (!channel || compare(last, lastRead(channel)) <= 0) seen(id);
+  }
+}
+
+function remind(due: SavedMessage): void {
+  const notification = remindOf(due);
+  if (!document.hasFocus() && isLeader()) void show(notification);
+}
+
+function remindOfEvent(due: EventReminder): void {
+  const notification = eventReminder(due);
+  if (!document.hasFocus() && isLeader()) void show(notification);
+}
+
+const callTag = (channelId: Id) => `call${channelId}`;
+
+/**
+ * Close notifications of messages that were read on another device.
+ *
+ * Browsers allow few silent pushes or none, so this also happens when the app opens.
+ */
+async function tidy(): Promise<void> {
+  if (document.visibilityState !== "visible") return;
+  for (const one of (await (await worker())?.getNotifications()) ?? []) {
+    // Safari shows pushes by itself, and keeps their address in a field of its own.
+    const address = (one.data as { path?: string } | null)?.path ?? (one as { navigate?: string }).navigate;
+    const about = messageOf(pathOf(address, location.href));
+    const channel = about && channels[about.channel];
+    const hasEnded = one.tag.startsWith(callTag("")) && !ringing().some((id) => callTag(id) === one.tag);
+    if (one.tag === BURST || hasEnded || (channel && compare(about.message, lastRead(channel)) <= 0)) one.close();
+  }
+}
+
+/** Return the person who calls in a private channel. */
+function callerOf(id: Id): Id {
+  const channel = channels[id];
+  return (channel && (voicesIn(channel)[0]?.user_id ?? channel.recipient_ids?.[0])) ?? "0";
+}
+
+/** Notify of calls and ring, as long as they do, on every page of the client. */
+function watchCalls(): void {
+  createEffect<Id[]>((before) => {
+    const now = ringing();
+    for (const id of now) if (!before.includes(id)) called(id);
+    for (const id of before) if (!now.includes(id)) void close(callTag(id));
+    return now;
+  }, []);
+  const rings = createMemo(() => ringing().some((id) => !isHeldBack(callerOf(id), Date.now())));
+  createEffect(() => {
+    if (!rings()) return;
+    const ring = () => isLeader() && playAlert("ring");
+    ring();
+    const timer = setInterval(ring, RING_MS);
+    onCleanup(() => clearInterval(timer));
+  });
+}
+
+function called(id: Id): void {
+  const channel = channels[id];
+  // A page with conversations shows the call itself.
+  if (!channel || !isLeader() || (document.hasFocus() && path().startsWith("/channels"))) return;
+  const caller = callerOf(id);
+  if (isHeldBack(caller, Date.now())) return;
+  const named = preferences.show_text;
+  const icon = named ? avatarUrl(users[caller]) : undefined;
+  const title = named ? text.call({ name: channelName(channel) }) : text.hidden.call;
+  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, silent: true });
+}
+
+/** Follow a click on a notification. */
+function follow(event: MessageEvent<{ open?: string; reply?: boolean } | null>): void {
+  const { open, reply } = event.data ?? {};
+  if (!open) return;
+  navigate(open);
+  const message = messages[open.split("/").at(-1) ?? ""];
+  if (reply && message) setReplyingTo(message.channel_id, message);
+}
+
+let started = false;
+
+/** Start the notifications of this page, after each log-in. */
+export function startAlerts(): void {
+  void loadPreferences();
+  void tidy();
+  if (started) return;
+  started = true;
+  joinWindows();
+  addStore({
+    reducers: {
+      READY: catchUp,
+      MESSAGE_CREATE: hear,
+      MESSAGE_ACK: read,
+      MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => void (shown.get(d.channel_id)?.last === d.id && seen(d.channel_id)),
+      MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => void (d.ids.includes(shown.get(d.channel_id)?.last ?? "") && seen(d.channel_id)),
+      NOTIFICATION_PREFERENCES_UPDATE: hearPreferences,
+      MESSAGE_REMINDER_DUE: remind,
+      GUILD_SCHEDULED_EVENT_REMINDER: remindOfEvent,
+    },
+  });
+  document.addEventListener("visibilitychange", () => void tidy());
+  navigator.serviceWorker?.addEventListener("message", follow);
+  createRoot(() => {
+    // Each log-in and each new password gives a new token, and the server forgets the devices of the old one.
+    createEffect(on(token, () => void renew()));
+    const mentions = createMemo(() => (session.phase === "in" ? totalMentions() : 0));
+    createEffect(() => void showCount(mentions()));
+    watchCalls();
+  });
+}

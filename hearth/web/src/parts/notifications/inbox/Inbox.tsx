@@ -1,0 +1,53 @@
+// The inbox: mentions, channels with unread messages, and saved messages.
+import { createSignal, type JSX, lazy, Match, Suspense, Switch } from "solid-js";
+import { later } from "../../../i18n/later.ts";
+import { totalMentions } from "../../../store/notifications/reads.ts";
+import { Choice } from "../../../ui/Field.tsx";
+import styles from "./Inbox.module.css";
+import { unreadChannels } from "./unreadChannels.ts";
+import { Panel } from "../../shell/Panel.tsx";
+
+const Mentions = lazy(() => import("./Mentions.tsx"));
+const Unread = lazy(() => import("./Unread.tsx"));
+const Saved = lazy(() => import("./Saved.tsx"));
+
+type Tab = "mentions" | "unread" | "saved";
+
+const text = later.inbox;
+/** The tab of the last visit. */
+let last: Tab | null = null;
+
+export default function Inbox(): JSX.Element {
+  const first = (): Tab => (totalMentions() === 0 && unreadChannels().length > 0 ? "unread" : "mentions");
+  const [tab, setTab] = createSignal<Tab>(totalMentions() > 0 ? "mentions" : (last ?? first()));
+  const show = (next: Tab) => {
+    last = next;
+    setTab(next);
+  };
+  return (
+    <Panel title={text.title}>
+      <div class={styles.tabs}>
+        <Choice
+          plain
+          label={text.tabs}
+          value={tab()}
+          options={[["mentions", text.mentions], ["unread", text.unread], ["saved", text.saved]]}
+          onChange={show}
+        />
+      </div>
+      <Suspense>
+        <Switch>
+          <Match when={tab() === "mentions"}>
+            <Mentions />
+          </Match>
+          <Match when={tab() === "unread"}>
+            <Unread />
+          </Match>
+          <Match when={tab() === "saved"}>
+            <Saved />
+          </Match>
+        </Switch>
+      </Suspense>
+    </Panel>
+  );
+}

@@ -1,0 +1,36 @@
+// Recent messages that mention the person.
+import { createResource, type JSX } from "solid-js";
+import { dismissMention, listMentions } from "../../../actions/messages/messages.ts";
+import type { Message } from "../../../core/api/types.ts";
+import { later } from "../../../i18n/later.ts";
+import { totalMentions } from "../../../store/notifications/reads.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { attempt } from "../../../ui/toast.tsx";
+import { jumpTo } from "../../messages/jump.ts";
+import { CardFoot, MessageCard, MessageList } from "../../shell/Panel.tsx";
+import { againWhenBack } from "../../shell/whenBack.ts";
+import { whereIs } from "./unreadChannels.ts";
+
+const text = later.inbox;
+
+export default function Mentions(): JSX.Element {
+  // A new mention loads the list again.
+  const [list, { mutate, refetch }] = createResource(() => [totalMentions()], listMentions);
+  againWhenBack(list, refetch);
+  const dismiss = (message: Message) =>
+    attempt(() => dismissMention(message.id)).then((done) => done && mutate((all) => all?.filter((one) => one.id !== message.id)));
+  return (
+    <MessageList label={text.mentions} found={list} icon="at" nothing={text.noMentions}>
+      {(message) => (
+        <MessageCard message={message} where={whereIs(message.channel_id)}>
+          <CardFoot>
+            <Button onClick={() => jumpTo(message)}>{text.jump}</Button>
+            <Button kind="quiet" onClick={() => void dismiss(message)}>
+              {text.done}
+            </Button>
+          </CardFoot>
+        </MessageCard>
+      )}
+    </MessageList>
+  );
+}

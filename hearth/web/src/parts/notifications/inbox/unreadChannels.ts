@@ -1,0 +1,33 @@
+// The channels of the inbox, and where they are.
+import { compare } from "../../../core/api/snowflake.ts";
+import { isForum, isThread } from "../../../core/threads/threads.ts";
+import type { Channel, Id } from "../../../core/api/types.ts";
+import { later } from "../../../i18n/later.ts";
+import { channelName, channels, isPrivate, signedName } from "../../../store/guilds/channels.ts";
+import { guilds } from "../../../store/guilds/guilds.ts";
+import { mutedChannel, mutedGuild } from "../../../store/notifications/notify.ts";
+import { hasNews, mentionsIn } from "../../../store/notifications/reads.ts";
+
+/** Return the channels with new messages, without muted ones: first those with mentions, then the latest. */
+export function unreadChannels(): Channel[] {
+  const found = Object.values(channels).filter((one) => hasNews(one) && !isForum(one) && !mutedChannel(one) && !mutedGuild(one.guild_id));
+  const named = (one: Channel) => Math.min(mentionsIn(one), 1);
+  return found.sort((a, b) => named(b) - named(a) || compare(b.last_message_id ?? "0", a.last_message_id ?? "0"));
+}
+
+/** Return "general", or "general › Plans" for a thread. */
+function wayTo(channel: Channel): string {
+  const parent = isThread(channel) ? channels[channel.parent_id ?? ""] : undefined;
+  return parent ? `${channelName(parent)} › ${channelName(channel)}` : channelName(channel);
+}
+
+/** Return the name of a channel, a private conversation, or a thread with its channel. */
+export const placeName = (channel: Channel): string => (isThread(channel) ? `#${wayTo(channel)}` : signedName(channel));
+
+/** Return "#general · Den", or the name of a private conversation. */
+export function whereIs(channelId: Id): string {
+  const channel = channels[channelId];
+  if (!channel) return "";
+  if (isPrivate(channel)) return channelName(channel);
+  return later.inbox.where({ channel: wayTo(channel), community: guilds[channel.guild_id ?? ""]?.name ?? "" });
+}

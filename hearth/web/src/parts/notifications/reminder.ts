@@ -1,0 +1,38 @@
+// Tells the person about a due reminder.
+import type { Pushed } from "../../core/notifications/pushed.ts";
+import { later } from "../../i18n/later.ts";
+import { preferences } from "../../store/notifications/alerts.ts";
+import { plannedIn } from "../../store/community/planned.ts";
+import type { SavedMessage } from "../../store/messages/saved.ts";
+import { say } from "../../ui/toast.tsx";
+import { firstLine } from "../messages/markup/plainText.ts";
+
+const text = later.remind;
+
+/** Show a due reminder in the window, and return its notification. */
+export function remindOf({ message, save_data: data }: SavedMessage): Pushed["notification"] {
+  const title = message ? text.from({ name: data.author_summary }) : text.title;
+  const body = message ? firstLine(message, data.guild_id ?? undefined) : text.lost;
+  say(message ? text.due({ text: body || title }) : text.lost);
+  return {
+    title,
+    body: preferences.show_text || !message ? body : "",
+    navigate: message ? `/channels/${data.guild_id ?? "@me"}/${data.channel_id}/${data.message_id}` : "/channels/@me",
+    tag: `reminder${data.message_id}`,
+  };
+}
+
+/** The server writes the texts of this reminder, in the person's language. */
+export interface EventReminder {
+  guild_id: string;
+  guild_scheduled_event_id: string;
+  title: string;
+  body: string;
+  silent: boolean;
+}
+
+/** Show in the window that an event starts, and return its notification. */
+export function eventReminder({ guild_id, guild_scheduled_event_id: id, title, body, silent }: EventReminder): Pushed["notification"] {
+  say(`${plannedIn(guild_id).find((one) => one.id === id)?.name ?? title}: ${body}`);
+  return { title, body, silent, navigate: `/events/${guild_id}/${id}`, tag: `event${id}` };
+}

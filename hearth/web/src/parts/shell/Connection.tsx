@@ -1,0 +1,40 @@
+// A banner while there is no connection, with the number of messages that wait.
+import { createEffect, createMemo, createRoot, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { sinceWhen } from "../../core/time/time.ts";
+import { shell } from "../../i18n/shell.ts";
+import { outbox } from "../../store/messages/outbox.ts";
+import { session } from "../../store/users/session.ts";
+import { today } from "../../store/time/clock.ts";
+import styles from "./Connection.module.css";
+
+/** Shorter interruptions are not shown. */
+const GRACE_MS = 1500;
+
+const text = shell.connection;
+
+/** Whether the interruption is shown. Each channel has a banner of its own, and all change at the same time. */
+const late = createRoot(() => {
+  const [late, setLate] = createSignal(false);
+  const there = createMemo(() => session.connection === "ready");
+  createEffect(() => {
+    if (there()) return setLate(false);
+    const timer = setTimeout(() => setLate(true), GRACE_MS);
+    onCleanup(() => clearTimeout(timer));
+  });
+  return late;
+});
+
+export function Connection(): JSX.Element {
+  const since = () => sinceWhen(session.lostAt ?? Date.now(), today());
+  const waiting = () => outbox.filter((one) => !one.failed).length;
+  return (
+    <div class={styles.line} role="status" data-connection={session.connection}>
+      <Show when={late()} fallback={<span class="unseen">{session.connection === "ready" ? text.connected : text.reconnecting}</span>}>
+        <p class={styles.banner}>
+          <i aria-hidden="true" />
+          {navigator.onLine ? text.silent : ""} {text.offline({ time: since() })} {waiting() ? text.waiting({ count: waiting() }) : ""}
+        </p>
+      </Show>
+    </div>
+  );
+}

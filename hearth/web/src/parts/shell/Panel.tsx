@@ -1,0 +1,119 @@
+// The panel beside the conversation: a heading and a list of messages, or the reason why the list is empty.
+import { For, type JSX, type Resource, Show, splitProps, Suspense } from "solid-js";
+import { meetThread } from "../../actions/threads/meeting.ts";
+import { brief } from "../../core/messages/brief.ts";
+import { textOf } from "../../core/bots/components.ts";
+import { createdMs } from "../../core/api/snowflake.ts";
+import { stamp } from "../../core/time/time.ts";
+import { isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
+import { ageGate } from "../../i18n/ageGate.ts";
+import { common } from "../../i18n/common.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { authorName } from "../../store/guilds/guilds.ts";
+import { setPanel } from "../../store/shell/place.ts";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { today } from "../../store/time/clock.ts";
+import { IconButton } from "../../ui/Button.tsx";
+import { Icon, type IconName } from "../../ui/Icon.tsx";
+import { Attachments } from "../messages/media/Attachments.tsx";
+import { Embeds } from "../messages/embeds/Embeds.tsx";
+import { AppMark, AuthorFace } from "../users/Face.tsx";
+import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
+import { Stickers } from "../messages/media/Stickers.tsx";
+import styles from "./Panel.module.css";
+
+/** `head` replaces the title on screen; screen readers still read the title. */
+export function Panel(props: { title: string; head?: JSX.Element; children: JSX.Element }): JSX.Element {
+  return (
+    <aside class={styles.panel} aria-label={props.title}>
+      <header>
+        <h2 class={props.head ? "unseen" : "grow"}>{props.title}</h2>
+        {props.head}
+        <IconButton icon="close" label={common.close} onClick={() => setPanel("none")} />
+      </header>
+      {props.children}
+    </aside>
+  );
+}
+
+/** The text for an empty panel. */
+export function Nothing(props: { icon: IconName; children: JSX.Element }): JSX.Element {
+  return (
+    <div class={styles.empty}>
+      <Icon name={props.icon} size={32} />
+      <p>{props.children}</p>
+    </div>
+  );
+}
+
+/** Places for messages that take a moment to load. */
+export function Loading(): JSX.Element {
+  return <For each={[1, 2, 3]}>{() => <div class={styles.ghost} />}</For>;
+}
+
+/** A list of messages from the server. An empty list shows `nothing`. */
+export function MessageList(props: {
+  label: string;
+  found: Resource<Message[]>;
+  icon: IconName;
+  nothing: string;
+  children: (message: Message) => JSX.Element;
+}): JSX.Element {
+  return (
+    <div class={styles.list} tabindex="0" role="group" aria-label={props.label}>
+      <Show when={!props.found.error} fallback={<p class="bad">{(props.found.error as Error).message}</p>}>
+        <Suspense fallback={<Loading />}>
+          <For
+            each={props.found.latest}
+            fallback={
+              <Show when={!props.found.loading}>
+                <Nothing icon={props.icon}>{props.nothing}</Nothing>
+              </Show>
+            }
+          >
+            {props.children}
+          </For>
+        </Suspense>
+      </Show>
+    </div>
+  );
+}
+
+/** A message outside its channel, with its author and time. `children` stand below it. */
+export function MessageCard(
+  props: { message: Message; where?: string; marker?: Marker; children?: JSX.Element } & JSX.HTMLAttributes<HTMLElement>,
+): JSX.Element {
+  const [own, rest] = splitProps(props, ["message", "where", "marker", "children", "class"]);
+  meetThread(() => own.message.channel_id);
+  const shown = () => ({ ...own.message, ...own.message.message_snapshots?.[0]?.message });
+  const author = () => own.message.author;
+  const guildId = () => channels[own.message.channel_id]?.guild_id;
+  const name = () => authorName(guildId(), author());
+  return (
+    <article {...rest} data-guild={guildId() ?? "@me"} class={`${styles.card} ${own.class ?? ""}`}>
+      <Show when={own.where}>
+        <p class="soft small cut">{own.where}</p>
+      </Show>
+      <p class={styles.who} data-user={isWebhook(author()) ? undefined : author().id}>
+        <AuthorFace author={author()} guildId={guildId()} size={24} />
+        <b class="cut">{name()}</b>
+        <AppMark author={author()} />
+        <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
+      </p>
+      <Show when={!isAgeGated(own.message.channel_id)} fallback={<p class="soft">{ageGate.hidden}</p>}>
+        <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
+          <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
+        </Show>
+        <Stickers list={shown().sticker_items} size={96} />
+        <Attachments list={shown().flags & MessageFlag.COMPONENTS_V2 ? [] : shown().attachments} channelId={own.message.channel_id} />
+        <Embeds list={shown().embeds} guildId={guildId()} text={shown().content} />
+      </Show>
+      {own.children}
+    </article>
+  );
+}
+
+/** The buttons below a message in a panel. */
+export function CardFoot(props: { children: JSX.Element }): JSX.Element {
+  return <p class={styles.foot}>{props.children}</p>;
+}

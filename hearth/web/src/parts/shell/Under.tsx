@@ -1,0 +1,70 @@
+// The strips under the header of the main window.
+import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { place } from "../../store/shell/place.ts";
+import { serverAlerts } from "../../store/console/serverAlerts.ts";
+import { viewing } from "../../store/moderation/viewAs.ts";
+import { own } from "../../store/voice/voice.ts";
+import { Connection } from "./Connection.tsx";
+
+const VoiceStrip = lazy(() => import("../voice/VoiceStrip.tsx"));
+const loadHints = () => import("./hints/Hints.tsx");
+const Hints = lazy(loadHints);
+const [hintsLoaded, setHintsLoaded] = createSignal(false);
+const Notices = lazy(() => import("../community/welcome/Notices.tsx"));
+const VerificationNotice = lazy(() => import("../community/welcome/VerificationNotice.tsx"));
+const ServerAlerts = lazy(() => import("../console/ServerAlerts.tsx"));
+const ViewBanner = lazy(() => import("../moderation/members/ViewBanner.tsx"));
+
+/** Load the hints, and show them from then on. */
+export const showHints = (): Promise<unknown> => loadHints().then(() => setHintsLoaded(true));
+
+/** Under the header: trouble with the connection or the server, on narrow screens a stay in voice, and hints. */
+export function Under(props: { children?: JSX.Element }): JSX.Element {
+  const guild = () => guilds[place().guild ?? ""];
+  /** The community, if it greets newcomers or has paused anything. */
+  const guarded = () => {
+    const one = guild();
+    return one?.incidents_data || one?.features?.some((feature) => /GATE|ONBOARDING|WELCOME|GUIDE/.test(feature)) ? one : undefined;
+  };
+  return (
+    <div>
+      <Suspense>{props.children}</Suspense>
+      <Connection />
+      <Show when={viewing()}>
+        <Suspense>
+          <ViewBanner />
+        </Suspense>
+      </Show>
+      <Show when={guarded()} keyed>
+        {(one) => (
+          <Suspense>
+            <Notices guild={one} />
+          </Suspense>
+        )}
+      </Show>
+      <Show when={guild()?.verification_level ? guild() : undefined} keyed>
+        {(one) => (
+          <Suspense>
+            <VerificationNotice guild={one} />
+          </Suspense>
+        )}
+      </Show>
+      <Show when={serverAlerts().length}>
+        <Suspense>
+          <ServerAlerts />
+        </Suspense>
+      </Show>
+      <Show when={own.phase !== "none"}>
+        <Suspense>
+          <VoiceStrip />
+        </Suspense>
+      </Show>
+      <Show when={hintsLoaded()}>
+        <Suspense>
+          <Hints />
+        </Suspense>
+      </Show>
+    </div>
+  );
+}

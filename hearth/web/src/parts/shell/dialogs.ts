@@ -1,0 +1,84 @@
+// The open dialog, one at a time, and the question that may lie over it.
+import { createSignal, type JSX } from "solid-js";
+import type { Shared } from "../../core/messages/shared.ts";
+import type { Emoji, Id, Message } from "../../core/api/types.ts";
+import type { Spot } from "../../ui/Menu.tsx";
+
+export type Asked =
+  | { kind: "add" }
+  | { kind: "channel"; guildId: Id; parentId?: Id | null; isCategory?: boolean; sourceId?: Id }
+  | { kind: "edit"; channelId: Id }
+  | { kind: "invite"; channelId: Id }
+  | { kind: "notify"; guildId?: Id; channelId?: Id }
+  | { kind: "mute"; at: Spot; guildId?: Id; channelId?: Id }
+  | { kind: "moderate"; guildId: Id; userId: Id; what: "kick" | "ban" | "timeout" | "rename" }
+  | { kind: "person"; guildId: Id; userId: Id }
+  | { kind: "access"; guildId: Id; userId: Id }
+  | { kind: "claim"; guildId: Id; authorId?: Id }
+  | { kind: "viewAs"; guildId: Id }
+  | { kind: "stage"; channelId: Id }
+  | { kind: "thread"; channelId: Id; message?: Message }
+  | { kind: "editThread"; channelId: Id }
+  | { kind: "threadPeople"; channelId: Id }
+  | { kind: "events"; guildId: Id; eventId?: Id; create?: boolean }
+  | { kind: "dm" }
+  | { kind: "group"; channelId: Id }
+  | { kind: "people"; channelId: Id }
+  | { kind: "friend"; userId: Id }
+  | { kind: "status" }
+  | { kind: "folder"; folderId: number }
+  | { kind: "remind"; message: Message }
+  | { kind: "webhook"; message: Message }
+  | { kind: "poll"; channelId: Id }
+  | { kind: "voters"; message: Message }
+  | { kind: "forward"; message: Message }
+  | { kind: "follow"; channelId: Id }
+  | { kind: "soundboard" }
+  | { kind: "report"; guildId?: Id; userId: Id; message?: Message }
+  | { kind: "keys" }
+  | { kind: "welcome"; guildId: Id; step: "rules" | "roles" | "guide"; first?: boolean }
+  | { kind: "requests"; guildId?: Id }
+  | { kind: "share"; shared: Shared }
+  | { kind: "reactors"; message: Message; emoji?: Emoji };
+
+const [dialog, setDialog] = createSignal<Asked | null>(null);
+export { dialog };
+
+export function openDialog(asked: Asked): void {
+  setDialog(asked);
+}
+
+export function closeDialog(): void {
+  setDialog(null);
+}
+
+/** A question before something is deleted or left. */
+export interface Question {
+  /** Names the thing: "Delete #kiln?" */
+  title: string;
+  /** Says what happens. */
+  text: string;
+  /** The verb on the button. */
+  action: string;
+  /** A name to type first, for what nobody can restore. */
+  typed?: string;
+  /** More to read before the answer, such as the effects of a dry run. */
+  details?: () => JSX.Element;
+  /** Whether the action deletes nothing. Its button then has no warning colour. */
+  harmless?: boolean;
+  /** The words in place of "Cancel". */
+  cancel?: string;
+  run: () => Promise<unknown>;
+}
+
+const [question, setQuestion] = createSignal<Question | null>(null);
+export { question };
+
+/** Ask before doing something that cannot be undone. The open dialog stays below the question. */
+export function confirm(asked: Question): void {
+  setQuestion(asked);
+}
+
+export function dropQuestion(): void {
+  setQuestion(null);
+}

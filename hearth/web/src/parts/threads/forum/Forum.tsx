@@ -1,0 +1,126 @@
+// A forum or media channel: its guidelines, the search that becomes a new post, tags to filter by, and the posts.
+import { createEffect, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
+import { createStore } from "solid-js/store";
+import { read } from "../../../actions/messages/messages.ts";
+import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
+import { forums as text } from "../../../i18n/forums.ts";
+import { may } from "../../../store/guilds/channels.ts";
+import { remembered } from "../../../store/shell/kept.ts";
+import { draftOf as unsentText } from "../../../store/messages/outbox.ts";
+import { forgetFirstMessages, keepFirstMessages } from "../../../store/threads/posts.ts";
+import { hasNews } from "../../../store/notifications/reads.ts";
+import { uploadsIn } from "../../../store/messages/uploads.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { Icon } from "../../../ui/Icon.tsx";
+import { below, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
+import { draftOf } from "../../shell/drafts.ts";
+import { whyHeld } from "../../moderation/held.ts";
+import { Markdown } from "../../messages/markup/Markdown.tsx";
+import { FindField } from "../FindField.tsx";
+import { foundThreads } from "../found.ts";
+import { ListEnd } from "../ListEnd.tsx";
+import { attention } from "../../messages/timeline/attention.ts";
+import styles from "./Forum.module.css";
+import { NewPost } from "./NewPost.tsx";
+import { Post } from "./Post.tsx";
+import { existing, TagButtons } from "./Tags.tsx";
+
+/** How a person looks at a forum, where that differs from the forum's settings. */
+interface View {
+  newest?: boolean;
+  gallery?: boolean;
+  allTags?: boolean;
+}
+
+const [views, keepViews] = remembered<Record<Id, View>>("forums", {});
+/** The tags that each forum is filtered by. They stay while the person reads a post. */
+const [filters, setFilters] = createStore<Record<Id, Id[]>>({});
+
+export default function Forum(props: { forum: Channel }): JSX.Element {
+  const { forum } = props;
+  const { id } = forum;
+  const title = draftOf(`${id}.title`, () => "");
+  const [writing, setWriting] = createSignal(Boolean(unsentText(id) || uploadsIn(id).length));
+  const [spot, setSpot] = createSignal<Spot | null>(null);
+  let frame!: HTMLDivElement;
+  const mayPost = () => may(forum, "SEND_MESSAGES");
+  const isWriting = () => writing() && mayPost();
+  const view = (): Required<View> => ({
+    newest: forum.default_sort_order === 1,
+    gallery: forum.default_forum_layout ? forum.default_forum_layout === 2 : forum.type === ChannelType.MEDIA,
+    allTags: forum.default_tag_setting === "match_all",
+    ...views()[id],
+  });
+  const tags = () => (isWriting() ? [] : existing(forum, filters[id] ?? []));
+  const found = foundThreads(
+    id,
+    () => ({ name: title().trim(), tag: tags(), tag_setting: view().allTags ? "match_all" : "match_some", sort_by: view().newest ? "creation_time" : "last_message_time" }),
+    (page) => keepFirstMessages(page.first_messages ?? []),
+  );
+  onCleanup(forgetFirstMessages);
+  const looking = attention();
+  createEffect(() => hasNews(forum) && looking() && void read(id));
+
+  const choice = (key: keyof View, off: string, on: string): MenuItem[] =>
+    [off, on].map((words, at) => ({
+      text: words,
+      checked: view()[key] === Boolean(at),
+      apart: !at && key !== "newest",
+      run: () => keepViews({ ...views(), [id]: { ...views()[id], [key]: Boolean(at) } }),
+    }));
+  const items = () => [
+    ...choice("newest", text.byActivity, text.byCreation),
+    ...choice("gallery", text.list, text.gallery),
+    ...(forum.available_tags?.length ? choice("allTags", text.someTags, text.allTags) : []),
+  ];
+  const stopWriting = () => {
+    setWriting(false);
+    frame.querySelector<HTMLElement>("input[type=search]")?.focus();
+  };
+  const searching = () => Boolean(title().trim() || tags().length);
+
+  return (
+    <div ref={frame} class={styles.frame}>
+      <div class={styles.page}>
+        <Show when={forum.topic}>
+          {(topic) => (
+            <details class={styles.guidelines} open={isWriting()}>
+              <summary>
+                <Icon name="chevron" size={18} />
+                {text.guidelines}
+              </summary>
+              <Markdown text={topic()} guildId={forum.guild_id} />
+            </details>
+          )}
+        </Show>
+        <Show when={!isWriting()} fallback={<NewPost forum={forum} title={title} onClose={stopWriting} />}>
+          <div class={styles.row}>
+            <FindField label={text.find} value={title()} onInput={title.set} />
+            <Show when={mayPost()}>
+              <Button kind="primary" icon="plus" onClick={() => setWriting(true)}>
+                {text.new.action}
+              </Button>
+            </Show>
+          </div>
+          <div class={styles.filters}>
+            <TagButtons label={text.filter} forum={forum} chosen={tags()} onChange={(chosen) => setFilters(id, chosen)} />
+            <Button kind="quiet" icon="sort" aria-haspopup="menu" aria-expanded={spot() !== null} onClick={(event) => setSpot(below(event.currentTarget, true))}>
+              {text.view}
+            </Button>
+          </div>
+          <Show when={!mayPost()}>
+            <p class="soft small">{whyHeld(forum.guild_id) ?? text.closed}</p>
+          </Show>
+        </Show>
+        <h2 class={isWriting() && searching() && found.threads().length ? styles.heading : "unseen"}>{isWriting() && searching() ? text.similar : text.posts}</h2>
+        <ul class={styles.posts} data-gallery={view().gallery || undefined} aria-busy={found.phase() === "loading"}>
+          <For each={found.threads()}>{(post) => <Post post={post} forum={forum} gallery={view().gallery} />}</For>
+        </ul>
+        <Show when={!isWriting()}>
+          <ListEnd found={found} icon="forum" nothing={searching() ? text.noMatch : text.none} />
+        </Show>
+      </div>
+      <Show when={spot()}>{(at) => <Menu label={text.view} at={at()} items={items()} onClose={() => setSpot(null)} />}</Show>
+    </div>
+  );
+}

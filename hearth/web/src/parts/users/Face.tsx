@@ -1,0 +1,51 @@
+// The picture of a user, and of a DM or group.
+import { type JSX, Show } from "solid-js";
+import { groupIconUrl } from "../../core/api/cdn.ts";
+import { type Channel, ChannelType, isWebhook, type User } from "../../core/api/types.ts";
+import { messages as words } from "../../i18n/messages.ts";
+import { channelName } from "../../store/guilds/channels.ts";
+import { authorName, nameIn } from "../../store/guilds/guilds.ts";
+import { avatarIn } from "../../store/users/avatars.ts";
+import { statusOf, users } from "../../store/users/users.ts";
+import { Avatar } from "../../ui/Avatar.tsx";
+import styles from "../messages/Message.module.css";
+
+export function Face(props: { id: string; guildId?: string; size?: number; status?: boolean }): JSX.Element {
+  return (
+    <Avatar
+      id={props.id}
+      name={nameIn(props.guildId, props.id)}
+      src={avatarIn(props.guildId, users[props.id])}
+      size={props.size}
+      status={props.status ? statusOf(props.id) : undefined}
+    />
+  );
+}
+
+/** The picture of a message's author. */
+export function AuthorFace(props: { author: User; guildId?: string; size?: number }): JSX.Element {
+  return (
+    <Avatar
+      id={props.author.id}
+      name={authorName(props.guildId, props.author)}
+      src={avatarIn(props.guildId, (!isWebhook(props.author) && users[props.author.id]) || props.author)}
+      size={props.size}
+    />
+  );
+}
+
+/** Tells a webhook or an imported author from a member with the same name. */
+export function AppMark(props: { author: User }): JSX.Element {
+  return <>{(isWebhook(props.author) || props.author.imported) && <span class={styles.bot}>{props.author.imported ? words.imported : words.app}</span>}</>;
+}
+
+export function PrivateFace(props: { channel: Channel; size: number; status?: boolean }): JSX.Element {
+  return (
+    <Show
+      when={props.channel.type === ChannelType.GROUP_DM}
+      fallback={<Face id={props.channel.recipient_ids?.[0] ?? props.channel.id} size={props.size} status={props.status ?? true} />}
+    >
+      <Avatar id={props.channel.id} name={channelName(props.channel)} src={groupIconUrl(props.channel)} size={props.size} />
+    </Show>
+  );
+}

@@ -1,0 +1,48 @@
+// A list of friends to choose from, with a search field.
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { type Id, RelationshipType } from "../../core/api/types.ts";
+import { fold } from "../../core/text/words.ts";
+import { dialogs } from "../../i18n/dialogs.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
+import { relationships } from "../../store/users/relationships.ts";
+import { users } from "../../store/users/users.ts";
+import { TextField } from "../../ui/Field.tsx";
+import { Face } from "./Face.tsx";
+import styles from "./FriendPicker.module.css";
+
+const text = dialogs.direct;
+
+export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => void; without?: Id[]; nobody?: string }): JSX.Element {
+  const [query, setQuery] = createSignal("");
+  const all = () =>
+    Object.values(relationships)
+      .filter((one) => one.type === RelationshipType.FRIEND && !props.without?.includes(one.id))
+      .map((one) => ({ id: one.id, name: nameIn(undefined, one.id), username: users[one.id]?.username ?? "" }));
+  const found = () =>
+    all()
+      .filter((one) => [one.name, one.username].some((name) => fold(name).includes(fold(query()))))
+      .sort((a, b) => a.name.localeCompare(b.name))
+      .map((one) => one.id);
+  const toggle = (id: Id) => props.onChange(props.chosen.includes(id) ? props.chosen.filter((one) => one !== id) : [...props.chosen, id]);
+  return (
+    <>
+      <TextField type="search" label={text.find} value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
+      <ul class={styles.list}>
+        <For each={found()} fallback={<li class="soft">{(!all().length && props.nobody) || text.nobody}</li>}>
+          {(id) => (
+            <li>
+              <label class={styles.friend}>
+                <Face id={id} size={32} status />
+                <span class="cut grow">{nameIn(undefined, id)}</span>
+                <Show when={nameIn(undefined, id) !== users[id]?.username}>
+                  <span class="soft small cut">{users[id]?.username}</span>
+                </Show>
+                <input type="checkbox" checked={props.chosen.includes(id)} onChange={() => toggle(id)} />
+              </label>
+            </li>
+          )}
+        </For>
+      </ul>
+    </>
+  );
+}

@@ -1,0 +1,26 @@
+// The marks after a name: the role icon, the owner's crown and the bot tag.
+import { type JSX, Show } from "solid-js";
+import type { Id } from "../../core/api/types.ts";
+import { profile } from "../../i18n/profile.ts";
+import { userProfile } from "../../i18n/userProfile.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { users } from "../../store/users/users.ts";
+import { Icon } from "../../ui/Icon.tsx";
+import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
+import styles from "./UserBadges.module.css";
+
+export function UserBadges(props: { id: Id; guildId?: Id }): JSX.Element {
+  return (
+    <>
+      {memberRoleIcon(props.guildId, props.id)}
+      <Show when={guilds[props.guildId ?? ""]?.owner_id === props.id}>
+        <span class={styles.crown} role="img" aria-label={userProfile.owner} data-tip={userProfile.owner}>
+          <Icon name="crown" size={14} />
+        </span>
+      </Show>
+      <Show when={users[props.id]?.bot}>
+        <span class={styles.bot}>{profile.bot}</span>
+      </Show>
+    </>
+  );
+}

@@ -1,0 +1,59 @@
+// The items of the user menu that manage a member: nickname, roles and sanctions.
+import { giveRole, timeOut } from "../../actions/guilds/guilds.ts";
+import type { Id } from "../../core/api/types.ts";
+import { profile } from "../../i18n/profile.ts";
+import { userProfile } from "../../i18n/userProfile.ts";
+import { memberOf } from "../../store/guilds/guilds.ts";
+import { myId } from "../../store/users/session.ts";
+import type { MenuItem } from "../../ui/Menu.tsx";
+import { isFuture } from "../../store/time/clock.ts";
+import { attempt } from "../../ui/toast.tsx";
+import { afterDryRun } from "../moderation/members/dryRun.tsx";
+import { givableRoles, isModerator } from "../moderation/members/rights.ts";
+import { openDialog } from "../shell/dialogs.ts";
+import type { Section } from "../shell/sections.ts";
+import { RoleDot } from "../guilds/roles/RoleDot.tsx";
+import { moderationRights } from "./rights.ts";
+
+const text = userProfile.menu;
+
+/** Return the end of a running timeout in Unix milliseconds. */
+export function timeoutEnd(guildId: Id | undefined, userId: Id): number | undefined {
+  const until = memberOf(guildId, userId)?.communication_disabled_until;
+  return until && isFuture(Date.parse(until)) ? Date.parse(until) : undefined;
+}
+
+export function roleItems(guildId: Id, userId: Id): MenuItem[] {
+  const member = memberOf(guildId, userId);
+  if (!member) return [];
+  return givableRoles(guildId).map((role) => {
+    const checked = member.roles.includes(role.id);
+    const change = checked ? "take_role" : "give_role";
+    const apply = () => giveRole(guildId, userId, role.id, !checked);
+    const run = () => afterDryRun(guildId, { change, role_id: role.id, user_ids: [userId] }, apply);
+    return { text: role.name, sign: <RoleDot color={role.color} />, checked, run };
+  });
+}
+
+export function memberSections(guildId: Id, userId: Id): Section[] {
+  const may = moderationRights(guildId, userId);
+  const moderate = (what: keyof typeof may) => () => openDialog({ kind: "moderate", guildId, userId, what });
+  const open = (kind: "person" | "access") => () => openDialog({ kind, guildId, userId });
+  const roles = roleItems(guildId, userId).map((item) => ({ ...item, toggle: true }));
+  const isTimedOut = timeoutEnd(guildId, userId) !== undefined;
+  const removeTimeout = () => void attempt(() => timeOut(guildId, userId, 0, ""));
+  return [
+    [
+      may.rename && { text: profile.nickname, icon: "pencil", run: moderate("rename") },
+      roles.length > 0 && { text: profile.roles, items: roles },
+      memberOf(guildId, userId) && { text: text.permissions, icon: "key", run: open("access") },
+      userId !== myId() && isModerator(guildId) && { text: text.modView, icon: "shield", run: open("person") },
+    ],
+    [
+      may.timeout && isTimedOut && { text: text.removeTimeout, icon: "check", run: removeTimeout },
+      may.timeout && { text: profile.timeout, icon: "clock", bad: true, run: moderate("timeout") },
+      may.kick && { text: profile.kick, icon: "logout", bad: true, run: moderate("kick") },
+      may.ban && { text: profile.ban, icon: "ban", bad: true, run: moderate("ban") },
+    ],
+  ];
+}

@@ -1,0 +1,87 @@
+// The menus of the call controls: input, output and video devices, and stream quality.
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { devices, onDevices } from "../../actions/voice/devices.ts";
+import { changeStreamQuality, setScreenOn } from "../../actions/voice/voiceVideo.ts";
+import { FRAME_RATES, RESOLUTIONS, type StreamQuality } from "../../core/voice/quality.ts";
+import { call as text } from "../../i18n/call.ts";
+import { own } from "../../store/voice/voice.ts";
+import * as prefs from "../../store/voice/voiceDevice.ts";
+import { Menu, type MenuItem, type Spot } from "../../ui/Menu.tsx";
+import { navigate } from "../../ui/router.ts";
+import { attempt } from "../../ui/toast.tsx";
+import type { CallMenuKind } from "./menuTrigger.tsx";
+
+type Devices = Awaited<ReturnType<typeof devices>>;
+
+const SELECTION = {
+  inputs: [prefs.microphone, prefs.setMicrophone],
+  outputs: [prefs.speaker, prefs.setSpeaker],
+  cameras: [prefs.camera, prefs.setCamera],
+} as const;
+
+function deviceItems(kind: keyof Devices, available: Devices): MenuItem[] {
+  const [selected, select] = SELECTION[kind];
+  const usesDefault = !available[kind].some(({ id }) => id === selected());
+  // An empty list can also mean that the browser has no permission yet.
+  const unplugged = usesDefault && selected() !== "" && available[kind].length > 0;
+  const note = unplugged ? text.unplugged : undefined;
+  return [
+    { text: text.defaultDevice, note, checked: usesDefault, run: () => select("") },
+    ...available[kind].map(({ id, name }) => ({ text: name, checked: id === selected(), run: () => select(id) })),
+    { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") },
+  ];
+}
+
+function qualityItem<Key extends keyof StreamQuality>(key: Key, value: StreamQuality[Key], label: string): MenuItem {
+  return {
+    text: label,
+    checked: prefs.streamQuality()[key] === value,
+    run: () => void attempt(() => changeStreamQuality({ [key]: value })),
+  };
+}
+
+const resolutionLabel = (height: number | null) =>
+  height ? text.stream.height({ height: String(height) }) : text.stream.source;
+
+function streamItems(): MenuItem[] {
+  const items: MenuItem[] = [
+    qualityItem("contentHint", "motion", text.stream.motion),
+    qualityItem("contentHint", "detail", text.stream.detail),
+    {
+      text: text.stream.resolution,
+      note: resolutionLabel(prefs.streamQuality().height),
+      apart: true,
+      items: RESOLUTIONS.map((height) => qualityItem("height", height, resolutionLabel(height))),
+    },
+    {
+      text: text.stream.frameRate,
+      note: text.stream.fps({ number: prefs.streamQuality().frameRate }),
+      items: FRAME_RATES.map((number) => qualityItem("frameRate", number, text.stream.fps({ number }))),
+    },
+  ];
+  if (own.screen) {
+    const run = () => void attempt(() => setScreenOn(true));
+    items.push({ text: text.stream.change, icon: "screen", apart: true, run });
+  }
+  return items;
+}
+
+export default function CallMenu(props: { kind: CallMenuKind; at: Spot; onClose: () => void }): JSX.Element {
+  const [available, setAvailable] = createSignal<Devices>();
+  const refresh = () => void attempt(() => devices().then(setAvailable));
+  const subscription = onDevices(refresh);
+  onCleanup(() => void subscription.then((unsubscribe) => unsubscribe()));
+  refresh();
+  return (
+    <Show when={available()}>
+      {(list) => (
+        <Menu
+          label={text.menu[props.kind]}
+          at={props.at}
+          items={props.kind === "stream" ? streamItems() : deviceItems(props.kind, list())}
+          onClose={props.onClose}
+        />
+      )}
+    </Show>
+  );
+}

@@ -1,0 +1,121 @@
+// The bar below a call: connection quality, microphone, camera, screen, headphones, leaving and full screen.
+import { type JSX, Show } from "solid-js";
+import { leave, retryMicrophone, setDeafened, setMuted } from "../../actions/voice/voice.ts";
+import { setCameraOn, setScreenOn } from "../../actions/voice/voiceVideo.ts";
+import type { Channel } from "../../core/api/types.ts";
+import { call } from "../../i18n/call.ts";
+import { room } from "../../i18n/room.ts";
+import { voice } from "../../i18n/voice.ts";
+import { isPrivate, may } from "../../store/guilds/channels.ts";
+import { isStage, own } from "../../store/voice/voice.ts";
+import { IconButton } from "../../ui/Button.tsx";
+import type { IconName } from "../../ui/Icon.tsx";
+import { touch } from "../../ui/media.ts";
+import { attempt } from "../../ui/toast.tsx";
+import { Quality } from "./Quality.tsx";
+import { StageControls } from "./room/Stage.tsx";
+import styles from "./Controls.module.css";
+import { type CallMenuKind, createCallMenu } from "./menuTrigger.tsx";
+
+interface SplitButtonProps {
+  menu: CallMenuKind;
+  icon: IconName;
+  label: string;
+  state?: "live" | "off";
+  disabled?: boolean;
+  onClick: () => void;
+}
+
+function SplitButton(props: SplitButtonProps): JSX.Element {
+  const menu = createCallMenu(props.menu);
+  return (
+    <div class={styles.split} data-state={props.state}>
+      <IconButton
+        {...menu.handlers}
+        icon={props.icon}
+        label={props.label}
+        tip="above"
+        disabled={props.disabled}
+        onClick={() => props.onClick()}
+      />
+      <IconButton
+        icon="chevron"
+        label={call.menu[props.menu]}
+        tip="above"
+        aria-haspopup="menu"
+        aria-expanded={menu.isOpen()}
+        onClick={(event) => menu.open(event.currentTarget)}
+      />
+      <menu.Host />
+    </div>
+  );
+}
+
+function SpeakerControls(props: { channel: Channel }): JSX.Element {
+  const allowed = (permission: "SPEAK" | "STREAM") => isPrivate(props.channel) || may(props.channel, permission);
+  const muted = () => own.selfMute || own.selfDeaf;
+  const unavailable = () => own.deafMic !== null && !muted();
+  const muteLabel = () => (muted() ? voice.unmute : voice.mute);
+  // Phones cannot share a screen. On computers the button stays, and explains what is missing.
+  const offersScreen = () => !touch() || navigator.mediaDevices?.getDisplayMedia !== undefined;
+  return (
+    <>
+      <SplitButton
+        menu="inputs"
+        icon={muted() || unavailable() ? "micOff" : "mic"}
+        label={unavailable() ? room.noMicrophone : muteLabel()}
+        state={muted() || unavailable() ? "off" : undefined}
+        disabled={!allowed("SPEAK")}
+        onClick={() => (unavailable() ? retryMicrophone() : setMuted(!muted()))}
+      />
+      <Show when={allowed("STREAM")}>
+        <SplitButton
+          menu="cameras"
+          icon={own.camera ? "camera" : "cameraOff"}
+          label={own.camera ? room.camera.off : room.camera.on}
+          state={own.camera ? "live" : undefined}
+          onClick={() => void attempt(() => setCameraOn(!own.camera))}
+        />
+      </Show>
+      <Show when={allowed("STREAM") && offersScreen()}>
+        <SplitButton
+          menu="stream"
+          icon="screen"
+          label={own.screen ? room.screen.off : room.screen.on}
+          state={own.screen ? "live" : undefined}
+          onClick={() => void attempt(() => setScreenOn(!own.screen))}
+        />
+      </Show>
+    </>
+  );
+}
+
+export function Controls(props: { channel: Channel; fullScreen: boolean; onFullScreen: () => void }): JSX.Element {
+  return (
+    <div class={styles.bar}>
+      <div class={styles.buttons} role="group" aria-label={voice.region} data-controls>
+        <Show when={isStage(props.channel)} fallback={<SpeakerControls channel={props.channel} />}>
+          <StageControls channel={props.channel} speaks={<SpeakerControls channel={props.channel} />} />
+        </Show>
+        <SplitButton
+          menu="outputs"
+          icon={own.selfDeaf ? "earsOff" : "ears"}
+          label={own.selfDeaf ? voice.undeafen : voice.deafen}
+          state={own.selfDeaf ? "off" : undefined}
+          onClick={() => setDeafened(!own.selfDeaf)}
+        />
+        <IconButton icon="hangUp" label={voice.leave} tip="above" class={styles.leave} onClick={leave} />
+      </div>
+      <Show when={own.phase === "connected"}>
+        <Quality words class={styles.quality} />
+      </Show>
+      <IconButton
+        icon={props.fullScreen ? "exitFullScreen" : "fullScreen"}
+        label={props.fullScreen ? call.exitFullScreen : call.fullScreen}
+        tip="above"
+        class={styles.fullScreen}
+        onClick={() => props.onFullScreen()}
+      />
+    </div>
+  );
+}

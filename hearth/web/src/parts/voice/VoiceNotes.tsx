@@ -1,0 +1,105 @@
+// Problems of the person's voice connection, with their solutions.
+import { type JSX, Match, Show, Switch } from "solid-js";
+import { retry, retryMicrophone } from "../../actions/voice/voice.ts";
+import { call } from "../../i18n/call.ts";
+import { voice as text } from "../../i18n/voice.ts";
+import { chatting, place } from "../../store/shell/place.ts";
+import { session } from "../../store/users/session.ts";
+import { own } from "../../store/voice/voice.ts";
+import { plainNoise } from "../../store/voice/voiceDevice.ts";
+import { audioBlocked, setAudioBlocked } from "../../store/voice/voiceRoom.ts";
+import { Button } from "../../ui/Button.tsx";
+import { narrow } from "../../ui/media.ts";
+import { follow } from "../../ui/router.ts";
+import { EncryptionNote } from "./Encryption.tsx";
+import styles from "./VoiceNotes.module.css";
+
+/** Return the state of the connection in a few words. */
+export function phaseWords(): string {
+  if (own.phase === "none") return "";
+  if (own.phase === "failed" || own.phase === "connected") return text.phase[own.phase];
+  if (session.connection === "ready") return text.phase[own.again ? "waiting" : own.phase];
+  return navigator.onLine ? text.phase.server : text.phase.offline;
+}
+
+/** The same, but with the quality of the connection while it lasts. */
+export function stayWords(): string {
+  if (own.phase !== "connected" || !own.quality) return phaseWords();
+  if (own.quality.grade !== "good") return own.quality.words;
+  return own.quality.direct ? text.phase.direct : phaseWords();
+}
+
+/** Return whether the page shows the person's own room, which has all details. */
+export const roomInSight = (): boolean => place().channel === own.channelId && !(chatting() && narrow());
+
+/** `more` is shown beside the buttons that solve a failure. */
+export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
+  return (
+    <>
+      <Switch>
+        <Match when={own.failure}>
+          {(failure) => (
+            <div class={styles.note} data-note="failure">
+              <p>
+                <b>{failure().text}</b> {failure().way}
+              </p>
+              <div class={styles.ways}>
+                <Show when={failure().again}>
+                  <Button kind="primary" onClick={retry}>
+                    {text.notes.again}
+                  </Button>
+                </Show>
+                <Show when={failure().check}>
+                  <a href="/voice-check" onClick={follow}>
+                    {text.notes.check}
+                  </a>
+                </Show>
+                {props.more}
+              </div>
+            </div>
+          )}
+        </Match>
+        <Match when={own.phase === "connected" && own.quality?.way}>
+          <div class={styles.note} data-note="quality">
+            <p>
+              <b>{own.quality?.words}.</b> {own.quality?.way}
+            </p>
+          </div>
+        </Match>
+      </Switch>
+      <EncryptionNote class={styles.note} />
+      <Show when={audioBlocked()}>
+        <div class={styles.note} data-note="audio">
+          <p role="alert">
+            <b>{call.audioBlocked}</b>
+          </p>
+          <div class={styles.ways}>
+            {/* Any click resumes the audio. */}
+            <Button kind="primary" onClick={() => setAudioBlocked(false)}>
+              {call.enableAudio}
+            </Button>
+          </div>
+        </div>
+      </Show>
+      <Show when={own.phase !== "failed" && own.deafMic}>
+        {(failure) => (
+          <div class={styles.note} data-note="microphone">
+            <p>
+              <b>{failure().text}</b> {text.notes.listening} {failure().way}
+            </p>
+            <Show when={failure().again}>
+              <div class={styles.ways}>
+                <Button onClick={retryMicrophone}>{text.notes.microphoneAgain}</Button>
+              </div>
+            </Show>
+          </div>
+        )}
+      </Show>
+      <Show when={own.phase === "connected" && plainNoise() && !own.deafMic}>
+        <div class={styles.note} data-note="noise">
+          <p>{text.notes.noise}</p>
+        </div>
+      </Show>
+    </>
+  );
+}

@@ -1,0 +1,42 @@
+// The voice connection on narrow screens: a line above the page with the way back to the room.
+import { type JSX, Show } from "solid-js";
+import { leave, setMuted } from "../../actions/voice/voice.ts";
+import { voice as text } from "../../i18n/voice.ts";
+import { channelName } from "../../store/guilds/channels.ts";
+import { myChannel, own } from "../../store/voice/voice.ts";
+import { IconButton } from "../../ui/Button.tsx";
+import { Icon } from "../../ui/Icon.tsx";
+import { narrow } from "../../ui/media.ts";
+import { follow } from "../../ui/router.ts";
+import { uncoverCall } from "./showCall.ts";
+import { Bars } from "./Quality.tsx";
+import { roomInSight, stayWords } from "./VoiceNotes.tsx";
+import styles from "./VoiceStrip.module.css";
+
+export default function VoiceStrip(): JSX.Element {
+  const muted = () => own.selfMute || own.selfDeaf;
+  return (
+    <Show when={narrow()}>
+      {/* For screen readers: the panel that announces changes is hidden on narrow screens. */}
+      <p class="unseen" role="status">
+        {stayWords()}
+      </p>
+      <Show when={!roomInSight()}>
+        <section class={styles.strip} aria-label={text.strip}>
+          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={own.phase}>
+            <Show when={own.phase === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
+              <Bars />
+            </Show>
+            <span class="cut">
+              <b>{stayWords()}</b> · {channelName(myChannel() ?? { id: "0", type: 2, name: text.deletedChannel })}
+            </span>
+          </a>
+          <Show when={own.phase !== "failed"}>
+            <IconButton icon={muted() ? "micOff" : "mic"} label={muted() ? text.unmute : text.mute} class={muted() ? styles.off : undefined} onClick={() => setMuted(!muted())} />
+          </Show>
+          <IconButton icon="hangUp" label={text.leave} class={styles.off} onClick={leave} />
+        </section>
+      </Show>
+    </Show>
+  );
+}

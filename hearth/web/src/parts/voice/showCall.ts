@@ -1,0 +1,16 @@
+// Navigates to a call.
+import type { Channel } from "../../core/api/types.ts";
+import { setChatting, setPane } from "../../store/shell/place.ts";
+import { narrow } from "../../ui/media.ts";
+import { navigate } from "../../ui/router.ts";
+
+/** Close whatever hides the call on a phone. */
+export function uncoverCall(): void {
+  setPane("none");
+  if (narrow()) setChatting(false);
+}
+
+export function showCall(channel: Channel): void {
+  navigate(`/channels/${channel.guild_id ?? "@me"}/${channel.id}`);
+  uncoverCall();
+}

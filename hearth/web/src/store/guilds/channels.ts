@@ -1,0 +1,292 @@
+// Channels of guilds, DMs and groups by ID, and the person's permissions in them.
+// Threads are here if the person has joined them, or once something has referred to them (actions/threads/meeting.ts).
+import { batch } from "solid-js";
+import { createStore, produce, reconcile } from "solid-js/store";
+import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
+import { compare, newer } from "../../core/api/snowflake.ts";
+import { isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
+import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
+import { shell } from "../../i18n/shell.ts";
+import type { Reducers } from "../events.ts";
+import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
+import { place } from "../shell/place.ts";
+import { myId } from "../users/session.ts";
+import { isFuture } from "../time/clock.ts";
+import { isDeleted, users } from "../users/users.ts";
+import { unmet } from "../moderation/verification.ts";
+import { keptWhileViewing } from "../moderation/viewAs.ts";
+
+type Told = Channel & { recipients?: User[] };
+
+const [channels, setChannels] = createStore<Record<Id, Channel>>({});
+export { channels };
+
+function shown(d: Told, guildId?: Id): Channel {
+  const { recipients, ...rest } = d;
+  const channel: Channel = guildId ? { ...rest, guild_id: guildId } : rest;
+  if (recipients) channel.recipient_ids = recipients.map((user) => user.id);
+  return channel;
+}
+
+const WRITTEN = new Set<number>([
+  ChannelType.TEXT, ChannelType.DM, ChannelType.GROUP_DM, ChannelType.ANNOUNCEMENT,
+  ChannelType.ANNOUNCEMENT_THREAD, ChannelType.PUBLIC_THREAD, ChannelType.PRIVATE_THREAD, ChannelType.VOICE, ChannelType.STAGE,
+]);
+
+/** Return whether a channel has messages. */
+export function isWritten(channel: Channel | undefined): boolean {
+  return channel !== undefined && WRITTEN.has(channel.type);
+}
+
+export function isPrivate(channel: Channel): boolean {
+  return channel.type === ChannelType.DM || channel.type === ChannelType.GROUP_DM;
+}
+
+export interface Branch {
+  category: Channel | null;
+  channels: Channel[];
+}
+
+/**
+ * Return a community's channels in the order of the list: first those without a category, voice below text.
+ * Channels of a category that the person can't see form a branch without a heading, so they stay together.
+ */
+export function channelTree(guildId: Id): Branch[] {
+  const all = Object.values(channels).filter((one) => one.guild_id === guildId && !isThread(one) && keptWhileViewing(guildId, one) !== 0n);
+  const order = (a: Channel, b: Channel) =>
+    Number(isVoice(a)) - Number(isVoice(b)) || (a.position ?? 0) - (b.position ?? 0) || compare(a.id, b.id);
+  const categories = all.filter((one) => one.type === ChannelType.CATEGORY).sort(order);
+  const known = new Set(categories.map((one) => one.id));
+  const within = (id: Id | null) => all.filter((one) => one.type !== ChannelType.CATEGORY && (one.parent_id ?? null) === id).sort(order);
+  const hidden = [...new Set(all.flatMap((one) => (one.parent_id && !known.has(one.parent_id) ? one.parent_id : [])))].sort(compare);
+  return [
+    { category: null, channels: within(null) },
+    ...hidden.map((id) => ({ category: null, channels: within(id) })),
+    ...categories.map((category) => ({ category, channels: within(category.id) })),
+  ];
+}
+
+export function isVoice(channel: Channel): boolean {
+  return channel.type === ChannelType.VOICE || channel.type === ChannelType.STAGE;
+}
+
+/** Return DMs and groups, the one with the newest message first. */
+export function privateList(): Channel[] {
+  return Object.values(channels)
+    .filter(isPrivate)
+    .sort((a, b) => compare(newer(b.last_message_id, b.id) as Id, newer(a.last_message_id, a.id) as Id));
+}
+
+/** Return the name of a channel. DMs and unnamed groups are named after their members. */
+export function channelName(channel: Channel): string {
+  if (channel.name) return channel.name;
+  if (!isPrivate(channel)) return "";
+  const others = (channel.recipient_ids ?? []).map((id) => nameIn(undefined, id));
+  return others.join(", ") || shell.direct.onlyYou;
+}
+
+/** Return the name of a channel as it stands in a sentence: "#general", but no sign for threads and conversations. */
+export const signedName = (channel: Channel): string => `${isPrivate(channel) || isThread(channel) ? "" : "#"}${channelName(channel)}`;
+
+/** Return the guild in the form that the permission algorithm reads. */
+export function worldOf(guildId: Id): World | null {
+  const guild = guilds[guildId];
+  if (!guild) return null;
+  return { id: guildId, owner_id: guild.owner_id, roles: roles[guildId] ?? {}, channel: (id) => channels[id] };
+}
+
+/** Return a person's permissions in a channel, or in the whole guild if `channel` is undefined. Unknown people have none. */
+export function permissionsIn(guildId: Id | undefined, channel: Channel | undefined, userId: Id, wallMs = Date.now()): bigint {
+  if (channel && isPrivate(channel)) {
+    if (channel.type === ChannelType.DM) return isDeleted(users[channel.recipient_ids?.[0] ?? ""]) ? P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY : PRIVATE;
+    return channel.owner_id === userId ? GROUP_OWNER : GROUP;
+  }
+  const world = guildId ? worldOf(guildId) : null;
+  if (!world) return 0n;
+  if (world.owner_id === userId) return resolve(world, { user: { id: userId }, roles: [], communication_disabled_until: null }, null, 0);
+  const member = memberOf(guildId, userId);
+  if (!member) return 0n;
+  // Subscribes the caller to the end of a timeout.
+  isFuture(member.communication_disabled_until);
+  const bits = resolve(world, member, channel ?? null, wallMs);
+  // Like a timeout, the verification level leaves the access to messages. A hold has rules of its own.
+  const unverified = userId === myId() && unmet[world.id] && !member.holds && wallMs !== Infinity;
+  return unverified ? bits & (P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY) : bits;
+}
+
+/** Return whether a timeout, a hold or the verification level lets the person only read in a guild. */
+export function isReadOnly(guildId: Id | undefined): boolean {
+  const me = memberOf(guildId, myId());
+  const sanctioned = me?.holds || unmet[guildId ?? ""] || isFuture(me?.communication_disabled_until);
+  return Boolean(sanctioned) && !mayIn(guildId, "ADMINISTRATOR");
+}
+
+/** Return whether members without further roles can't see a channel. */
+export function isRestricted(channel: Channel): boolean {
+  const everyone = channel.guild_id ? roles[channel.guild_id]?.[channel.guild_id] : undefined;
+  if (!everyone) return false;
+  const rule = channel.permission_overwrites?.find((one) => one.id === channel.guild_id);
+  const granted = (BigInt(everyone.permissions) & ~BigInt(rule?.deny ?? 0)) | BigInt(rule?.allow ?? 0);
+  return ((granted | BigInt(everyone.permissions) & P.ADMINISTRATOR) & (P.VIEW_CHANNEL | P.ADMINISTRATOR)) === 0n;
+}
+
+/** Return whether the person has a permission in a channel. */
+export function may(channel: Channel | undefined, permission: Permission): boolean {
+  if (permission === "SEND_MESSAGES" && channel?.thread_metadata?.locked && !may(channel, "MANAGE_THREADS")) return false;
+  return channel !== undefined && (permissionsIn(channel.guild_id, channel, myId()) & keptWhileViewing(channel.guild_id, channel) & P[permission]) !== 0n;
+}
+
+/**
+ * Return whether the person has access to the messages of a channel. In voice and stage channels this needs CONNECT.
+ * A timeout takes CONNECT away, but not the access to messages.
+ */
+export function hasMessageAccess(channel: Channel | undefined): boolean {
+  if (channel === undefined || !isVoice(channel)) return channel !== undefined;
+  return (permissionsIn(channel.guild_id, channel, myId(), Infinity) & P.CONNECT) !== 0n;
+}
+
+/** Return whether the person has a permission in the whole guild. */
+export function mayIn(guildId: Id | undefined, permission: Permission): boolean {
+  return (permissionsIn(guildId, undefined, myId()) & keptWhileViewing(guildId) & P[permission]) !== 0n;
+}
+
+/** Return the guild itself, then all others if the person can use `theirs` here. DMs have no guild of their own. */
+function lenders(guildId: Id | undefined, theirs: boolean): Guild[] {
+  const own = guildId ? guilds[guildId] : undefined;
+  const others = !guildId || theirs ? guildList().filter((one) => one.id !== guildId) : [];
+  return own ? [own, ...others] : others;
+}
+
+/** Return the guilds whose emoji the person can use in a guild or, without one, in DMs. */
+export const emojiGuilds = (guildId: Id | undefined): Guild[] => lenders(guildId, mayIn(guildId, "USE_EXTERNAL_EMOJIS"));
+
+/** Return a guild's emoji without those that are limited to other roles. */
+export function allowedEmojis(guild: Guild): Guild["emojis"] {
+  const held = [guild.id, ...(memberOf(guild.id, myId())?.roles ?? [])];
+  return guild.emojis.filter((emoji) => !emoji.roles?.length || emoji.roles.some((id) => held.includes(id)));
+}
+
+/** Return the guilds with stickers that the person can send in a channel. */
+export const stickerGuilds = (channel: Channel): Guild[] =>
+  lenders(channel.guild_id, may(channel, "USE_EXTERNAL_STICKERS")).filter((one) => one.stickers.some((each) => each.available));
+
+/** Note the newest message of a channel. */
+export function noteLast(channelId: Id, messageId: Id): void {
+  if (channels[channelId]) setChannels(channelId, "last_message_id", (was) => newer(was, messageId));
+}
+
+export function noteChannel(d: Told): void {
+  setChannels(d.id, shown(d));
+}
+
+/** Note threads. One without the field `member` keeps the membership that is known. */
+export function noteThreads(list: Channel[]): void {
+  batch(() => {
+    for (const one of list) {
+      if (!channels[one.parent_id ?? ""]) continue;
+      const member = one.member && { member: { user_id: myId() } };
+      setChannels(one.id, (was) => ({ applied_tags: [], ...one, ...member, last_message_id: newer(one.last_message_id, was?.last_message_id) }));
+    }
+  });
+}
+
+function noteJoined(id: Id, joined: boolean): void {
+  if (channels[id]) setChannels(id, "member", joined ? { user_id: myId() } : undefined);
+}
+
+/** Remove a channel with its threads. */
+function remove({ id }: { id: Id }): void {
+  setChannels(
+    produce((all) => {
+      delete all[id];
+      for (const one of Object.values(all)) if (one.parent_id === id && isThread(one)) delete all[one.id];
+    }),
+  );
+}
+
+/** The last deleted message. The person's own deletion arrives twice, and must be counted once. */
+let uncounted: Id | undefined;
+
+function uncount(threadId: Id, ids: Id[]): void {
+  const gone = ids.filter((id) => id !== threadId && id !== uncounted).length;
+  uncounted = ids[0];
+  if (isThread(channels[threadId])) setChannels(threadId, "message_count", (count = 0) => Math.max(0, count - gone));
+}
+
+interface Whole {
+  id: Id;
+  unavailable?: boolean;
+  channels?: Told[];
+  threads?: Told[];
+}
+
+const joined = (threads: Told[] = []) => threads.flatMap((one) => (one.member ? { ...one, member: { user_id: myId() } } : []));
+
+const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map((one) => shown(one, d.id));
+
+export const reducers: Reducers = {
+  READY(d: { guilds: Whole[]; private_channels: Told[] }) {
+    const all = [...d.guilds.flatMap(ofGuild), ...d.private_channels.map((one) => shown(one))];
+    // The thread on screen stays until the server has said whether it is still there.
+    const open = channels[place().thread ?? place().channel ?? ""];
+    if (open && isThread(open) && all.some((one) => one.id === open.parent_id)) all.unshift({ ...open });
+    setChannels(reconcile(Object.fromEntries(all.map((one) => [one.id, one]))));
+  },
+  GUILD_CREATE(d: Whole) {
+    for (const channel of ofGuild(d)) setChannels(channel.id, channel);
+  },
+  GUILD_DELETE(d: { id: Id; unavailable?: boolean }) {
+    if (d.unavailable) return;
+    setChannels(
+      produce((all) => {
+        for (const channel of Object.values(all)) if (channel.guild_id === d.id) delete all[channel.id];
+      }),
+    );
+  },
+  CHANNEL_CREATE: noteChannel,
+  THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
+    noteThreads([d]);
+    if (d.newly_created && isForum(channels[d.parent_id ?? ""])) noteLast(d.parent_id as Id, d.id);
+  },
+  CHANNEL_UPDATE(d: Told) {
+    // The store merges, and these fields are absent while they have their default.
+    setChannels(d.id, (was) => ({ link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: newer(d.last_message_id, was?.last_message_id) }));
+  },
+  THREAD_UPDATE: (d: Channel) => noteThreads([d]),
+  THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {
+    const members = new Map(d.members.map((one) => [one.id, one]));
+    noteThreads(joined(d.threads.map((one) => ({ ...one, member: members.get(one.id) }))));
+  },
+  THREAD_MEMBER_UPDATE: (d: { id: Id }) => noteJoined(d.id, true),
+  THREAD_MEMBERS_UPDATE(d: { id: Id; added_members?: ThreadMember[]; removed_member_ids?: Id[] }) {
+    if (d.added_members?.some((one) => one.user_id === myId())) noteJoined(d.id, true);
+    if (!d.removed_member_ids?.includes(myId())) return;
+    noteJoined(d.id, false);
+    if (channels[d.id]?.type === ChannelType.PRIVATE_THREAD && !may(channels[d.id], "MANAGE_THREADS")) remove(d);
+  },
+  CHANNEL_DELETE: remove,
+  THREAD_DELETE: remove,
+  CHANNEL_RECIPIENT_ADD(d: { channel_id: Id; user: User }) {
+    if (channels[d.channel_id]) {
+      setChannels(d.channel_id, "recipient_ids", (ids) => [...new Set([...(ids ?? []), d.user.id])]);
+    }
+  },
+  CHANNEL_RECIPIENT_REMOVE(d: { channel_id: Id; user: User }) {
+    if (channels[d.channel_id]) {
+      setChannels(d.channel_id, "recipient_ids", (ids) => (ids ?? []).filter((id) => id !== d.user.id));
+    }
+  },
+  CHANNEL_PINS_UPDATE(d: { channel_id: Id; last_pin_timestamp?: string | null }) {
+    if (channels[d.channel_id]) setChannels(d.channel_id, "last_pin_timestamp", d.last_pin_timestamp ?? null);
+  },
+  MESSAGE_CREATE(d: Message) {
+    const thread = channels[d.channel_id];
+    // An own message arrives twice, and the first message of a thread does not count.
+    if (thread && isThread(thread) && d.type !== MessageType.THREAD_STARTER && compare(d.id, thread.last_message_id ?? thread.id) > 0) {
+      setChannels(thread.id, "message_count", (count = 0) => count + 1);
+    }
+    noteLast(d.channel_id, d.id);
+  },
+  MESSAGE_DELETE: (d: { channel_id: Id; id: Id }) => uncount(d.channel_id, [d.id]),
+  MESSAGE_DELETE_BULK: (d: { channel_id: Id; ids: Id[] }) => uncount(d.channel_id, d.ids),
+};

@@ -1,0 +1,192 @@
+// Guilds with their roles, and the members that the server has sent so far.
+import { createSignal } from "solid-js";
+import { createStore, produce, reconcile } from "solid-js/store";
+import { compare } from "../../core/api/snowflake.ts";
+import type { Emoji, Guild, Id, Member, Role, Sound, Sticker, User } from "../../core/api/types.ts";
+import type { Reducers } from "../events.ts";
+import { nicknameOf } from "../users/relationships.ts";
+import { isDeleted, learn, userName, users } from "../users/users.ts";
+
+const [guilds, setGuilds] = createStore<Record<Id, Guild>>({});
+const [roles, setRoles] = createStore<Record<Id, Record<Id, Role>>>({});
+const [members, setMembers] = createStore<Record<Id, Record<Id, Member>>>({});
+export { guilds, members, roles };
+
+/** Why the server took a guild away. */
+export type Removal = "kicked" | "banned" | "deleted";
+const removals = new Map<Id, Removal>();
+
+/** Return why a guild disappeared, or undefined if the person left or the reason is unknown. */
+export const removalOf = (guildId: Id): Removal | undefined => removals.get(guildId);
+
+/** Names of communities and groups that the person lost while no client was open in this browser. */
+export const [hasStickerPacks, setHasStickerPacks] = createSignal<true>();
+export const [lostMeanwhile, setLostMeanwhile] = createSignal<string[]>([]);
+
+type Whole = Guild & { soundboard_sounds?: Sound[]; roles: Role[]; members?: Member[]; channels?: unknown; threads?: unknown };
+
+function shown(d: Whole): Guild {
+  return {
+    id: d.id,
+    name: d.name,
+    icon: d.icon ?? null,
+    owner_id: d.owner_id,
+    description: d.description ?? null,
+    system_channel_id: d.system_channel_id ?? null,
+    system_channel_flags: d.system_channel_flags,
+    member_count: d.member_count ?? 0,
+    large: d.large ?? false,
+    joined_at: d.joined_at ?? new Date().toISOString(),
+    emojis: d.emojis ?? [],
+    stickers: d.stickers ?? [],
+    sounds: d.soundboard_sounds ?? [],
+    verification_level: d.verification_level ?? 0,
+    mfa_level: d.mfa_level ?? 0,
+    features: d.features ?? [],
+    banner: d.banner,
+    preferred_locale: d.preferred_locale,
+    afk_channel_id: d.afk_channel_id,
+    afk_timeout: d.afk_timeout,
+    rules_channel_id: d.rules_channel_id,
+    public_updates_channel_id: d.public_updates_channel_id,
+    home_header: d.home_header,
+    safety_alerts_channel_id: d.safety_alerts_channel_id,
+    incidents_data: d.incidents_data,
+    default_message_notifications: d.default_message_notifications ?? 0,
+  };
+}
+
+const byId = <T extends { id: Id }>(list: T[]): Record<Id, T> => Object.fromEntries(list.map((one) => [one.id, one]));
+const byUser = (list: Member[]): Record<Id, Member> => Object.fromEntries(list.map((one) => [one.user.id, one]));
+
+/** Return the guilds in the order in which the person joined them. */
+export function guildList(): Guild[] {
+  return Object.values(guilds).sort((a, b) => a.joined_at.localeCompare(b.joined_at) || compare(a.id, b.id));
+}
+
+/** Return a guild's roles, the highest first and @everyone last. */
+export function rolesOf(guildId: Id): Role[] {
+  return Object.values(roles[guildId] ?? {}).sort(
+    (a, b) =>
+      Number(a.id === guildId) - Number(b.id === guildId) || b.position - a.position || compare(a.id, b.id),
+  );
+}
+
+export function memberOf(guildId: Id | undefined, userId: Id): Member | undefined {
+  return guildId ? members[guildId]?.[userId] : undefined;
+}
+
+/** Return a person's nickname in a guild, or their display name. Outside of guilds, friends have their own nicknames. */
+export function nameIn(guildId: Id | undefined, userId: Id): string {
+  return (guildId ? memberOf(guildId, userId)?.nick : nicknameOf(userId)) || userName(users[userId]);
+}
+
+/** Return the name of a message's author. A webhook has one ID and many names, and people who left have no member. */
+export function authorName(guildId: Id | undefined, author: User): string {
+  const known = guildId ? memberOf(guildId, author.id) : nicknameOf(author.id);
+  return known || isDeleted(users[author.id]) ? nameIn(guildId, author.id) : userName(author);
+}
+
+/** Return the colour of a member's highest coloured role as CSS, or undefined. */
+export function colourIn(guildId: Id | undefined, userId: Id): string | undefined {
+  const member = memberOf(guildId, userId);
+  if (!guildId || !member?.roles.length) return undefined;
+  let best: Role | undefined;
+  for (const id of member.roles) {
+    const role = roles[guildId]?.[id];
+    if (role?.color && (!best || (role.position - best.position || compare(best.id, role.id)) > 0)) best = role;
+  }
+  return best && `#${best.color.toString(16).padStart(6, "0")}`;
+}
+
+export function noteMember(guildId: Id, member: Partial<Member> & { user: Member["user"] }): void {
+  learn(member.user);
+  const was = members[guildId]?.[member.user.id];
+  if (!members[guildId]) setMembers(guildId, {});
+  setMembers(guildId, member.user.id, {
+    nick: null,
+    avatar: null,
+    roles: [],
+    joined_at: "",
+    communication_disabled_until: null,
+    ...was,
+    // The server leaves this field out once nothing holds the member back.
+    holds: "pending" in member ? 0 : was?.holds,
+    ...member,
+  } as Member);
+}
+
+function changeSounds({ guild_id: id = "" }: Sound, how: (all: Sound[]) => Sound[]): void {
+  if (guilds[id]) setGuilds(id, "sounds", how);
+}
+
+export const reducers: Reducers = {
+  READY(d: { guilds: Whole[]; has_sticker_packs?: true }) {
+    setHasStickerPacks(d.has_sticker_packs);
+    const there = d.guilds.filter((guild) => !guild.unavailable);
+    setGuilds(reconcile(byId(there.map(shown))));
+    setRoles(reconcile(Object.fromEntries(there.map((guild) => [guild.id, byId(guild.roles)]))));
+    setMembers(reconcile(Object.fromEntries(there.map((guild) => [guild.id, byUser(guild.members ?? [])]))));
+  },
+  GUILD_CREATE(d: Whole) {
+    removals.delete(d.id);
+    setGuilds(d.id, shown(d));
+    setRoles(d.id, reconcile(byId(d.roles)));
+    setMembers(d.id, reconcile(byUser(d.members ?? [])));
+  },
+  GUILD_UPDATE(d: Guild & { roles?: Role[] }) {
+    const { roles: _, ...rest } = d;
+    if (guilds[d.id]) setGuilds(d.id, (was) => ({ ...was, ...rest, joined_at: was.joined_at, member_count: was.member_count }));
+  },
+  GUILD_DELETE(d: { id: Id; unavailable?: boolean; removal?: Removal }) {
+    if (d.unavailable) return;
+    if (d.removal) removals.set(d.id, d.removal);
+    setGuilds(produce((all) => void delete all[d.id]));
+    setRoles(produce((all) => void delete all[d.id]));
+    setMembers(produce((all) => void delete all[d.id]));
+  },
+  GUILD_ROLE_CREATE(d: { guild_id: Id; role: Role }) {
+    if (roles[d.guild_id]) setRoles(d.guild_id, d.role.id, d.role);
+  },
+  GUILD_ROLE_UPDATE(d: { guild_id: Id; role: Role }) {
+    if (roles[d.guild_id]) setRoles(d.guild_id, d.role.id, d.role);
+  },
+  GUILD_ROLE_DELETE(d: { guild_id: Id; role_id: Id }) {
+    setRoles(d.guild_id, produce((all) => void delete all?.[d.role_id]));
+    for (const [id, member] of Object.entries(members[d.guild_id] ?? {})) {
+      if (member.roles.includes(d.role_id)) {
+        setMembers(d.guild_id, id, "roles", (held) => held.filter((role) => role !== d.role_id));
+      }
+    }
+  },
+  GUILD_MEMBER_ADD(d: Member & { guild_id: Id }) {
+    const { guild_id, ...member } = d;
+    if (!members[guild_id]?.[d.user.id] && guilds[guild_id]) setGuilds(guild_id, "member_count", (count) => count + 1);
+    noteMember(guild_id, member);
+  },
+  GUILD_MEMBER_UPDATE(d: Member & { guild_id: Id }) {
+    const { guild_id, ...member } = d;
+    noteMember(guild_id, member);
+  },
+  GUILD_MEMBER_REMOVE(d: { guild_id: Id; user: { id: Id } }) {
+    if (guilds[d.guild_id]) setGuilds(d.guild_id, "member_count", (count) => Math.max(0, count - 1));
+    setMembers(d.guild_id, produce((all) => void delete all?.[d.user.id]));
+  },
+  GUILD_MEMBERS_CHUNK(d: { guild_id: Id; members: Member[] }) {
+    for (const member of d.members) noteMember(d.guild_id, member);
+  },
+  GUILD_EMOJIS_UPDATE(d: { guild_id: Id; emojis: Emoji[] }) {
+    if (guilds[d.guild_id]) setGuilds(d.guild_id, "emojis", d.emojis);
+  },
+  GUILD_SOUNDBOARD_SOUND_CREATE: (d: Sound) => changeSounds(d, (all) => [...all, d]),
+  GUILD_SOUNDBOARD_SOUND_UPDATE: (d: Sound) => changeSounds(d, (all) => all.map((one) => (one.sound_id === d.sound_id ? d : one))),
+  GUILD_SOUNDBOARD_SOUND_DELETE: (d: Sound) => changeSounds(d, (all) => all.filter((one) => one.sound_id !== d.sound_id)),
+  GUILD_STICKERS_UPDATE(d: { guild_id: Id; stickers: Sticker[] }) {
+    if (guilds[d.guild_id]) setGuilds(d.guild_id, "stickers", d.stickers);
+  },
+  MESSAGE_CREATE(d: { guild_id?: Id; member?: Partial<Member>; author: Member["user"] }) {
+    if (d.guild_id && d.member && !members[d.guild_id]?.[d.author.id]) {
+      noteMember(d.guild_id, { ...d.member, user: d.author });
+    }
+  },
+};

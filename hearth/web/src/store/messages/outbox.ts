@@ -1,0 +1,135 @@
+// Drafts, and messages that the server has not acknowledged yet. Both survive closing the window.
+import { createStore, produce } from "solid-js/store";
+import type { Id, Message, StickerItem } from "../../core/api/types.ts";
+import { composer } from "../../i18n/composer.ts";
+import type { Reducers } from "../events.ts";
+import { keep, readAll } from "../shell/kept.ts";
+import { myId } from "../users/session.ts";
+import { hasUploads, leaveUploads, restoreUploads } from "./uploads.ts";
+
+/** A file that the server has. */
+export interface SentFile {
+  uploaded: string;
+  filename: string;
+  description?: string;
+  /** Length and waveform of a voice message. */
+  spoken?: { seconds: number; waveform: string };
+}
+
+export interface Outgoing {
+  nonce: string;
+  channel_id: Id;
+  content: string;
+  /** Time of writing, in milliseconds since 1970. */
+  at: number;
+  files?: SentFile[];
+  /** Files are still being uploaded for it. */
+  uploading?: boolean;
+  /** Written without a connection: it then follows earlier messages, even if their files take long. */
+  inOrder?: boolean;
+  stickers?: StickerItem[];
+  replyTo?: Id;
+  /** Whether a reply mentions the author of the first message. */
+  ping?: boolean;
+  /** Whether the message notifies nobody. */
+  silent?: boolean;
+  /** Why it was not sent. The person then sends it again or discards it. */
+  failed?: string;
+}
+
+const [outbox, setOutbox] = createStore<Outgoing[]>([]);
+const [drafts, setDrafts] = createStore<Record<Id, string>>({});
+export { drafts, outbox };
+
+/** Why a message is not sent yet, and until when (milliseconds since 1970), as far as the server said. */
+export interface Wait {
+  /** slow: slow mode; limit: too many requests; full: no disk space; trouble: another error; silence: no answer. */
+  why: "slow" | "limit" | "full" | "trouble" | "silence";
+  until?: number;
+}
+
+const [waiting, setWaiting] = createStore<Record<string, Wait>>({});
+export { waiting };
+
+/** Note why a message waits. */
+export function waits(nonce: string, why: Wait["why"], until?: number): void {
+  setWaiting(nonce, { why, until });
+}
+
+const goesOn = (nonce: string) => setWaiting(produce((all) => void delete all[nonce]));
+
+/** Each message has a key of its own, because other windows of the same person add theirs. */
+const nameOf = (nonce: string) => `outbox.${myId()}.${nonce}`;
+
+/** Bring back messages and drafts that this person left behind. */
+export function restore(userId: Id): void {
+  restoreUploads(userId);
+  const left = Object.values(readAll<Outgoing>(`outbox.${userId}.`)).sort((a, b) => a.at - b.at);
+  const lost = (one: Outgoing) => one.uploading && !hasUploads(userId, one.nonce);
+  const back = left.map((one) => (lost(one) ? { ...one, uploading: undefined, failed: composer.files.closed } : one));
+  setOutbox((here) => [...here, ...back.filter((one) => !here.some((each) => each.nonce === one.nonce))]);
+  setDrafts(readAll<string>(`draft.${userId}.`));
+}
+
+/** Empty the window after a log-out; the browser keeps its copy. */
+export function leave(): void {
+  leaveUploads();
+  setOutbox([]);
+  setDrafts(produce((all) => Object.keys(all).forEach((id) => delete all[id])));
+}
+
+export function enqueue(message: Outgoing): void {
+  setOutbox(outbox.length, message);
+  keep(nameOf(message.nonce), message);
+}
+
+export function outgoingIn(channelId: Id): Outgoing[] {
+  return outbox.filter((one) => one.channel_id === channelId);
+}
+
+/** Remove a message from the queue: the server has it, or the person discarded it. */
+export function settle(nonce: string | number | undefined): void {
+  if (nonce === undefined || !outbox.some((one) => one.nonce === nonce)) return;
+  goesOn(String(nonce));
+  setOutbox((all) => all.filter((one) => one.nonce !== nonce));
+  keep(nameOf(String(nonce)), null);
+}
+
+/** Note the files of a message, which can now be sent. */
+export function filesReady(nonce: string, files: SentFile[]): void {
+  const at = outbox.findIndex((one) => one.nonce === nonce);
+  if (at < 0) return;
+  setOutbox(at, { files, uploading: undefined, failed: undefined });
+  keep(nameOf(nonce), outbox[at]);
+}
+
+/** Note why a message was not sent; undefined puts it back into the queue. */
+export function failed(nonce: string, why: string | undefined): void {
+  const at = outbox.findIndex((one) => one.nonce === nonce);
+  if (at < 0) return;
+  goesOn(nonce);
+  setOutbox(at, "failed", why);
+  keep(nameOf(nonce), outbox[at]);
+}
+
+export function draftOf(channelId: Id): string {
+  return drafts[channelId] ?? "";
+}
+
+/** Return all text of a channel that the server does not have: messages on their way, then the draft. */
+export function unsentIn(channelId: Id): string {
+  return [...outgoingIn(channelId).map((one) => one.content), draftOf(channelId)].filter((text) => text.trim()).join("\n\n");
+}
+
+export function draft(channelId: Id, text: string): void {
+  if (draftOf(channelId) === text) return;
+  if (text) setDrafts(channelId, text);
+  else setDrafts(produce((all) => void delete all[channelId]));
+  keep(`draft.${myId()}.${channelId}`, text || null);
+}
+
+export const reducers: Reducers = {
+  MESSAGE_CREATE(d: Message) {
+    if (d.author.id === myId()) settle(d.nonce);
+  },
+};

@@ -1,0 +1,50 @@
+// The browser's copy of what the client last knew, for days without a server. One record, of one person.
+import type { Id } from "../../core/api/types.ts";
+import { KNOWN } from "./kept.ts";
+
+const STORE = "known";
+
+export interface Known {
+  userId: Id;
+  /** Time of the last contact with the server, in milliseconds since 1970. */
+  at: number;
+  /** Communities, channels and people as JSON, in the form of the event READY. */
+  world: string;
+  /** Messages as JSON, the channel visited last first. */
+  channels: { id: Id; atStart: boolean; messages: string }[];
+}
+
+/** Return the size of a copy in characters. */
+export const lengthOf = (known: Known): number => known.channels.reduce((sum, one) => sum + one.messages.length, known.world.length);
+
+/** Open the database for one step. An open database would delay its removal at a log-out. */
+async function run<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | null): Promise<T | undefined> {
+  try {
+    const database = await new Promise<IDBDatabase>((done, fail) => {
+      const request = indexedDB.open(KNOWN, 1);
+      request.onupgradeneeded = () => void request.result.createObjectStore(STORE);
+      request.onsuccess = () => done(request.result);
+      request.onerror = () => fail(request.error);
+    });
+    try {
+      return await new Promise((done, fail) => {
+        const change = database.transaction(STORE, mode);
+        const request = work(change.objectStore(STORE));
+        change.oncomplete = () => done(request?.result);
+        change.onabort = () => fail(change.error);
+      });
+    } finally {
+      database.close();
+    }
+  } catch {
+    // Without a database, or without room, nothing can be read offline.
+    return undefined;
+  }
+}
+
+export const readKnown = (): Promise<Known | undefined> => run<Known>("readonly", (store) => store.get(0) as IDBRequest<Known>);
+
+/** Replace the copy, if `still` returns true at the moment of writing. */
+export async function keepKnown(known: Known, still: () => boolean): Promise<void> {
+  await run("readwrite", (store) => (still() ? store.put(known, 0) : null));
+}

@@ -1,0 +1,31 @@
+// The channel on screen, and what is open around it.
+import { createSignal } from "solid-js";
+import type { Place } from "../../core/guilds/channels/route.ts";
+import type { Id } from "../../core/api/types.ts";
+
+const [place, setPlace] = createSignal<Place>({ guild: null, channel: null, message: null });
+export { place, setPlace };
+
+/** Return whether a channel is on screen, in full view or beside its parent. */
+export function isOnScreen(channelId: Id): boolean {
+  return place().channel === channelId || (place().thread === channelId && panel() === "none");
+}
+
+const left = new Set<Id>();
+
+/** Note that the person deletes or leaves a channel or community: its disappearance needs no explanation. */
+export function leaving(id: Id): void {
+  left.add(id);
+}
+
+/** Return whether the person deleted or left a channel or community here. */
+export function hasLeft(id: Id): boolean {
+  return left.has(id);
+}
+
+/** The pane that lies over the messages on small screens. */
+export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
+/** Whether a voice channel shows its chat. */
+export const [chatting, setChatting] = createSignal(false);
+/** The panel beside the messages. */
+export const [panel, setPanel] = createSignal<"none" | "pins" | "inbox" | "search" | "threads">("none");

@@ -1,0 +1,89 @@
+// The logged-in person, and the state of the connection.
+import { createStore } from "solid-js/store";
+import type { State } from "../../gateway/machine.ts";
+import type { Id, OwnUser } from "../../core/api/types.ts";
+import { forgetKnown, remembered } from "../shell/kept.ts";
+import type { Reducers } from "../events.ts";
+
+interface Session {
+  /** `out`: nobody is logged in. `coming`: waiting for the first READY. `in`: all stores are filled. */
+  phase: "out" | "coming" | "in";
+  connection: State;
+  /** Time of the last contact with the server if there is no connection, in milliseconds since 1970. */
+  lostAt: number | null;
+  /** Why the person was logged out, if they did not do it themselves. */
+  reason: string;
+  me: OwnUser | null;
+  sessionId: string | null;
+  authSessionHash: string | null;
+}
+
+const [session, setSession] = createStore<Session>({
+  phase: "out",
+  connection: "waiting",
+  lostAt: null,
+  reason: "",
+  me: null,
+  sessionId: null,
+  authSessionHash: null,
+});
+
+export { session };
+
+/** The name of the stored token. */
+export const TOKEN = "token";
+
+const [token, setToken] = remembered<string | null>(TOKEN, null);
+export { token };
+
+/** Return the logged-in person. Call this only in the phase `in`. */
+export function me(): OwnUser {
+  if (!session.me) throw new Error("nobody is logged in");
+  return session.me;
+}
+
+export function myId(): Id {
+  return session.me?.id ?? "0";
+}
+
+export function began(next: string): void {
+  setToken(next);
+  setSession({ phase: "coming", reason: "" });
+}
+
+export function ended(reason: string): void {
+  setToken(null);
+  forgetKnown();
+  setSession({ phase: "out", reason, me: null, sessionId: null, connection: "waiting", lostAt: null });
+}
+
+export function connectionIs(state: State): void {
+  const lostAt = state === "ready" ? null : session.connection === "ready" ? Date.now() : session.lostAt;
+  setSession({ connection: state, lostAt });
+}
+
+/** Note when the server answered last, before this page was loaded. */
+export function lostSince(at: number): void {
+  setSession("lostAt", at);
+}
+
+export function tokenIs(next: string): void {
+  setToken(next);
+}
+
+export const reducers: Reducers = {
+  READY(d: { user: OwnUser; session_id: string; auth_session_id_hash?: string }) {
+    setSession({
+      phase: "in",
+      me: d.user,
+      sessionId: d.session_id,
+      authSessionHash: d.auth_session_id_hash ?? null,
+    });
+  },
+  USER_UPDATE(d: OwnUser) {
+    if (d.id === session.me?.id) setSession("me", (was) => ({ ...(was as OwnUser), ...d }));
+  },
+  AUTH_SESSION_CHANGE(d: { auth_session_id_hash?: string }) {
+    if (d.auth_session_id_hash) setSession("authSessionHash", d.auth_session_id_hash);
+  },
+};

@@ -1,0 +1,58 @@
+// How this device speaks and hears: its microphone, speaker and camera, and the volume of each person.
+import { createSignal } from "solid-js";
+import { DEFAULT_STREAM_QUALITY } from "../../core/voice/quality.ts";
+import type { Id } from "../../core/api/types.ts";
+import type { Noise } from "../../voice/devices.ts";
+import { remembered } from "../shell/kept.ts";
+
+export type { Noise };
+export type Mode = "activity" | "push";
+
+export const [mode, setMode] = remembered<Mode>("voice.mode", "activity");
+/** Quieter sound is not sent, in dB below full scale. The lowest value sends everything. */
+export const [threshold, setThreshold] = remembered<number>("voice.threshold", -60);
+/** The push-to-talk key, as `KeyboardEvent.code`. */
+export const [pushKey, setPushKey] = remembered<string>("voice.key", "Backquote");
+export const [microphone, setMicrophone] = remembered<string>("voice.microphone", "");
+export const [speaker, setSpeaker] = remembered<string>("voice.speaker", "");
+export const [camera, setCamera] = remembered<string>("voice.camera", "");
+export const [echo, setEcho] = remembered<boolean>("voice.echo", true);
+// Older versions stored true for the browser's own suppression, and false for none.
+const [keptNoise, setNoise] = remembered<Noise | boolean>("voice.noise", "browser");
+export const noise = (): Noise => (keptNoise() === false ? "none" : keptNoise() === true ? "browser" : (keptNoise() as Noise));
+export { setNoise };
+/** Whether strong suppression is chosen but does not work, so that the browser's own is used. */
+export const [plainNoise, setPlainNoise] = createSignal(false);
+export const [gain, setGain] = remembered<boolean>("voice.gain", true);
+export const [sounds, setSounds] = remembered<boolean>("voice.sounds", true);
+/** Whether private calls may use a direct connection, which shows each person the other's IP address. */
+export const [direct, setDirect] = remembered<boolean>("voice.direct", false);
+/** The volume of other people in percent; 0 is muted. People at 100 are left out. */
+export const [volumes, setVolumes] = remembered<Record<Id, number>>("voice.volumes", {});
+/** The same for the sound of their screens. */
+export const [streamVolumes, setStreamVolumes] = remembered<Record<Id, number>>("voice.streamVolumes", {});
+export const [streamQuality, setStreamQuality] = remembered("voice.streamQuality", DEFAULT_STREAM_QUALITY);
+/** Whether the person joins muted or deafened, as they left. */
+export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
+export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
+
+/** Settings that stay after a log-out, because they belong to the device. */
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
+
+export function volumeOf(userId: Id): number {
+  return volumes()[userId] ?? 100;
+}
+
+export function changeVolume(userId: Id, percent: number): void {
+  const { [userId]: _, ...others } = volumes();
+  setVolumes(percent === 100 ? others : { ...others, [userId]: percent });
+}
+
+export function streamVolumeOf(userId: Id): number {
+  return streamVolumes()[userId] ?? 100;
+}
+
+export function changeStreamVolume(userId: Id, percent: number): void {
+  const { [userId]: _, ...others } = streamVolumes();
+  setStreamVolumes(percent === 100 ? others : { ...others, [userId]: percent });
+}

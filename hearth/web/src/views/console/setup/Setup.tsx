@@ -1,0 +1,211 @@
+// The setup page of a new server: its owner chooses how people reach it.
+import { createEffect, createSignal, For, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
+import { chooseWay, setupState } from "../../../actions/console/setup.ts";
+import type { Chosen, Problem, SetupState, Way } from "../../../core/console/setup.ts";
+import { setup as text } from "../../../i18n/setup.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { copy } from "../../../ui/clipboard.ts";
+import { Choice, Switch as Toggle, TextField } from "../../../ui/Field.tsx";
+import { hash } from "../../../ui/router.ts";
+import styles from "./Setup.module.css";
+import { ConnectionCheck } from "./SetupNetwork.tsx";
+import { Cards, Note, Page } from "./SetupParts.tsx";
+
+const WAYS = ["domain", "address", "home", "proxy", "tunnel"] as const;
+const LOOK_MS = 400;
+
+export default function Setup(): JSX.Element {
+  const [state, setState] = createSignal<SetupState>();
+  const [lost, setLost] = createSignal<Problem>();
+  const [changing, setChanging] = createSignal(false);
+  let timer: number | undefined;
+  // The server does not answer for a moment while it applies a choice.
+  const show = (said: SetupState | Problem) => {
+    clearTimeout(timer);
+    setLost(typeof said === "string" ? said : undefined);
+    if (typeof said !== "string") setState(said);
+    if (typeof said === "string" ? said === "silent" : said.chosen?.state === "waiting") timer = window.setTimeout(look, LOOK_MS);
+  };
+  const look = () => void setupState(hash()).then(show);
+  createEffect(look);
+  onCleanup(() => clearTimeout(timer));
+  const chosen = (said: SetupState) => {
+    show(said);
+    setChanging(false);
+  };
+  return (
+    <Switch fallback={<Page title={text.title} intro={lost() ? text.problems.silent : text.loading} />}>
+      <Match when={lost() && lost() !== "silent"}>
+        <Page title={text.invalid} intro={text.problems.link} />
+      </Match>
+      <Match when={!changing() && state()?.chosen}>
+        {(now) => <Progress chosen={now()} state={state() as SetupState} onBack={() => setChanging(true)} />}
+      </Match>
+      <Match when={state()}>{(now) => <Ways state={now()} onChosen={chosen} onBlocked={look} />}</Match>
+    </Switch>
+  );
+}
+
+function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void; onBlocked: () => void }): JSX.Element {
+  const { chosen, blocked, address } = props.state;
+  const opened = location.hostname;
+  const isAddress = /^[\d.]+$/.test(opened);
+  const [way, setWay] = createSignal<Way>(chosen?.way ?? (blocked?.reason === "taken" ? "proxy" : "domain"));
+  const [hosts, setHosts] = createSignal<Record<Way, string>>({
+    domain: "",
+    proxy: "",
+    tunnel: "",
+    // Behind a router, only the browser knows the public address.
+    address: !props.state.private ? address : isAddress && opened !== address && !opened.startsWith("127.") ? opened : "",
+    home: props.state.private ? address : "",
+    ...(chosen && { [chosen.way]: chosen.host }),
+  });
+  const [problem, setProblem] = createSignal<Problem>();
+  const [busy, setBusy] = createSignal(false);
+  const [portMapping, setPortMapping] = createSignal(props.state.port_mapping);
+  const canMapPorts = () => props.state.private && way() !== "home" && way() !== "tunnel";
+  const submit = async () => {
+    setBusy(true);
+    const said = await chooseWay(hash(), way(), hosts()[way()], canMapPorts() && portMapping());
+    setBusy(false);
+    if (said === "port") props.onBlocked();
+    if (typeof said === "string") setProblem(said);
+    else props.onChosen(said);
+  };
+  return (
+    <Page step={1} title={text.title} intro={text.intro} onSubmit={() => void submit()}>
+      <Show when={props.state.blocked}>{(found) => <Blocked blocked={found()} />}</Show>
+      <Cards
+        label={text.question}
+        value={way()}
+        options={WAYS.map((each) => ({ value: each, title: text.ways[each].title, about: text.ways[each].about }))}
+        onChange={(next) => {
+          setWay(next);
+          setProblem();
+        }}
+      />
+      <TextField
+        label={text.ways[way()].field}
+        hint={text.ways[way()].hint}
+        placeholder={text.ways[way()].example}
+        error={problem() && text.problems[problem() as Problem]}
+        autocapitalize="none"
+        spellcheck={false}
+        maxlength="253"
+        value={hosts()[way()]}
+        onInput={(event) => setHosts({ ...hosts(), [way()]: event.currentTarget.value })}
+      />
+      <Show when={canMapPorts()}>
+        <Toggle label={text.network.mapping} hint={text.network.mappingHint} checked={portMapping()} onChange={setPortMapping} />
+      </Show>
+      <Button type="submit" kind="primary" wide busy={busy()}>
+        {text.ways[way()].action}
+      </Button>
+      <Show when={way() === "domain" || way() === "address"}>
+        <p class={styles.foot}>{text.terms}</p>
+      </Show>
+    </Page>
+  );
+}
+
+function Blocked(props: { blocked: NonNullable<SetupState["blocked"]> }): JSX.Element {
+  const { reason, program } = props.blocked;
+  const port = String(props.blocked.port);
+  return (
+    <Note>
+      <Show when={reason === "taken"} fallback={text.forbidden({ port, command: <code>{text.allow}</code> })}>
+        {program ? text.taken({ port, program }) : text.takenUnknown({ port, command: <code>{text.findProgram({ port })}</code> })}
+      </Show>
+    </Note>
+  );
+}
+
+function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void }): JSX.Element {
+  const host = () => ({ host: props.chosen.host });
+  const Back = () => (
+    <Button kind="quiet" onClick={props.onBack}>
+      {text.back}
+    </Button>
+  );
+  const Continue = () => (
+    <Button kind="primary" wide onClick={() => location.assign(`${props.chosen.url}#claim=${hash()}`)}>
+      {text.continueAt(host())}
+    </Button>
+  );
+  const RouterProblems = () => <For each={props.state.router_problems}>{(reason) => <Note>{text.network.mappingFailed({ reason })}</Note>}</For>;
+  const Router = (forward: { port: string }) => (
+    <Show when={props.state.private && (!props.state.port_mapping || props.state.router_problems.length > 0)}>
+      <Note>{text.behindRouter({ port: forward.port, setting: <code>{text.addresses}</code> })}</Note>
+    </Show>
+  );
+  return (
+    <Switch>
+      <Match when={props.chosen.state === "waiting"}>
+        <Page step={1} title={text.waiting} intro={text.waitingIntro}>
+          <div class={styles.progress} role="progressbar" aria-label={text.waiting} />
+        </Page>
+      </Match>
+      <Match when={props.chosen.state !== "ready"}>
+        <Page step={1} title={text.failed(host())} intro={props.chosen.state === "failed" ? text.failedIntro : text.unverified(host())}>
+          <Note>{props.chosen.reason}</Note>
+          <Show when={props.chosen.state === "unverified"} fallback={<RouterProblems />}>
+            <ConnectionCheck immediate>
+              <RouterProblems />
+            </ConnectionCheck>
+          </Show>
+          <Button kind="primary" wide onClick={props.onBack}>
+            {text.again}
+          </Button>
+        </Page>
+      </Match>
+      <Match when={props.chosen.way === "proxy"}>
+        <Page step={1} title={text.proxy} intro={text.proxyIntro}>
+          <Lines lines={props.chosen.lines} first={props.state.blocked?.proxy} />
+          <ConnectionCheck>
+            <p class="soft small">{text.voicePort({ port: String(props.state.port) })}</p>
+            <RouterProblems />
+            <Router port={String(props.state.port)} />
+          </ConnectionCheck>
+          <Continue />
+          <Back />
+        </Page>
+      </Match>
+      <Match when={props.chosen.way === "tunnel"}>
+        <Page step={1} title={text.network.tunnelTitle} intro={text.network.tunnelIntro({ ...host(), target: `http://127.0.0.1:${props.state.port}` })}>
+          <Note>{text.network.tunnelLimits}</Note>
+          <ConnectionCheck />
+          <Continue />
+          <Back />
+        </Page>
+      </Match>
+      <Match when={true}>
+        <Page step={1} title={text.ready} intro={props.chosen.way === "home" ? text.readyAtHome : text.readyIntro}>
+          <RouterProblems />
+          <Show when={props.chosen.way === "domain"}>
+            <Router port={new URL(props.chosen.url).port || "443"} />
+          </Show>
+          <Continue />
+          <Back />
+        </Page>
+      </Match>
+    </Switch>
+  );
+}
+
+function Lines(props: { lines: Record<string, string>; first?: string | null }): JSX.Element {
+  const names = Object.keys(props.lines);
+  const [name, setName] = createSignal(props.first ?? (names[0] as string));
+  return (
+    <div class={styles.lines}>
+      <div>
+        <Choice plain label={text.yourProxy} value={name()} options={names.map((each) => [each, each])} onChange={setName} />
+        <Button icon="copy" onClick={() => void copy(props.lines[name()] as string)}>
+          {text.copy}
+        </Button>
+      </div>
+      <pre tabindex="0">
+        <For each={props.lines[name()]?.split(/^/m)}>{(line) => <span classList={{ soft: line.startsWith("#") }}>{line}</span>}</For>
+      </pre>
+    </div>
+  );
+}

@@ -1,0 +1,234 @@
+// Settings of a community: overview and invites here, the larger pages in files of their own.
+import { type Component, createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { changeGuild, listInvites, revokeInvite } from "../../actions/guilds/guilds.ts";
+import { ownAuthority } from "../../actions/console/setup.ts";
+import { iconUrl } from "../../core/api/cdn.ts";
+import { inviteLink } from "../../core/console/setup.ts";
+import type { Id, Invite } from "../../core/api/types.ts";
+import { fold } from "../../core/text/words.ts";
+import { community as text } from "../../i18n/community.ts";
+import { locale } from "../../i18n/index.ts";
+import { settings } from "../../i18n/settings.ts";
+import { mayIn } from "../../store/guilds/channels.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { userName } from "../../store/users/users.ts";
+import { Avatar } from "../../ui/Avatar.tsx";
+import { Button } from "../../ui/Button.tsx";
+import { TextArea, TextField } from "../../ui/Field.tsx";
+import { ImagePicker } from "../../parts/messages/media/ImagePicker.tsx";
+import { Rows } from "../../ui/Rows.tsx";
+import { attempt, say } from "../../ui/toast.tsx";
+import { draftOf } from "../../parts/shell/drafts.ts";
+import { copy } from "../../ui/clipboard.ts";
+import { MoreSettings } from "./MoreSettings.tsx";
+import { Defaults } from "./Defaults.tsx";
+import { deskPage } from "../moderation/pages.ts";
+import styles from "../settings/Settings.module.css";
+import { Transfer } from "./Transfer.tsx";
+
+const Roles = lazy(() => import("./Roles.tsx"));
+const Bots = lazy(() => import("../bots/Bots.tsx"));
+const Emojis = lazy(() => import("../messages/Emojis.tsx"));
+const Stickers = lazy(() => import("../messages/Stickers.tsx"));
+const Rules = lazy(() => import("../community/welcome/Rules.tsx"));
+const Onboarding = lazy(() => import("../community/welcome/Onboarding.tsx"));
+const Greeting = lazy(() => import("../community/welcome/Greeting.tsx"));
+const Vanity = lazy(() => import("../community/welcome/Vanity.tsx"));
+const Sounds = lazy(() => import("../voice/Sounds.tsx"));
+const WebhookList = lazy(() => import("../../parts/webhooks/WebhookList.tsx"));
+const OUTSIDE = new Map<string, Component<{ guildId: Id }>>([
+  ["imported", lazy(() => import("../imports/Authors.tsx"))],
+  ["discovery", lazy(() => import("../community/discovery/Listing.tsx"))],
+  ["template", lazy(() => import("../community/discovery/OwnTemplate.tsx"))],
+  ["export", lazy(() => import("../imports/GuildExport.tsx"))],
+  ["retention", lazy(() => import("../moderation/Retention.tsx"))],
+  ["widget", lazy(() => import("../community/discovery/Widget.tsx"))],
+]);
+
+export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.Element {
+  return (
+    <Show when={guilds[props.guildId]} fallback={<p>{text.notMember}</p>}>
+      <Switch>
+        <Match when={props.tab === "overview"}>
+          <Overview guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "transfer"}>
+          <Transfer guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "roles"}>
+          <Suspense>
+            <Roles guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "bots"}>
+          <Suspense>
+            <Bots guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "emoji"}>
+          <Suspense>
+            <Emojis guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "soundboard"}>
+          <Suspense>
+            <Sounds guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "stickers"}>
+          <Suspense>
+            <Stickers guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={OUTSIDE.get(props.tab)} keyed>
+          {(Page) => (
+            <Suspense>
+              <Page guildId={props.guildId} />
+            </Suspense>
+          )}
+        </Match>
+        <Match when={props.tab === "invites"}>
+          <Invites guildId={props.guildId} />
+        </Match>
+        <Match when={props.tab === "rules"}>
+          <Suspense>
+            <Rules guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "onboarding"}>
+          <Suspense>
+            <Onboarding guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "welcome"}>
+          <Suspense>
+            <Greeting guildId={props.guildId} />
+          </Suspense>
+        </Match>
+        <Match when={props.tab === "webhooks"}>
+          <div class={styles.section}>
+            <h1>{settings.communityTabs.webhooks}</h1>
+            <Suspense>
+              <WebhookList guildId={props.guildId} />
+            </Suspense>
+          </div>
+        </Match>
+        <Match when={deskPage(props.tab)} keyed>
+          {({ Page }) => (
+            <Suspense>
+              <Page guildId={props.guildId} />
+            </Suspense>
+          )}
+        </Match>
+      </Switch>
+    </Show>
+  );
+}
+
+function Overview(props: { guildId: Id }): JSX.Element {
+  const guild = () => guilds[props.guildId];
+  const name = draftOf(`${props.guildId}.name`, () => guild()?.name ?? "");
+  const description = draftOf(`${props.guildId}.description`, () => guild()?.description ?? "");
+  const can = () => mayIn(props.guildId, "MANAGE_GUILD");
+  const save = async () => {
+    const change = {
+      ...(name.changed() && { name: name().trim() }),
+      ...(description.changed() && { description: description().trim() || null }),
+    };
+    if (!(await attempt(() => changeGuild(props.guildId, change)))) return;
+    name.clear();
+    description.clear();
+    say(text.saved);
+  };
+  return (
+    <form
+      class={styles.section}
+      onSubmit={(event) => {
+        event.preventDefault();
+        void save();
+      }}
+    >
+      <h1>{text.overview.title}</h1>
+      <Show when={guild()}>
+        {(one) => (
+          <ImagePicker
+            square
+            label={text.overview.picture}
+            present={one().icon !== null}
+            disabled={!can()}
+            onChoose={(icon) => changeGuild(props.guildId, { icon }).then(() => say(text.saved))}
+          >
+            <Avatar id={one().id} name={one().name} src={iconUrl(one())} size={80} square />
+          </ImagePicker>
+        )}
+      </Show>
+      <TextField label={text.overview.name} minlength="2" maxlength="100" disabled={!can()} value={name()} onInput={(event) => name.set(event.currentTarget.value)} />
+      <TextArea label={text.overview.about} hint={text.overview.aboutHint} maxlength="300" disabled={!can()} value={description()} onInput={(event) => description.set(event.currentTarget.value)} />
+      <div class={styles.saving}>
+        <Button type="submit" kind="primary" disabled={!can() || name().trim().length < 2 || !(name.changed() || description.changed())}>
+          {text.save}
+        </Button>
+        <Show when={name.changed() || description.changed()}>
+          <span class="soft small">{text.overview.unsaved}</span>
+        </Show>
+      </div>
+      <Show when={guild()}>{(one) => <Defaults guild={one()} />}</Show>
+      <Show when={guild()}>{(one) => <MoreSettings guild={one()} />}</Show>
+    </form>
+  );
+}
+
+/** The flag of an invite that only certain people can accept. */
+const TARGETED = 16;
+
+/** Return where an invite leads, who created it, how often it was used and when it expires. */
+function facts(one: Invite): string {
+  const words = text.invites;
+  const uses = one.uses ?? 0;
+  const used = one.max_uses ? words.usedOf({ used: uses, count: one.max_uses }) : uses ? words.used({ count: uses }) : words.unused;
+  const date = one.expires_at && new Date(one.expires_at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
+  const special = [...(one.roles ?? []).map(({ name }) => words.gives({ name })), ...((one.flags ?? 0) & TARGETED ? [words.targeted] : [])];
+  return [words.to({ channel: one.channel?.name ?? "" }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : []), ...special, ...(one.paused ? [words.paused] : [])].join(" · ");
+}
+
+/** With more invites than this, the list has a search field. */
+const MANY = 12;
+
+function Invites(props: { guildId: Id }): JSX.Element {
+  const [list, { refetch }] = createResource(() => props.guildId, listInvites);
+  const [authority] = createResource(ownAuthority);
+  const [query, setQuery] = createSignal("");
+  const found = () => {
+    const wanted = fold(query().trim());
+    return (list.latest ?? []).filter((one) =>
+      [one.code, `#${one.channel?.name}`, userName(one.inviter)].some((text) => fold(text).includes(wanted)),
+    );
+  };
+  return (
+    <div class={styles.section}>
+      <h1>{text.invites.title}</h1>
+      <Suspense>
+        <Vanity guildId={props.guildId} />
+      </Suspense>
+      <Show when={(list.latest?.length ?? 0) > MANY}>
+        <TextField label={text.invites.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
+      </Show>
+      <Rows found={list} list={found()} nothing={query() ? text.invites.notFound : text.invites.none}>
+        {(one) => (
+          <>
+            <span class={styles.facts}>
+              <b>{one.code}</b>
+              <span class="soft small">{facts(one)}</span>
+            </span>
+            <Button kind="quiet" icon="copy" onClick={() => void copy(inviteLink(one.code, location.origin, authority()))}>
+              {text.invites.copy}
+            </Button>
+            <Button kind="quiet" onClick={() => void attempt(() => revokeInvite(one.code)).then(() => refetch())}>
+              {text.invites.revoke}
+            </Button>
+          </>
+        )}
+      </Rows>
+    </div>
+  );
+}

@@ -1,0 +1,167 @@
+// An invite link, opened by somebody who is logged in: which community it leads to. Only "Join" joins it.
+import { type Accessor, createEffect, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
+import { iconUrl } from "../../core/api/cdn.ts";
+import { Refusal, reasonOf } from "../../core/api/refusal.ts";
+import type { Invite as InviteObject } from "../../core/api/types.ts";
+import { common } from "../../i18n/common.ts";
+import { entry } from "../../i18n/entry.ts";
+import { enter } from "../../parts/guilds/joined.ts";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { movingBy, setMoving } from "../../store/imports/moving.ts";
+import { userName } from "../../store/users/users.ts";
+import { Avatar } from "../../ui/Avatar.tsx";
+import { Button } from "../../ui/Button.tsx";
+import { Flame } from "../../ui/Icon.tsx";
+import { navigate, path } from "../../ui/router.ts";
+import { say } from "../../ui/toast.tsx";
+import styles from "../users/auth/Entry.module.css";
+
+const Invited = lazy(() => import("../../parts/community/events/Invited.tsx"));
+
+const text = entry.invite;
+
+interface LookedUp {
+  found: InviteObject | null;
+  /** Why there is no invite. */
+  title: string;
+  reason: string;
+}
+
+/** Look up an invite. The accessor gives undefined until the server answers. */
+export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undefined> {
+  const [invite, setInvite] = createSignal<LookedUp>();
+  createEffect(() => {
+    const of = code();
+    if (!of) return;
+    lookUpInvite(of, /[?&]event=(\d{1,19})\b/.exec(location.search)?.[1]).then(
+      (found) => setInvite({ found, title: "", reason: "" }),
+      (failure) => {
+        const gone = failure instanceof Refusal && failure.status === 404;
+        setInvite({ found: null, title: gone ? text.expired : text.unknown, reason: gone ? text.expiredIntro : (failure as Error).message });
+      },
+    );
+  });
+  return invite;
+}
+
+/** Open the client after a log-in: in the community of an invite, if there is one. */
+export async function arrive(invite?: string): Promise<void> {
+  if (invite) {
+    try {
+      const joined = await acceptInvite(invite);
+      const moving = movingBy(invite);
+      if (!moving || joined.applying) return enter(joined, { replace: true });
+      // People from an imported community go on to claim their messages.
+      setMoving(null);
+      return navigate(`/move/${invite}${moving.link && `#as=${moving.link}`}`, { replace: true });
+    } catch (failure) {
+      say(reasonOf(failure), true);
+    }
+  }
+  // The setup of a new server continues after its first account. An invited operator lands in the console.
+  navigate(["/welcome", "/console"].includes(path()) ? path() : "/", { replace: true });
+}
+
+/** The community's picture and description, who sent the invite, and the number of members. */
+export function InvitedTo(props: { invite: InviteObject }): JSX.Element {
+  return (
+    <>
+      <div class={styles.guild}>
+        <Avatar id={props.invite.guild.id} name={props.invite.guild.name} src={iconUrl(props.invite.guild)} size={64} square />
+        <div>
+          <Show when={props.invite.inviter}>{(user) => <p>{text.from({ name: userName(user()) })}</p>}</Show>
+          <Show when={props.invite.approximate_member_count}>{(count) => <p class="soft">{text.members({ count: count() })}</p>}</Show>
+          <Show when={props.invite.guild.description}>{(about) => <p class="soft small">{about()}</p>}</Show>
+        </div>
+      </div>
+      <Suspense>
+        <Show when={props.invite.guild_scheduled_event}>{(event) => <Invited event={event()} />}</Show>
+      </Suspense>
+    </>
+  );
+}
+
+export default function Invite(props: { code: string }): JSX.Element {
+  const invite = lookUp(() => props.code);
+  const [busy, setBusy] = createSignal(false);
+  const [error, setError] = createSignal("");
+  const [banned, setBanned] = createSignal(false);
+  const found = () => invite()?.found;
+  const member = () => guilds[found()?.guild.id ?? ""] !== undefined;
+  const title = () => {
+    const one = found();
+    if (!one) return invite()?.title ?? text.unknown;
+    return member() ? text.already({ community: one.guild.name }) : text.title({ community: one.guild.name });
+  };
+  createEffect(() => {
+    document.title = `${title()} · Hearth`;
+  });
+  const join = async () => {
+    setBusy(true);
+    setError("");
+    try {
+      const joined = await acceptInvite(props.code);
+      enter(joined, { replace: true });
+    } catch (failure) {
+      setError(reasonOf(failure));
+      setBanned(failure instanceof Refusal && failure.code === 40007);
+      setBusy(false);
+    }
+  };
+  const leave = () => navigate("/", { replace: true });
+  return (
+    <main class={styles.page}>
+      <section class={styles.card} aria-busy={!invite()}>
+        <p class={styles.brand}>
+          <Flame size={32} /> {common.brand}
+        </p>
+        <Show when={found()}>{(one) => <InvitedTo invite={one()} />}</Show>
+        <div>
+          <h1>{title()}</h1>
+          <Show when={invite() && !member()}>
+            <p class="soft">{found() ? text.question : invite()?.reason}</p>
+          </Show>
+        </div>
+        <Show when={error()}>
+          <p class="bad" role="alert">
+            {error()}
+          </p>
+        </Show>
+        <Show when={banned()}>
+          <Button wide onClick={() => navigate("/settings/cases")}>
+            {text.appeal}
+          </Button>
+        </Show>
+        <Show
+          when={found()}
+          fallback={
+            <Show when={invite()}>
+              <Button kind="primary" wide onClick={leave}>
+                {text.leave}
+              </Button>
+            </Show>
+          }
+        >
+          {(one) => (
+            <div class={styles.choice}>
+              <Button onClick={leave}>{text.cancel}</Button>
+              <Show
+                when={member()}
+                fallback={
+                  <Button kind="primary" busy={busy()} onClick={() => void join()}>
+                    {text.join}
+                  </Button>
+                }
+              >
+                <Button kind="primary" onClick={() => navigate(`/channels/${one().guild.id}`, { replace: true })}>
+                  {text.open}
+                </Button>
+              </Show>
+            </div>
+          )}
+        </Show>
+      </section>
+    </main>
+  );
+}

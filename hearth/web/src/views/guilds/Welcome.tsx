@@ -1,0 +1,71 @@
+// The way to a new community: one page creates it, and the next one invites people.
+// "/welcome" is a step of the server's setup, "/welcome#new" is for everybody, and "/welcome#ID" shows the invite.
+import { createResource, type JSX, Show } from "solid-js";
+import { firstInvite } from "../../actions/guilds/firstSteps.ts";
+import { voicePorts } from "../../actions/console/setup.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
+import type { Guild } from "../../core/api/types.ts";
+import { common } from "../../i18n/common.ts";
+import { welcome as text } from "../../i18n/starter.ts";
+import { InviteCode, localHint, ShareInvite } from "../../parts/guilds/sharing.tsx";
+import { guilds } from "../../store/guilds/guilds.ts";
+import { Button } from "../../ui/Button.tsx";
+import { copy } from "../../ui/clipboard.ts";
+import { TextField } from "../../ui/Field.tsx";
+import { loaded } from "../../ui/loaded.ts";
+import { hash, navigate } from "../../ui/router.ts";
+import styles from "../console/setup/Setup.module.css";
+import { Page } from "../console/setup/SetupParts.tsx";
+import { Create } from "./starter/Create.tsx";
+
+export default function Welcome(): JSX.Element {
+  const settingUp = !/^(new|\d+)$/.test(hash());
+  return (
+    <Show when={/^\d+$/.test(hash())} fallback={<Create settingUp={settingUp} onCreated={(id) => navigate(`/welcome#${id}`, { replace: true })} />}>
+      <Show when={guilds[hash()]} fallback={<Missing />}>
+        {(guild) => <Invite guild={guild()} settingUp={settingUp} />}
+      </Show>
+    </Show>
+  );
+}
+
+/** Shown until the community has arrived, and for an address that names none of the person's communities. */
+function Missing(): JSX.Element {
+  return (
+    <Page title={text.invite} intro={common.loading}>
+      <Button onClick={() => navigate("/", { replace: true })}>{text.skip}</Button>
+    </Page>
+  );
+}
+
+function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
+  const [invite, { refetch }] = createResource(() => props.guild.system_channel_id, firstInvite);
+  const [ports] = createResource(() => props.settingUp, voicePorts);
+  const check = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
+  return (
+    <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={text.inviteIntro}>
+      <Show when={!invite.error} fallback={[<p class="bad" role="alert">{reasonOf(invite.error)}</p>, <Button onClick={() => void refetch()}>{text.again}</Button>]}>
+        <InviteCode code={loaded(invite)?.code} />
+        <Show when={loaded(invite)?.link}>
+          {(link) => (
+            <>
+              <TextField label={text.link} readonly value={link()} hint={localHint} onFocus={(event) => event.currentTarget.select()} />
+              <div class={styles.both}>
+                <ShareInvite community={props.guild.name} link={link()} />
+                <Button icon="copy" onClick={() => void copy(link())}>
+                  {text.copy}
+                </Button>
+              </div>
+            </>
+          )}
+        </Show>
+      </Show>
+      <Button kind="primary" wide class={styles.long} onClick={() => navigate(`/channels/${props.guild.id}`, { replace: true })}>
+        {text.open({ community: props.guild.name })}
+      </Button>
+      <Show when={loaded(ports)}>
+        {(found) => <p class={styles.foot}>{found().length ? text.voiceAt({ ports: found().join(", "), link: check() }) : text.voice({ link: check() })}</p>}
+      </Show>
+    </Page>
+  );
+}

@@ -1,0 +1,125 @@
+// A person's own bans with their appeals, and reports with their outcomes.
+import { createEffect, createResource, For, type JSX, Show } from "solid-js";
+import { appeal, myCases, readOutcomes } from "../../actions/moderation/cases.ts";
+import { isNews, keyOf, type MyBan, type MyReport } from "../../core/moderation/cases.ts";
+import { reasonOf } from "../../core/api/refusal.ts";
+import { cases } from "../../i18n/cases.ts";
+import { safety } from "../../i18n/safety.ts";
+import own from "../../parts/moderation/reports/cases.module.css";
+import { draftOf } from "../../parts/shell/drafts.ts";
+import { versionOf } from "../../store/moderation/cases.ts";
+import { Button } from "../../ui/Button.tsx";
+import { TextArea } from "../../ui/Field.tsx";
+import { loaded } from "../../ui/loaded.ts";
+import { sending } from "../../ui/sending.ts";
+import { say } from "../../ui/toast.tsx";
+import { State, timeOf } from "./Queue.tsx";
+import styles from "../settings/Settings.module.css";
+
+const text = cases.mine;
+
+export default function Cases(): JSX.Element {
+  const [found] = createResource(() => versionOf("mine"), myCases);
+  const mine = () => loaded(found);
+  createEffect(() => {
+    if (mine()?.reports.some(isNews) || mine()?.bans.some((one) => isNews(one.appeal))) readOutcomes().catch(() => {});
+  });
+  return (
+    <div class={styles.section}>
+      <h1>{text.title}</h1>
+      <Show when={found.error}>
+        <p class="bad">{reasonOf(found.error)}</p>
+      </Show>
+      <Show when={mine()?.bans.length}>
+        <ul class={own.cards}>
+          <For each={mine()?.bans}>{(one) => <Ban one={one} />}</For>
+        </ul>
+      </Show>
+      <Show when={mine()?.reports.length}>
+        <ul class={own.cards}>
+          <For each={mine()?.reports}>{(one) => <Reported one={one} />}</For>
+        </ul>
+      </Show>
+      <Show when={mine() && !mine()?.bans.length && !mine()?.reports.length}>
+        <p class="soft">{text.none}</p>
+      </Show>
+    </div>
+  );
+}
+
+function Answer(props: { text: string | undefined }): JSX.Element {
+  return (
+    <Show when={props.text}>
+      <div>
+        <p class="soft small">{text.answer}</p>
+        <p class={own.quoted}>{props.text}</p>
+      </div>
+    </Show>
+  );
+}
+
+function Ban(props: { one: MyBan }): JSX.Element {
+  const { one } = props;
+  const plea = draftOf(`appeal.${one.guild_id}`, () => "");
+  const form = sending(async () => {
+    await appeal(one.guild_id, plea());
+    plea.clear();
+    say(text.sent);
+  });
+  const next = () => (one.lifted ? text.lifted : one.can_appeal ? "" : one.appeal?.state === "open" ? text.waiting : text.denied);
+  return (
+    <li class={own.card}>
+      <div class={own.head}>
+        <div>
+          <h2>{(one.lifted ? text.wasBanned : text.banned)({ name: one.guild_name })}</h2>
+          <Show when={!one.lifted}>
+            <p class="soft">{one.reason ? text.reason({ reason: one.reason }) : text.noReason}</p>
+          </Show>
+        </div>
+        <Show when={one.appeal}>{(made) => <State state={made().state} />}</Show>
+      </div>
+      <Show when={one.appeal}>
+        {(made) => (
+          <div>
+            <p class="soft small">{text.appealed({ time: timeOf(made().created_at) })}</p>
+            <p class={own.quoted}>{made().text}</p>
+          </div>
+        )}
+      </Show>
+      <Answer text={one.appeal?.answer} />
+      <Show when={one.can_appeal} fallback={<p>{next()}</p>}>
+        <form
+          class={own.decision}
+          onSubmit={(event) => {
+            event.preventDefault();
+            void form.send();
+          }}
+        >
+          <TextArea label={text.plea} hint={text.pleaHint} error={form.error()} required maxlength="2000" value={plea()} onInput={(event) => plea.set(event.currentTarget.value)} />
+          <div>
+            <Button type="submit" kind="primary" busy={form.busy()} disabled={!plea().trim()}>
+              {text.send}
+            </Button>
+          </div>
+        </form>
+      </Show>
+    </li>
+  );
+}
+
+function Reported(props: { one: MyReport }): JSX.Element {
+  const { one } = props;
+  return (
+    <li class={own.card}>
+      <div class={own.head}>
+        <div>
+          <h2>{(one.message_id ? text.ofMessage : text.ofPerson)({ name: one.names[0] ?? "" })}</h2>
+          <p class="soft small">{[one.guild_id ? one.guild_name : safety.report.place, cases.categories[keyOf(one.category)], timeOf(one.created_at)].join(" · ")}</p>
+        </div>
+        <State state={one.state} />
+      </div>
+      <p>{text.outcomes[one.state as keyof typeof text.outcomes]}</p>
+      <Answer text={one.answer} />
+    </li>
+  );
+}

@@ -1,0 +1,102 @@
+// Devices that are logged in to the own account. Logging one out takes the password or a proof.
+import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
+import { endSessions, listSessions } from "../../actions/users/session.ts";
+import { ago } from "../../core/time/time.ts";
+import type { AuthSession } from "../../core/api/types.ts";
+import { remotes as remoteText } from "../../i18n/remotes.ts";
+import { settings } from "../../i18n/settings.ts";
+import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { session } from "../../store/users/session.ts";
+import { now } from "../../store/time/clock.ts";
+import { Button } from "../../ui/Button.tsx";
+import { deviceIcon, Icon } from "../../ui/Icon.tsx";
+import { Rows } from "../../ui/Rows.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import { RemoteList } from "../voice/remotes/RemoteList.tsx";
+import styles from "../settings/Settings.module.css";
+
+const text = settings.devices;
+
+function nameOf({ client_info: { platform, os } }: AuthSession): string {
+  return platform && os ? text.on({ browser: platform, system: os }) : platform || os || text.unknown;
+}
+
+export function Devices(): JSX.Element {
+  const [list, { refetch }] = createResource(listSessions);
+  const [remotes, { refetch: refetchRemotes }] = createResource(listRemotes, { initialValue: [] });
+  const [ending, setEnding] = createSignal<string[] | null>(null);
+  const password = createProof();
+  const others = () => (list.latest ?? []).filter((one) => one.id_hash !== session.authSessionHash).map((one) => one.id_hash);
+  const end = () =>
+    attempt(async () => {
+      const hashes = ending() ?? [];
+      await endSessions(hashes, password());
+      // "All other devices" includes this browser's remotes. The rest end with their logins.
+      if (hashes.length > 1) await Promise.all((await listRemotes()).map((remote) => removeRemote(remote.id)));
+    }).then((done) => {
+      if (!done) return;
+      setEnding(null);
+      password.set("");
+      void refetch();
+      void refetchRemotes();
+    });
+  return (
+    <div class={styles.section}>
+      <h1>{settings.tabs.sessions}</h1>
+      <p class="soft">{text.intro}</p>
+      <Rows found={list} nothing="">
+        {(one) => (
+          <>
+            <Icon name={deviceIcon(one.client_info.os ?? "")} size={24} />
+            <span class="grow">
+              <b>{nameOf(one)}</b>
+              <span class="soft small">
+                {one.id_hash === session.authSessionHash ? text.current : text.used({ when: ago(Date.parse(one.approx_last_used_time), now()) })}
+              </span>
+            </span>
+            <Show when={one.id_hash !== session.authSessionHash}>
+              <Button kind="quiet" onClick={() => setEnding([one.id_hash])}>
+                {text.logOut}
+              </Button>
+            </Show>
+          </>
+        )}
+      </Rows>
+      <Show
+        when={ending()}
+        fallback={
+          <Show when={others().length > 1}>
+            <div>
+              <Button onClick={() => setEnding(others())}>{text.logOutAll}</Button>
+            </div>
+          </Show>
+        }
+      >
+        {(some) => (
+          <form
+            class={styles.part}
+            onSubmit={(event) => {
+              event.preventDefault();
+              void end();
+            }}
+          >
+            <ProofField proof={password} focus />
+            <div class={styles.actions}>
+              <Button type="submit" kind="bad" disabled={!password()}>
+                {text.logOutSome({ count: some().length })}
+              </Button>
+              <Button kind="quiet" onClick={() => setEnding(null)}>
+                {settings.cancel}
+              </Button>
+            </div>
+          </form>
+        )}
+      </Show>
+      <Show when={remotes.error || remotes.latest.length}>
+        <h2>{remoteText.list}</h2>
+        <RemoteList found={remotes} onChange={() => void refetchRemotes()} />
+      </Show>
+    </div>
+  );
+}

@@ -1,0 +1,123 @@
+// Two-factor authentication: an authenticator app, and recovery codes.
+import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
+import { disableTotp, drawSecret, enableTotp } from "../../actions/users/mfa.ts";
+import { base32 } from "../../core/users/base32.ts";
+import { Refusal } from "../../core/api/refusal.ts";
+import { settings } from "../../i18n/settings.ts";
+import { signIn } from "../../i18n/signIn.ts";
+import { draftOf } from "../../parts/shell/drafts.ts";
+import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { me } from "../../store/users/session.ts";
+import { Button } from "../../ui/Button.tsx";
+import { copy } from "../../ui/clipboard.ts";
+import { TextField } from "../../ui/Field.tsx";
+import { attempt, say } from "../../ui/toast.tsx";
+import styles from "../settings/Settings.module.css";
+
+const text = settings.second;
+
+export default function Mfa(): JSX.Element {
+  // As a draft, the secret is still the same after a proof at a provider.
+  const secret = draftOf("security.secret", () => "");
+  const setSecret = secret.set;
+  const [drawn, setDrawn] = createSignal<{ url: string; image: string }>();
+  createEffect(() => {
+    const now = secret();
+    setDrawn();
+    if (now) void attempt(() => drawSecret(now).then((found) => now === secret() && setDrawn(found)));
+  });
+  const password = createProof();
+  const [code, setCode] = createSignal("");
+  const [codes, setCodes] = createSignal<string[]>([]);
+  const [errors, setErrors] = createSignal<Record<string, string>>({});
+  const spaced = () => secret().replace(/(.{4})/g, "$1 ").trim();
+  const submit = async () => {
+    setErrors({});
+    try {
+      if (me().mfa_enabled) {
+        await disableTotp(code());
+        setCodes([]);
+        say(text.turnedOff);
+      } else setCodes(await enableTotp(password(), secret(), code()));
+      password.set("");
+      setCode("");
+      setSecret("");
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      if (Object.keys(error.fields).length) setErrors(error.fields);
+      else say(error.message, true);
+    }
+  };
+  const codeField = () => (
+    <TextField label={text.code} inputmode="numeric" autocomplete="one-time-code" error={errors().code} value={code()} onInput={(event) => setCode(event.currentTarget.value)} />
+  );
+  return (
+    <form
+      class={styles.part}
+      onSubmit={(event) => {
+        event.preventDefault();
+        void submit();
+      }}
+    >
+      <h2>{text.title}</h2>
+      <Show when={codes().length}>
+        <p>{text.codes}</p>
+        <ul>
+          <For each={codes()}>{(one) => <li><code>{one}</code></li>}</For>
+        </ul>
+        <div>
+          <Button icon="copy" onClick={() => void copy(codes().join("\n"))}>
+            {text.copy}
+          </Button>
+        </div>
+      </Show>
+      <Show
+        when={!me().mfa_enabled}
+        fallback={
+          <>
+            <p class="soft">{text.on}</p>
+            {codeField()}
+            <div>
+              <Button type="submit" kind="bad" disabled={!code()}>
+                {text.turnOff}
+              </Button>
+            </div>
+          </>
+        }
+      >
+        <Show
+          when={secret()}
+          fallback={
+            <>
+              <p class="soft">{text.intro}</p>
+              <div>
+                <Button onClick={() => setSecret(base32(crypto.getRandomValues(new Uint8Array(20))))}>{text.setUp}</Button>
+              </div>
+            </>
+          }
+        >
+          <div class={styles.qr}>
+            <span>
+              <Show when={drawn()}>{(one) => <img src={one().image} alt={signIn.qr} />}</Show>
+            </span>
+            <div>
+              <p>{signIn.scan}</p>
+              <p class="soft">{text.key({ link: <a href={drawn()?.url}>{text.open}</a> })}</p>
+              <code>{spaced()}</code>
+            </div>
+          </div>
+          <ProofField proof={password} error={errors().password} />
+          {codeField()}
+          <div class={styles.actions}>
+            <Button type="submit" kind="primary" disabled={!password() || !code()}>
+              {text.turnOn}
+            </Button>
+            <Button kind="quiet" onClick={() => setSecret("")}>
+              {settings.cancel}
+            </Button>
+          </div>
+        </Show>
+      </Show>
+    </form>
+  );
+}

@@ -1,0 +1,72 @@
+// Settings for who can send direct messages and friend requests. The server enforces them.
+import { For, type JSX } from "solid-js";
+import { changeSettings } from "../../actions/users/settings.ts";
+import type { Id } from "../../core/api/types.ts";
+import { safety as text } from "../../i18n/safety.ts";
+import { settings as settingsText } from "../../i18n/settings.ts";
+import { guildList } from "../../store/guilds/guilds.ts";
+import { type FriendSources, settings, type SharedSettings } from "../../store/users/settings.ts";
+import { Switch } from "../../ui/Field.tsx";
+import { attempt } from "../../ui/toast.tsx";
+import styles from "../settings/Settings.module.css";
+
+const FRIEND_SOURCES = ["all", "mutual_friends", "mutual_guilds"] as const;
+
+const save = (change: Partial<SharedSettings>): void => void attempt(() => changeSettings(change));
+const guildIds = (): Id[] => guildList().map((guild) => guild.id);
+const isRestricted = (guildId: Id): boolean => settings.restricted_guilds.includes(guildId);
+
+function allowAllGuilds(allowed: boolean): void {
+  save({ default_guilds_restricted: !allowed, restricted_guilds: allowed ? [] : guildIds() });
+}
+
+function allowGuild(guildId: Id, allowed: boolean): void {
+  save({ restricted_guilds: guildIds().filter((id) => (id === guildId ? !allowed : isRestricted(id))) });
+}
+
+/** "Everyone" includes the other sources. */
+function isSourceAllowed(source: keyof FriendSources): boolean {
+  return Boolean(settings.friend_source_flags.all || settings.friend_source_flags[source]);
+}
+
+function allowSource(source: keyof FriendSources, allowed: boolean): void {
+  const flags = {
+    all: false,
+    mutual_friends: isSourceAllowed("mutual_friends"),
+    mutual_guilds: isSourceAllowed("mutual_guilds"),
+  };
+  save({ friend_source_flags: { ...flags, [source]: allowed } });
+}
+
+export default function Privacy(): JSX.Element {
+  return (
+    <div class={styles.section}>
+      <h1>{settingsText.tabs.privacy}</h1>
+      <h2>{text.dms.title}</h2>
+      <p class="soft">{text.dms.intro}</p>
+      <Switch
+        label={text.dms.all}
+        hint={text.dms.allHint}
+        checked={!settings.default_guilds_restricted}
+        onChange={allowAllGuilds}
+      />
+      <For each={guildList()}>
+        {(guild) => (
+          <Switch label={guild.name} checked={!isRestricted(guild.id)} onChange={(on) => allowGuild(guild.id, on)} />
+        )}
+      </For>
+      <h2>{text.friends.title}</h2>
+      <For each={FRIEND_SOURCES}>
+        {(source) => (
+          <Switch
+            label={text.friends[source]}
+            checked={isSourceAllowed(source)}
+            onChange={(on) => allowSource(source, on)}
+          />
+        )}
+      </For>
+      <h2>{text.storage.title}</h2>
+      <p class="soft">{text.storage.text}</p>
+    </div>
+  );
+}

@@ -1,0 +1,255 @@
+// The way in: log in or create an account, freely or by a claim, invite or reset link.
+import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { logIn, logInWithCode, register, type Registration, registration, resetPassword, type Ticket } from "../../../actions/users/session.ts";
+import { claimLinkWorks, logInWithPasskey } from "../../../actions/users/signIn.ts";
+import { problems } from "../../../core/users/account.ts";
+import { passkeysWork } from "../../../core/users/passkeys.ts";
+import { Refusal } from "../../../core/api/refusal.ts";
+import { entry as text } from "../../../i18n/entry.ts";
+import { awaited } from "../../../store/oauth/awaited.ts";
+import { movingBy } from "../../../store/imports/moving.ts";
+import { takeRestoring } from "../../../store/console/restoring.ts";
+import { session } from "../../../store/users/session.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { TextField } from "../../../ui/Field.tsx";
+import { follow, navigate, path } from "../../../ui/router.ts";
+import { Brand } from "./Brand.tsx";
+import styles from "./Entry.module.css";
+import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
+import { OtherWays } from "./OtherWays.tsx";
+
+export type Kind = "login" | "register" | "claim" | "invite" | "reset";
+
+/** The form that the page shows. */
+type Step = "log" | "create" | "claim" | "reset" | "second" | "closed";
+
+export default function Entry(props: { kind: Kind; code: string }): JSX.Element {
+  const [ticket, setTicket] = createSignal<Ticket | null>(null);
+  const [known, setKnown] = createSignal(props.kind === "login");
+  const [username, setUsername] = createSignal(movingBy(props.code)?.username ?? "");
+  const [password, setPassword] = createSignal("");
+  const [code, setCode] = createSignal("");
+  const [errors, setErrors] = createSignal<Record<string, string>>({});
+  const restored = takeRestoring() && session.reason !== "";
+  const [error, setError] = createSignal(restored ? "" : session.reason);
+  const [busy, setBusy] = createSignal(false);
+  // A signal and no resource: a resource would replace the form by a splash screen, and the field would lose the focus.
+  const [server, setServer] = createSignal<Registration>();
+  // Anybody can guess a vanity address, so it is no ticket for an account.
+  const guessable = () => invite()?.found && invite()?.found?.guild.vanity_url_code === invite()?.found?.code;
+  const mode = () => (server()?.mode === "invite" && guessable() ? "closed" : server()?.mode);
+  registration().then(setServer, () => {});
+  /** Whether a reset link also needs a code of the second factor. */
+  const [guarded, setGuarded] = createSignal(false);
+  const invite = lookUp(() => (props.kind === "invite" ? props.code : null));
+  const invited = () => props.kind === "invite";
+  /** Whether this form is a part of the setup. */
+  const settingUp = () => props.kind === "claim" && path() === "/welcome";
+  /** Whether the link comes from an operator in the console. */
+  const appointed = () => props.kind === "claim" && path() === "/console";
+  /** The code of a claim link that no longer works. If the check fails, the form stays. */
+  const [spent, setSpent] = createSignal<string>();
+  createEffect(() => {
+    const claim = props.kind === "claim" && props.code;
+    if (claim) claimLinkWorks(claim).then((works) => works || setSpent(claim), () => {});
+  });
+  const expired = () => {
+    if (spent() === props.code) return { title: text.claim.spent, reason: appointed() ? text.claim.spentOperator : text.claim.spentIntro };
+    return invite()?.found === null ? invite() : undefined;
+  };
+
+  const step = (): Step => {
+    if (ticket()) return "second";
+    if (props.kind === "claim" || props.kind === "reset") return props.kind;
+    if (known() || (invited() && mode() === "closed")) return "log";
+    return invited() || !mode() || mode() === "open" ? "create" : "closed";
+  };
+  const title = () => {
+    const lost = expired();
+    if (lost) return lost.title;
+    if (settingUp()) return text.claim.inSetup;
+    if (appointed()) return text.claim.operator;
+    if (step() === "closed") return mode() === "invite" ? text.create.inviteOnly : text.create.closed;
+    if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].title;
+    const found = invite()?.found;
+    return found ? text.invite.title({ community: found.guild.name }) : text.invite.unknown;
+  };
+  const intro = () => {
+    const lost = expired();
+    if (lost) return lost.reason;
+    if (appointed()) return text.claim.operatorIntro;
+    if (step() === "log" && restored) return text.restored;
+    if (step() === "log" && !invited() && awaited()) return text.awaited;
+    if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
+    if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;
+    if (step() === "create") return text.invite.create;
+    return mode() === "closed" ? text.invite.noNew : text.invite.logIn;
+  };
+  const action = () => {
+    if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].action;
+    return step() === "create" ? text.invite.createAction : text.invite.logInAction;
+  };
+  createEffect(() => {
+    document.title = `${title()} · Hearth`;
+  });
+
+  const inviteCode = () => (invited() ? props.code : undefined);
+  const providers = () => {
+    const all = expired() ? [] : (server()?.providers ?? []);
+    if (step() === "closed") return all.filter((one) => one.mode === "open");
+    return step() === "log" || step() === "create" ? all : [];
+  };
+  const withPasskey = () => step() === "log" && !expired() && passkeysWork(server()?.passkey_origin);
+
+  const run = async () => {
+    const [name, now] = [username().trim(), step()];
+    if (now === "second") return logInWithCode((ticket() as Ticket).ticket, code());
+    if (now === "reset") return void setGuarded(!(await resetPassword(props.code, password(), code())));
+    if (now === "claim") return register(name, password(), { claim: props.code });
+    if (now === "create") return register(name, password(), invited() ? { invite: props.code } : {});
+    setTicket(await logIn(name, password()));
+  };
+  const submit = async () => {
+    setError("");
+    const fresh = { create: true, claim: true }[step() as string] ?? false;
+    const wrong: Record<string, string> = fresh ? problems(username(), password()) : {};
+    setErrors(wrong);
+    if (!Object.keys(wrong).length) await send(run);
+  };
+  const send = async (work: () => Promise<unknown>) => {
+    setError("");
+    setErrors({});
+    setBusy(true);
+    try {
+      await work();
+      // The owner of a new server has no community yet.
+      if (session.phase !== "out" && props.kind === "claim" && path() === "/") navigate("/welcome#new", { replace: true });
+      else if (session.phase !== "out" && !guarded()) await arrive(inviteCode());
+      if (session.phase !== "out" && restored) navigate("/console/backups", { replace: true });
+    } catch (failure) {
+      if (!(failure instanceof Refusal)) throw failure;
+      const { login: _, ...fields } = failure.fields;
+      // The server says the same about a wrong name and a wrong password. One message is enough.
+      setErrors(fields);
+      if (!["username", "password", "code"].some((field) => fields[field])) setError(failure.message);
+    } finally {
+      setBusy(false);
+    }
+  };
+
+  return (
+    <main class={styles.page}>
+      <form
+        class={settingUp() ? `${styles.card} ${styles.wide}` : styles.card}
+        novalidate
+        onSubmit={(event) => {
+          event.preventDefault();
+          void submit();
+        }}
+      >
+        <Brand step={settingUp() ? 1 : undefined} />
+        <Show when={invite()?.found}>{(found) => <InvitedTo invite={found()} />}</Show>
+        <div>
+          <h1>{title()}</h1>
+          <p class="soft">{intro()}</p>
+        </div>
+        <Show
+          when={!expired() && step() !== "closed"}
+          fallback={
+            <Button kind="primary" wide onClick={() => navigate("/login")}>
+              {text.log.action}
+            </Button>
+          }
+        >
+          <Show when={step() !== "second"}>
+            <Show when={step() !== "reset"}>
+              <TextField
+                label={text.username}
+                name="username"
+                autocomplete="username"
+                autocapitalize="none"
+                spellcheck={false}
+                required
+                ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
+                hint={step() === "log" ? undefined : text.usernameHint}
+                error={errors().username}
+                value={username()}
+                onInput={(event) => setUsername(event.currentTarget.value)}
+              />
+            </Show>
+            <TextField
+              label={step() === "reset" ? text.newPassword : text.password}
+              name="password"
+              type="password"
+              autocomplete={step() === "log" ? "current-password" : "new-password"}
+              required
+              hint={step() === "log" ? undefined : text.passwordHint}
+              error={errors().password}
+              value={password()}
+              onInput={(event) => setPassword(event.currentTarget.value)}
+            />
+          </Show>
+          <Show when={step() === "second" || guarded()}>
+            <TextField
+              label={text.code}
+              name="code"
+              autocomplete="one-time-code"
+              inputmode="numeric"
+              required
+              ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())}
+              hint={guarded() ? text.second.intro : undefined}
+              error={errors().code}
+              value={code()}
+              onInput={(event) => setCode(event.currentTarget.value)}
+            />
+          </Show>
+          <Show when={error()}>
+            <p class="bad" role="alert">
+              {error()}
+            </p>
+          </Show>
+          <Button type="submit" kind="primary" wide busy={busy()}>
+            {action()}
+          </Button>
+        </Show>
+        <OtherWays
+          providers={providers()}
+          invite={inviteCode()}
+          busy={busy()}
+          run={(work) => void send(work)}
+          onPasskey={withPasskey() ? () => void send(() => logInWithPasskey().then(setTicket)) : undefined}
+        />
+        <Switch>
+          <Match when={step() === "second"}>
+            <Button kind="quiet" onClick={() => setTicket(null)}>
+              {text.back}
+            </Button>
+          </Match>
+          <Match when={invited() && !expired() && mode() !== "closed"}>
+            <Button kind="quiet" onClick={() => setKnown(!known())}>
+              {known() ? text.invite.noAccount : text.invite.hasAccount}
+            </Button>
+          </Match>
+          <Match when={props.kind === "login"}>
+            <p class={styles.foot}>
+              <Show when={mode() === "open"}>
+                <span>{text.log.noAccount({ link: <a href="/register" onClick={follow}>{text.log.create}</a> })}</span>
+              </Show>
+              <Show when={mode() === "invite" && !providers().some((one) => one.mode === "open")}>
+                <span>{text.log.byInvite}</span>
+              </Show>
+              <Show when={server()?.mail} fallback={<span>{text.log.forgot}</span>}>
+                <a href="/forgot" onClick={follow}>{text.log.forgotLink}</a>
+              </Show>
+            </p>
+          </Match>
+          <Match when={props.kind === "register" && step() === "create"}>
+            <p class={styles.foot}>
+              <span>{text.create.hasAccount({ link: <a href="/login" onClick={follow}>{text.create.logIn}</a> })}</span>
+            </p>
+          </Match>
+        </Switch>
+      </form>
+    </main>
+  );
+}

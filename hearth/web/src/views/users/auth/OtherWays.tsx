@@ -1,0 +1,36 @@
+// The buttons below the log-in form: a passkey, and the providers of single sign-on.
+import { For, type JSX, Show } from "solid-js";
+import type { Provider } from "../../../actions/users/session.ts";
+import { visit } from "../../../actions/users/signIn.ts";
+import { signIn as text } from "../../../i18n/signIn.ts";
+import { Button } from "../../../ui/Button.tsx";
+import styles from "./Entry.module.css";
+
+/** `run` shows the error of a button's work. Without `onPasskey`, there is no button for passkeys. */
+export function OtherWays(props: {
+  providers: Provider[];
+  invite?: string;
+  busy: boolean;
+  run: (work: () => Promise<unknown>) => void;
+  onPasskey?: () => void;
+}): JSX.Element {
+  return (
+    <Show when={props.onPasskey || props.providers.length}>
+      <div class={styles.others}>
+        <p>{text.or}</p>
+        <For each={props.providers}>
+          {(one) => (
+            <Button wide disabled={props.busy} onClick={() => props.run(() => visit(one, "login", { invite: props.invite }))}>
+              {text.withProvider({ provider: one.name })}
+            </Button>
+          )}
+        </For>
+        <Show when={props.onPasskey}>
+          <Button wide icon="key" disabled={props.busy} onClick={() => props.onPasskey?.()}>
+            {text.withPasskey}
+          </Button>
+        </Show>
+      </div>
+    </Show>
+  );
+}

@@ -1,0 +1,101 @@
+// The page to which a provider sends people back. It asks for a code or a username if the log-in needs one.
+import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { logInWithCode, type Ticket } from "../../../actions/users/session.ts";
+import { finishVisit, type Newcomer, registerNewcomer, takeVisit } from "../../../actions/users/signIn.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
+import { common } from "../../../i18n/common.ts";
+import { entry } from "../../../i18n/entry.ts";
+import { signIn } from "../../../i18n/signIn.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { TextField } from "../../../ui/Field.tsx";
+import { Flame } from "../../../ui/Icon.tsx";
+import { navigate } from "../../../ui/router.ts";
+import { sending } from "../../../ui/sending.ts";
+import { say } from "../../../ui/toast.tsx";
+import styles from "./Entry.module.css";
+import { arrive } from "../../guilds/Invite.tsx";
+
+const text = signIn.back;
+
+export default function Sso(props: { provider: string }): JSX.Element {
+  const query = new URLSearchParams(location.search);
+  // The provider's answer stays out of the browser's history.
+  history.replaceState(null, "", location.pathname);
+  const visit = takeVisit();
+  const provider = visit?.name ?? "";
+  const [failure, setFailure] = createSignal("");
+  const [second, setSecond] = createSignal<Ticket | null>();
+  const [newcomer, setNewcomer] = createSignal<Newcomer>();
+  const [typed, setTyped] = createSignal("");
+  const leave = () => navigate(visit?.from ?? "/login", { replace: true });
+
+  const finish = async () => {
+    if (!visit) return setFailure(text.otherBrowser);
+    if (!query.get("code")) return setFailure(text.refused({ provider }));
+    const needed = await finishVisit(visit, props.provider, query);
+    setTyped(needed.newcomer?.username ?? "");
+    if (setSecond(needed.second) || setNewcomer(needed.newcomer)) return;
+    if (visit.purpose === "link") say(text.linked({ provider }));
+    return visit.purpose === "login" ? arrive(visit.invite) : leave();
+  };
+  finish().catch((error) => setFailure(reasonOf(error)));
+
+  const mayCreate = () => newcomer()?.mode === "open" || (newcomer()?.mode === "invite" && !!visit?.invite);
+  const { busy, error, send } = sending(async () => {
+    const [ticket, person] = [second(), newcomer()];
+    if (ticket) await logInWithCode(ticket.ticket, typed());
+    else if (person) await registerNewcomer(person, typed().trim(), visit?.invite);
+    await arrive(visit?.invite);
+  });
+  const words = (): { title: string; intro: string } => {
+    if (failure()) return { title: text.failed, intro: failure() };
+    if (second()) return entry.second;
+    if (mayCreate()) return { title: text.create, intro: text.createIntro({ provider }) };
+    if (!newcomer()) return { title: text.waiting, intro: "" };
+    return { title: text.unknown, intro: newcomer()?.mode === "invite" ? entry.create.inviteOnlyIntro : entry.create.closedIntro };
+  };
+  createEffect(() => {
+    document.title = `${words().title} · Hearth`;
+  });
+  const field = (more: { label: string; hint?: string } & JSX.InputHTMLAttributes<HTMLInputElement>, action: string) => (
+    <>
+      <TextField {...more} required ref={(element: HTMLInputElement) => queueMicrotask(() => element.focus())} error={error()} value={typed()} onInput={(event) => setTyped(event.currentTarget.value)} />
+      <Button type="submit" kind="primary" wide busy={busy()}>
+        {action}
+      </Button>
+    </>
+  );
+  return (
+    <main class={styles.page}>
+      <form
+        class={styles.card}
+        onSubmit={(event) => {
+          event.preventDefault();
+          void send();
+        }}
+      >
+        <p class={styles.brand}>
+          <Flame size={32} /> {common.brand}
+        </p>
+        <div aria-live="polite">
+          <h1>{words().title}</h1>
+          <p class="soft">{words().intro}</p>
+        </div>
+        <Switch>
+          <Match when={second()}>{field({ label: entry.code, autocomplete: "one-time-code" }, entry.second.action)}</Match>
+          <Match when={mayCreate()}>
+            {field({ label: entry.username, hint: entry.usernameHint, autocapitalize: "none", spellcheck: false }, visit?.invite ? entry.invite.createAction : entry.create.action)}
+          </Match>
+        </Switch>
+        <Show when={failure() || second() || newcomer()}>
+          <Button kind={second() || mayCreate() ? "quiet" : "primary"} wide onClick={leave}>
+            {entry.back}
+          </Button>
+        </Show>
+        <Show when={newcomer()}>
+          <p class={styles.foot}>{text.hasAccount({ provider })}</p>
+        </Show>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,59 @@
+// The settings page for the main profile and for the profile in each community. The URL's fragment names the guild.
+import { createResource, type JSX, Match, Show, Switch } from "solid-js";
+import { loadProfile } from "../../../actions/users/profiles.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
+import type { Id } from "../../../core/api/types.ts";
+import { common } from "../../../i18n/common.ts";
+import { userProfile } from "../../../i18n/userProfile.ts";
+import { guildList, guilds } from "../../../store/guilds/guilds.ts";
+import { myId } from "../../../store/users/session.ts";
+import { Button } from "../../../ui/Button.tsx";
+import { SelectField } from "../../../ui/Field.tsx";
+import { loaded } from "../../../ui/loaded.ts";
+import { hash, navigate, path } from "../../../ui/router.ts";
+import page from "../../settings/Settings.module.css";
+import { guildProfileDraft, mainProfileDraft } from "./profileDraft.ts";
+import { ProfileForm } from "./ProfileForm.tsx";
+
+const text = userProfile.editor;
+
+export default function ProfileEditor(): JSX.Element {
+  const guildId = () => guilds[hash()]?.id;
+  const choose = (id: string) => navigate(id ? `${path()}#${id}` : path(), { replace: true });
+  return (
+    <div class={page.section}>
+      <h1>{text.title}</h1>
+      <Show when={guildList().length}>
+        <SelectField
+          label={text.scope}
+          hint={guildId() && text.guildHint}
+          value={guildId() ?? ""}
+          options={[["", text.main], ...guildList().map((guild): [string, string] => [guild.id, guild.name])]}
+          onChange={(event) => choose(event.currentTarget.value)}
+        />
+      </Show>
+      <Show when={guildId()} keyed fallback={<ProfileForm draft={mainProfileDraft()} />}>
+        {(id) => <GuildProfileForm guildId={id} />}
+      </Show>
+    </div>
+  );
+}
+
+function GuildProfileForm(props: { guildId: Id }): JSX.Element {
+  const { guildId } = props;
+  const [draft, { refetch }] = createResource(async () => {
+    const profile = await loadProfile(myId(), guildId);
+    return guildProfileDraft(guildId, profile.guild_member_profile?.bio ?? "");
+  });
+  return (
+    <Switch>
+      <Match when={loaded(draft)}>{(ready) => <ProfileForm guildId={guildId} draft={ready()} />}</Match>
+      <Match when={draft.error}>
+        <p class="bad" role="alert">
+          {reasonOf(draft.error)}
+        </p>
+        <Button onClick={() => void refetch()}>{common.tryAgain}</Button>
+      </Match>
+    </Switch>
+  );
+}

@@ -1,0 +1,176 @@
+// The settings of voice on this device: microphone, speaker, camera, and when sound is sent.
+import { createEffect, createResource, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { devices, onDevices, tryMicrophone } from "../../actions/voice/devices.ts";
+import {
+  camera, direct, echo, gain, microphone, mode, noise, plainNoise, pushKey, setCamera, setDirect, setEcho, setGain, setMicrophone,
+  setMode, setNoise, setPushKey, setSounds, setSpeaker, setThreshold, sounds, speaker, threshold,
+} from "../../store/voice/voiceDevice.ts";
+import { voiceSettings as text } from "../../i18n/voiceSettings.ts";
+import { Button } from "../../ui/Button.tsx";
+import { Choice, SelectField, Slider, Switch } from "../../ui/Field.tsx";
+import { follow } from "../../ui/router.ts";
+import { attempt } from "../../ui/toast.tsx";
+import { Preview } from "../../parts/voice/Preview.tsx";
+import { RemoteSettings } from "./remotes/RemoteSettings.tsx";
+import page from "../settings/Settings.module.css";
+import styles from "./VoiceSettings.module.css";
+
+const LOWEST = -80;
+
+/** Return the label of a key: "KeyV" → "V". */
+export function keyName(code: string): string {
+  const names: Record<string, string> = text.key.names;
+  const keypad = /^Numpad(.+)/.exec(code)?.[1];
+  if (keypad) return text.key.keypad({ key: keypad });
+  return names[code] ?? code.replace(/^(Key|Digit)/, "");
+}
+
+export default function VoiceSettings(): JSX.Element {
+  const [found, { refetch }] = createResource(devices);
+  const [level, setLevel] = createSignal(LOWEST);
+  const [testing, setTesting] = createSignal<"level" | "hear" | null>(null);
+  const [binding, setBinding] = createSignal(false);
+  let end: (() => void) | null = null;
+  const stop = () => {
+    end?.();
+    end = null;
+    setTesting(null);
+    setLevel(LOWEST);
+  };
+  const test = async (how: "level" | "hear") => {
+    stop();
+    await attempt(async () => {
+      end = await tryMicrophone(setLevel, how === "hear");
+      setTesting(how);
+      void refetch();
+    });
+  };
+  // Test the new choice at once.
+  createEffect((before: string | undefined) => {
+    const now = JSON.stringify([microphone(), speaker(), echo(), noise(), gain()]);
+    const how = testing();
+    if (before !== undefined && before !== now && how) void test(how);
+    return now;
+  });
+  onMount(() => {
+    let unhear = () => {};
+    void onDevices(() => void refetch()).then((off) => (unhear = off));
+    onCleanup(() => {
+      unhear();
+      stop();
+    });
+  });
+  const bind = (event: KeyboardEvent) => {
+    if (!binding()) return;
+    event.preventDefault();
+    event.stopPropagation();
+    if (event.code !== "Escape" && event.code !== "Tab") setPushKey(event.code);
+    setBinding(false);
+  };
+  const options = (list: { id: string; name: string }[] | undefined, chosen: string): [string, string][] => {
+    const known = list ?? [];
+    const gone: [string, string][] = chosen && !known.some((one) => one.id === chosen) ? [[chosen, text.unplugged]] : [];
+    return [["", text.system], ...known.map((one): [string, string] => [one.id, one.name]), ...gone];
+  };
+  const percent = (db: number) => Math.max(0, Math.min(100, ((db - LOWEST) / -LOWEST) * 100));
+  const always = () => threshold() <= LOWEST;
+  return (
+    <div class={page.section}>
+      <h1>{text.title}</h1>
+      <p class="soft">{text.about}</p>
+      <p>
+        <a href="/voice-check" onClick={follow}>{text.check}</a>
+      </p>
+      <div class={page.part}>
+        <Show when={found.latest} keyed>
+          {(list) => (
+            <>
+              <SelectField label={text.microphone} value={microphone()} options={options(list.inputs, microphone())} onChange={(event) => setMicrophone(event.currentTarget.value)} />
+              <Show when={list.outputs.length || speaker()}>
+                <SelectField label={text.speaker} value={speaker()} options={options(list.outputs, speaker())} onChange={(event) => setSpeaker(event.currentTarget.value)} />
+              </Show>
+            </>
+          )}
+        </Show>
+        <div>
+          <p class={styles.label} id="level">
+            {text.level}
+          </p>
+          <div class={styles.meter} role="meter" aria-labelledby="level" aria-valuemin={LOWEST} aria-valuemax={0} aria-valuenow={Math.round(level())} aria-valuetext={testing() ? text.decibels({ number: Math.round(level()) }) : text.notMeasured} data-loud={testing() && level() >= threshold() ? "" : undefined}>
+            <span style={{ width: `${testing() ? percent(level()) : 0}%` }} />
+            <Show when={mode() === "activity" && !always()}>
+              <i style={{ left: `${percent(threshold())}%` }} />
+            </Show>
+          </div>
+          <div class={page.actions}>
+            <Show
+              when={testing()}
+              fallback={
+                <>
+                  <Button icon="mic" onClick={() => void test("level")}>
+                    {text.measure}
+                  </Button>
+                  <Button icon="ears" onClick={() => void test("hear")}>
+                    {text.hear}
+                  </Button>
+                </>
+              }
+            >
+              <Button icon="close" onClick={stop}>
+                {text.stop}
+              </Button>
+            </Show>
+          </div>
+        </div>
+      </div>
+      <div class={page.part}>
+        <Choice label={text.send.label} value={mode()} options={[["activity", text.send.activity], ["push", text.send.push]]} onChange={setMode} />
+        <Show
+          when={mode() === "push"}
+          fallback={
+            <Slider
+              label={text.sensitivity.label({ level: <b>{always() ? text.sensitivity.always : text.decibels({ number: threshold() })}</b> })}
+              hint={text.sensitivity.hint}
+              min={LOWEST}
+              max="-10"
+              step="1"
+              value={threshold()}
+              aria-label={text.sensitivity.slider}
+              onInput={(event) => setThreshold(Number(event.currentTarget.value))}
+            />
+          }
+        >
+          <div class={styles.key}>
+            <span class="grow">
+              <span class={styles.label}>{text.key.label}</span>
+              <kbd>{binding() ? text.key.press : keyName(pushKey())}</kbd>
+            </span>
+            <Button onClick={() => setBinding(true)} onKeyDown={bind} onBlur={() => setBinding(false)} aria-pressed={binding()}>
+              {binding() ? text.key.waiting : text.key.change}
+            </Button>
+          </div>
+          <p class="soft small">{text.key.hint}</p>
+        </Show>
+      </div>
+      <RemoteSettings />
+      <div class={page.part}>
+        <Switch label={text.echo.label} hint={text.echo.hint} checked={echo()} onChange={setEcho} />
+        <div class={styles.noise}>
+          <Choice label={text.noise.label} value={noise()} options={[["none", text.noise.none], ["browser", text.noise.browser], ["strong", text.noise.strong]]} onChange={setNoise} />
+          <p class="soft small" role="status">
+            {noise() === "strong" && plainNoise() ? text.noise.unavailable : text.noise.hints[noise()]}
+          </p>
+        </div>
+        <Switch label={text.gain} checked={gain()} onChange={setGain} />
+        <Switch label={text.sounds.label} hint={text.sounds.hint} checked={sounds()} onChange={setSounds} />
+        <Switch label={text.direct.label} hint={text.direct.hint} checked={direct()} onChange={setDirect} />
+      </div>
+      <div class={page.part}>
+        <Show when={found.latest} keyed>
+          {(list) => <SelectField label={text.camera} value={camera()} options={options(list.cameras, camera())} onChange={(event) => setCamera(event.currentTarget.value)} />}
+        </Show>
+        <Preview onSeen={() => void refetch()} />
+      </div>
+    </div>
+  );
+}
