@@ -91,9 +91,10 @@ test-slow: $(DEV) $(WEB)
 quick: $(DEV)
 	@$(BIN)/pytest -q $(or $(ARGS),--tier=fast tests/unit tests/actions --ignore=tests/unit/tooling/test_web_client.py)
 
-format: $(DEV)
+format: $(DEV) $(WEB)
 	@$(BIN)/ruff format $(ARGS)
 	@$(BIN)/ruff check --fix $(ARGS)
+	@$(BIN)/python packaging/build_web.py format
 
 soak: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
@@ -116,7 +117,7 @@ bench: $(DEV)
 	@$(BIN)/python perf/run.py $(ARGS)
 
 tables: $(DEV)
-	@for page in api errors events compatibility; do \
+	@for page in api errors events compatibility web_types; do \
 		PYTHONPATH=. $(BIN)/python tests/unit/docs/test_$$page.py || exit 1; done
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/reference/configuration.md
