@@ -115,7 +115,7 @@ SETTINGS = {
         "custom_status status guild_folders guild_checklists",
         {
             "runtime/languages.py": "locale",
-            "actions/messages/dm_access.py": "restricted_guilds",
+            "runtime/moderation/dm_gate.py": "restricted_guilds",
             "actions/guilds/join.py": "default_guilds_restricted",
             "actions/users/relationships.py": "friend_source_flags:friend_sources",
         },

@@ -8,7 +8,6 @@ from msgspec.structs import replace
 
 from hearth.actions.guilds.forums import forum_changes, forum_values
 from hearth.actions.messages import dms
-from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.actions.threads.update import delete_thread, render_current_thread, update_thread
 from hearth.core.commits import Entity
@@ -267,8 +266,6 @@ async def trigger_typing_indicator(scope: MessageScope) -> None:
     """Show for ten seconds that the caller is typing."""
     if scope.channel.type not in TEXT_CHANNELS:
         raise ApiError(NOT_A_TEXT_CHANNEL)
-    if scope.snapshot.guild is None:
-        await require_dm_access(scope)
     if scope.member is not None:
         scope.publish(
             [TypingStart(scope.channel.id, scope.member, scope.runtime.wall_ms() // 1000)]

@@ -19,7 +19,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot_for_components
-from hearth.actions.messages.dm_access import open_dm_for_all, require_dm_access
+from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import (
@@ -121,8 +121,6 @@ async def write_message(
     A scheduled message passes its stored `files`, and an idempotency `key` that acts as its nonce.
     """
     _validate_message(scope, body, files)
-    if scope.snapshot.guild is None:
-        await require_dm_access(scope)
     nonce = body.nonce or None
     if nonce is not None and body.enforce_nonce:
         key = _nonce_key(scope, nonce)

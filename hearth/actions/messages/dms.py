@@ -10,8 +10,6 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.dm_access import (
     OpenDmRequest,
-    can_send_dm,
-    dm_denied_error,
     open_dm_for,
 )
 from hearth.actions.messages.files.assets import ImageChange, prepare_image_change
@@ -58,6 +56,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import User
 from hearth.runtime.maintenance import purge_channels
+from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error
 from hearth.runtime.oauth import require_grantor
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, Scope, UserScope

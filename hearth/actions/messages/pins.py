@@ -1,6 +1,6 @@
 """Pinned messages (Discord reference, "Message resource", from "Get Channel Pins")."""
 
-from hearth.actions.messages.dm_access import open_dm_for_all, require_dm_access
+from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.render import (
     fetch_messages,
     get_referenced_message,
@@ -69,8 +69,6 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
     if message.type not in USER_MESSAGE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)
     guild = scope.snapshot.guild
-    if guild is None:
-        await require_dm_access(scope)  # The system message goes to the other user too.
     entry = LogEntry(
         EntryKind.PIN,
         scope.channel.id,

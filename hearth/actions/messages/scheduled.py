@@ -13,7 +13,6 @@ from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
 from hearth.actions.messages.create import write_message
-from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.expressions.stickers import resolve_stickers
 from hearth.actions.messages.files.attachments import attachment_rows, prepare_attachments
 from hearth.actions.messages.render import decode_messages
@@ -231,7 +230,6 @@ def render_scheduled_message(runtime: Runtime, message: ScheduledMessage) -> Sch
 @operation(name="check_scheduled", needs=P.SEND_MESSAGES, rate=Rate(20, per=10))
 async def check_scheduled(scope: MessageScope, body: ScheduleCreate) -> ScheduledContent:
     """Return the files and stickers of a message that the caller can write in the channel."""
-    await require_dm_access(scope)
     form = MessageCreateForm(attachments=body.attachments or UNSET)
     return ScheduledContent(
         await prepare_attachments(scope, form),

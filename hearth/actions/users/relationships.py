@@ -8,7 +8,6 @@ from collections import Counter
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.messages.dm_access import is_unsanctioned_in
 from hearth.actions.users.presence import get_presence
 from hearth.actions.users.settings import friend_sources
 from hearth.actions.voice.calls import end_dm_call
@@ -43,6 +42,7 @@ from hearth.core.users.relationships import (
     relationship_object,
 )
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.dm_gate import is_unsanctioned_in
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, RelationshipScope
 

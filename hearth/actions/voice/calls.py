@@ -7,7 +7,6 @@ from typing import Any
 from msgspec import Struct
 from msgspec.structs import replace
 
-from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.dms import other_recipient_ids
 from hearth.actions.messages.system_messages import write_system_message
 from hearth.actions.voice.participants import SystemAggregateScope
@@ -23,6 +22,7 @@ from hearth.core.voice.events import CallCreate, CallUpdate
 from hearth.core.voice.models import Call, CallPatch, Ring, Ringable, UpdateVoiceState
 from hearth.core.voice.permissions import CALL_CHANNEL_TYPES
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.dm_gate import dm_error
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
 from hearth.runtime.voice import apply_voice_changes
@@ -61,8 +61,6 @@ async def request_call_state(scope: ChannelScope, body: UpdateVoiceState) -> Non
     """
     _require_dm(scope)
     before = scope.snapshot.voice_states.get(scope.caller.user_id)
-    if before is None:
-        await require_dm_access(scope)
     if scope.channel.id not in scope.snapshot.calls:
         await _start_call(scope)
     join_channel(scope, before, scope.channel.id, body)
@@ -100,11 +98,7 @@ async def request_call_connect(scope: ChannelScope, body: CallConnect) -> Any:
 async def get_call(scope: ChannelScope) -> Ringable:
     """Return whether you may ring others in a DM."""
     _require_dm(scope)
-    try:
-        await require_dm_access(scope)
-    except ApiError:
-        return Ringable(ringable=False)
-    return Ringable(ringable=True)
+    return Ringable(ringable=await dm_error(scope, scope.caller.user_id, "ring_call") is None)
 
 
 @operation("PATCH", "/channels/{channel_id}/call")
@@ -120,7 +114,6 @@ async def ring_call(scope: ChannelScope, body: Ring) -> None:
     dm_call = scope.snapshot.calls.get(scope.channel.id)
     if dm_call is None:
         return
-    await require_dm_access(scope)
     user_ids = other_recipient_ids(scope, scope.caller.user_id)
     if body.recipients is not None:
         user_ids = tuple(i for i in user_ids if i in body.recipients)

@@ -12,6 +12,7 @@ from hearth.core.bots.interactions.tokens import create_interaction_token, parse
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
     ALREADY_ACKNOWLEDGED,
+    CANNOT_MESSAGE_USER,
     EMPTY_MESSAGE,
     INVALID_FORM,
     INVALID_WEBHOOK_TOKEN,
@@ -38,7 +39,7 @@ from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, 
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.commands import BOT, OTHER, slash
 from tests.support.actions.interactions import InteractionEnv, play
-from tests.support.actions.sanctions import set_member
+from tests.support.actions.sanctions import sanction, set_member
 from tests.support.actions.voice_messages import FLAG, SAID, sound
 from tests.support.samples.components import (
     V2,
@@ -511,6 +512,19 @@ async def test_commands_work_in_a_dm_with_the_bot(play: InteractionEnv) -> None:
     assert await play.history() == [shown]
     play.channel = int((await play.app.call("create_dm", BOB, {"recipient_id": CAT}))["id"])
     await expect_error(UNKNOWN_APPLICATION, play.run())
+
+
+async def test_dm_privacy_covers_interactions(play: InteractionEnv) -> None:
+    play.channel = int((await play.app.call("create_dm", BOB, {"recipient_id": BOT}))["id"])
+    got = await play.run()
+    await play.say(got)
+    await play.app.call("leave_guild", BOB, guild_id=GUILD)
+    await play.follow(got)
+    await sanction(play.app, "own privacy")
+    await expect_error(CANNOT_MESSAGE_USER, play.follow(got))
+    edit = play.hook("update_original_webhook_message", got, {"content": "New"})
+    await expect_error(CANNOT_MESSAGE_USER, edit)
+    await expect_error(CANNOT_MESSAGE_USER, play.run())
 
 
 async def test_sanctions_cover_interaction_tokens(play: InteractionEnv) -> None:

@@ -68,6 +68,17 @@ async def test_only_the_blocker_learns_of_a_block(app: AppHarness) -> None:
     assert await dm_reason(app, BOB, channel) is None
 
 
+async def test_nobody_starts_a_dm_that_their_privacy_keeps_unanswered(app: AppHarness) -> None:
+    channel = await dm(app, ANN, BOB)
+    await sanction(app, "privacy")
+    assert await dm_reason(app, ANN, channel) == "restricted by you"
+    assert await dm_reason(app, BOB, channel) is None
+    await app.call("create_relationship", ANN, {}, user_id=BOB)
+    await app.call("create_relationship", BOB, {}, user_id=ANN)
+    for author in (ANN, BOB):
+        assert await app.call("create_message", author, HELLO, channel_id=channel)
+
+
 async def test_a_deleted_recipient_is_named(app: AppHarness) -> None:
     channel = await dm(app, ANN, BOB)
     await operate(app, "delete_user", {"user": "bob"})

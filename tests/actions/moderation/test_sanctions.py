@@ -120,10 +120,13 @@ async def test_a_guild_sanction_covers_every_operation(app: AppHarness, kind: st
 
 
 @pytest.mark.parametrize("app", [1], indirect=True)
-async def test_a_block_covers_every_operation_in_the_dm(app: AppHarness) -> None:
+@pytest.mark.parametrize("kind", ["block", "privacy", "own privacy"])
+async def test_blocks_and_privacy_cover_every_operation_in_the_dm(
+    app: AppHarness, kind: str
+) -> None:
     channel = await dm(app, BOB, ANN)
     await send_message(app, BOB, "before", channel)
-    await sanction(app, "block")
+    await sanction(app, kind)
     found = {
         op.name: await error_code(app, op, channel_id=channel)
         for op in [*IN_PLACES, OPERATIONS["request_call_state"], OPERATIONS["post_scheduled"]]
@@ -133,8 +136,21 @@ async def test_a_block_covers_every_operation_in_the_dm(app: AppHarness) -> None
     }
     # 50003 is for operations that no DM has.
     others = {name: code for name, code in found.items() if code not in (50007, 50003)}
-    assert others == {"add_my_message_reaction": 90001}
+    if kind == "own privacy":
+        assert others == {"delete_pin": 10008, "deprecated_delete_pin": 10008}
+    else:
+        assert others == {"add_my_message_reaction": 90001}
     assert app.take_events() == []
+    assert await app.call("get_call", BOB, channel_id=channel) == {"ringable": False}
+
+
+async def test_privacy_leaves_a_running_call_its_controls(app: AppHarness) -> None:
+    channel = await dm(app, BOB, ANN)
+    await dial(app, BOB, channel)
+    await sanction(app, "privacy")
+    await app.expect_error(CANNOT_MESSAGE_USER, "ring_call", BOB, channel_id=channel)
+    await dial(app, BOB, channel, self_mute=True)
+    assert (await snapshot(app, channel)).voice_states[BOB].self_mute
 
 
 @pytest.mark.parametrize("kind", ["timeout", "queue", "unverified"])
@@ -202,7 +218,7 @@ async def test_rejoining_lifts_nothing_and_posts_nothing(app: AppHarness, kind: 
     assert bool((await app.snapshot()).required_guild.raid_detected_at_ms) == (kind == "queue")
 
 
-@pytest.mark.parametrize("kind", ["block", "ban", "suspend"])
+@pytest.mark.parametrize("kind", ["block", "privacy", "ban", "suspend"])
 async def test_the_persons_poll_ends_without_a_new_message(app: AppHarness, kind: str) -> None:
     channel = TEXT if kind == "ban" else await dm(app, BOB, ANN)
     await app.call("create_message", BOB, {"poll": question(duration=1)}, channel_id=channel)

@@ -39,6 +39,9 @@ async def sanction(app: AppHarness, kind: str) -> None:
             await call_in_guild(app, "ban_user_from_guild", user_id=BOB)
         case "block":
             await app.call("create_relationship", ANN, {"type": 2}, user_id=BOB)
+        case "privacy" | "own privacy":
+            user_id = ANN if kind == "privacy" else BOB
+            await app.call("update_user_settings", user_id, {"restricted_guilds": [GUILD]})
         case "suspend":
             await operate(app, "suspend_user", {"user": "bob"})
         case _:

@@ -21,7 +21,6 @@ from hearth.actions.bots.interactions.payloads import (
 )
 from hearth.actions.bots.interactions.timeouts import add_pending
 from hearth.actions.messages.components import select_choices
-from hearth.actions.messages.dm_access import require_dm_access
 from hearth.actions.messages.files.attachments import prepare_attachments, store_files
 from hearth.actions.messages.render import load_message
 from hearth.actions.messages.slow_mode import check_slow_mode
@@ -218,8 +217,6 @@ async def _get_available_application(scope: MessageScope, application_id: int) -
     paused = await is_application_paused(runtime, scope.snapshot, application)
     if paused or is_blocked_by_cap(scope, application_id):
         raise ApiError(MISSING_ACCESS)
-    if scope.snapshot.guild is None:
-        await require_dm_access(scope)
     return application
 
 

@@ -24,7 +24,6 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
-from hearth.core.guilds.channels import ChannelType
 from hearth.core.messages.events import MessageCreate, MessageUpdate
 from hearth.core.messages.log import EntryExistsError, EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import Message, MessageObject, MessageReference, MessageType
@@ -44,6 +43,7 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_json
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.dm_gate import dm_error
 from hearth.runtime.moderation.paused import is_paused
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, MessageScope
@@ -208,10 +208,8 @@ async def _is_sanctioned(scope: ChannelScope, author_id: int) -> bool:
     runtime, snapshot = scope.runtime, scope.snapshot
     if snapshot.guild is not None:
         return await is_paused(runtime, snapshot, author_id, P.VIEW_CHANNEL, scope.channel.id)
-    if scope.channel.type == ChannelType.DM:
-        for user_id in snapshot.recipients.keys() - {author_id}:
-            if await runtime.relationships.is_blocked(author_id, user_id):
-                return True
+    if await dm_error(scope, author_id, "poll_expire"):
+        return True
     return await runtime.sanctions.is_suspended(author_id)
 
 
