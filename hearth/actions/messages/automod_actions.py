@@ -34,6 +34,7 @@ from hearth.core.permissions import P, has_message_access, resolve_permissions
 from hearth.core.serialization import timestamp
 from hearth.core.text.unicode import truncate
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.age_gate import RESTRICTED_ALERT_FIELD
 from hearth.runtime.scopes import GuildScope
 
 logger = logging.getLogger(__name__)
@@ -187,6 +188,8 @@ async def _post_alert(
             "score": rule.trigger_type == Trigger.SPAM
             and f"{spam_score(match.signs)}/{SPAM_THRESHOLD}",
         }
+        if location and location.channel and scope.snapshot.is_age_restricted(location.channel.id):
+            fields[RESTRICTED_ALERT_FIELD] = "true"
     embed = {
         "type": "auto_moderation_message",
         **({"description": truncate(violation.text, 4096)} if quoted else {}),

@@ -33,6 +33,7 @@ from hearth.core.messages.previews.embeds import keep_previews
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.age_gate import require_copy_allowed
 from hearth.runtime.scopes import ChannelScope, MessageScope
 
 
@@ -78,6 +79,7 @@ async def compose_forward(
     found: ForwardSource = (
         await dispatch(runtime, OPERATIONS["read_to_forward"], scope.caller, params)
     ).value
+    await require_copy_allowed(scope, channel_id, "message_reference")
     source = await _apply_permissions(scope, found.message)
     if scope.snapshot.automod_rules:
         await screen_message(scope, source)

@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from datetime import UTC
 
+from hearth.core.guilds.channels import Channel
+from hearth.core.guilds.models import Snapshot
 from hearth.core.i18n.texts import Translations
 from hearth.core.ids import created_ms
 from hearth.core.messages.models import Message, display_author
@@ -14,6 +16,7 @@ from hearth.core.notifications.formatting import (
 )
 from hearth.core.notifications.models import find_time_zone
 from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.moderation.age_gate import has_restricted_content
 
 
 def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocation | None:
@@ -24,6 +27,7 @@ def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocati
         return None
     guild = snapshot.guild
     if guild is not None:
+        channel = _without_restricted_title(snapshot, channel)
         return ChannelLocation(
             guild_id=guild.id, channel_id=channel_id, guild=guild.name, channel=channel.name or ""
         )
@@ -33,6 +37,13 @@ def get_channel_location(aggregate: Aggregate, channel_id: int) -> ChannelLocati
             get_display_name(aggregate, user_id) for user_id in sorted(snapshot.recipients)
         )
     return ChannelLocation(guild_id=0, channel_id=channel_id, channel=name)
+
+
+def _without_restricted_title(snapshot: Snapshot, channel: Channel) -> Channel:
+    """Replace an age-restricted thread with its parent, because its title is content."""
+    if channel.is_thread and snapshot.is_age_restricted(channel.id):
+        return snapshot.channels[channel.parent_id or 0]
+    return channel
 
 
 def get_display_name(aggregate: Aggregate, user_id: int) -> str:
@@ -62,13 +73,19 @@ def summarize_message(
         if snapshot is None or (kind == "channel" and not can_see(id)):
             return strings.unknown
         entity = snapshot.roles.get(id) if kind == "role" else snapshot.channel(id)
+        if isinstance(entity, Channel):
+            entity = _without_restricted_title(snapshot, entity)
         return (entity and entity.name) or strings.unknown
 
+    if snapshot is not None and has_restricted_content(snapshot, message):
+        text = strings.age_restricted
+    else:
+        text = render_plain_text(message, name, strings, find_time_zone(time_zone) or UTC)
     author = display_author(message, aggregate.user(message.author_id))
     return MessageExcerpt(
         message_id=message.id,
         at_ms=created_ms(message.id),
         author=author.username if message.by_webhook else get_display_name(aggregate, author.id),
-        text=render_plain_text(message, name, strings, find_time_zone(time_zone) or UTC),
+        text=text,
         icon=notification_icon(author),
     )

@@ -146,7 +146,8 @@ async def _get_active_follower(scope: ChannelScope, webhook_id: int) -> Webhook 
     source = (
         await runtime.load_aggregate(webhook.source_guild_id, members=[webhook.user_id or 0])
     ).snapshot
-    return None if await get_followed_channel(runtime, source, webhook) is None else webhook
+    here = replace(webhook, channel_id=scope.channel.id)  # It may have moved since it posted.
+    return None if await get_followed_channel(runtime, source, here) is None else webhook
 
 
 async def _find_existing_copy(scope: ChannelScope, row: Crosspost) -> int | None:

@@ -11,6 +11,7 @@ from hearth.core.webhooks.models import (
     Webhook,
     WebhookObject,
 )
+from hearth.runtime.moderation.age_gate import can_copy
 from hearth.runtime.runtime import Runtime
 
 
@@ -24,6 +25,8 @@ async def get_followed_channel(
     """
     channel = snapshot and snapshot.channels.get(webhook.source_channel_id or 0)
     if snapshot is None or channel is None:
+        return None
+    if channel.nsfw and not await can_copy(runtime, channel.id, webhook.channel_id):
         return None
     guild, user_id = snapshot.required_guild, webhook.user_id or 0
     if snapshot.is_stranded(user_id) or await runtime.sanctions.is_suspended(user_id):

@@ -56,6 +56,7 @@ from hearth.core.webhooks.models import (
     webhooks_in_channel,
 )
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.age_gate import require_copy_allowed
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 PUBLISH_RATE = Rate(10, per=3600)
@@ -98,6 +99,7 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
     runtime, channel = scope.runtime, scope.channel
     if channel.type not in _TARGET_CHANNEL_TYPES:
         raise ApiError(WRONG_CHANNEL_TYPE)
+    await require_copy_allowed(scope, body.channel_id, "webhook_channel_id")
     for before in webhooks_in_channel(scope.snapshot.webhooks.values(), channel.id):
         if before.source_channel_id == body.channel_id:
             webhook = replace(before, user_id=scope.caller.user_id)

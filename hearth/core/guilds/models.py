@@ -153,6 +153,13 @@ class Snapshot(Struct, kw_only=True):
             return thread.channel
         return channel
 
+    def is_age_restricted(self, channel_id: int) -> bool:
+        """Return whether a channel is age-restricted. Threads inherit this from their parent."""
+        channel = self.channel(channel_id)
+        if channel is not None and channel.is_thread:
+            channel = self.channels.get(channel.parent_id or 0)
+        return channel is not None and channel.nsfw
+
     def joined_threads(self, user_id: int) -> list[Thread]:
         """Return the active threads that a user has joined."""
         if not self.threads:

@@ -134,6 +134,7 @@ ENGLISH: Final = Translations(
         day="%b %d, %Y",
         time="%H:%M %Z",
         spoiler="(spoiler)",
+        age_restricted="Message in an age-restricted channel",
         voice_message="Voice message",
         sticker="Sticker: {name}",
         images=("Picture", "{count} pictures"),

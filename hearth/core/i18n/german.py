@@ -137,6 +137,7 @@ GERMAN: Final = Translations(
         day="%d.%m.%Y",
         time="%H:%M %Z",
         spoiler="(Spoiler)",
+        age_restricted="Nachricht in einem Kanal mit Altersbeschränkung",
         voice_message="Sprachnachricht",
         sticker="Sticker: {name}",
         images=("Bild", "{count} Bilder"),

@@ -59,6 +59,7 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     day: str
     time: str
     """The formats of a timestamp in a message, for `strftime`."""
+    age_restricted: str
     voice_message: str
     sticker: str
     images: PluralForms

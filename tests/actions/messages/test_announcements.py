@@ -272,3 +272,17 @@ async def test_a_late_delivery_does_not_restore_deleted_text(news_env: Announcem
     blanked = await news_env.copies()
     await crossposts._deliver(app.leader, [late])
     assert await news_env.copies() == blanked
+
+
+async def test_only_age_restricted_channels_follow_one(news_env: AnnouncementEnv) -> None:
+    app, body = news_env.app, {"webhook_channel_id": news_env.inbox}
+    earlier = await news_env.publish(content="mild")
+    await news_env.copies()
+    await app.call("update_channel", ANN, {"nsfw": True}, channel_id=news_env.news)
+    await app.call("update_message", ANN, {"content": "explicit"}, **earlier)
+    await news_env.publish(content="explicit")
+    assert [copy["content"] for copy in await news_env.copies()] == ["mild"]
+    await app.expect_error(INVALID_FORM, "follow_channel", BOB, body, channel_id=news_env.news)
+    await app.call("update_channel", BOB, {"nsfw": True}, channel_id=news_env.inbox)
+    await news_env.publish(content="gated")
+    assert [copy["content"] for copy in await news_env.copies()] == ["gated", "mild"]

@@ -33,6 +33,7 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.events import UserGifsUpdate
 from hearth.core.users.settings import UserSetting
+from hearth.runtime.moderation.age_gate import is_age_restricted, require_copy_allowed
 from hearth.runtime.scopes import HumanScope, MessageScope, Scope
 
 _RATE = Rate(60, per=60)
@@ -109,6 +110,7 @@ async def create_gif_upload(scope: MessageScope, body: GifSource) -> GifUploadOb
     # Bots may lack the message content intent, so they cannot copy files by ID.
     if file is None or scope.caller.kind != "user":
         raise ApiError(UNKNOWN_GIF)
+    await require_copy_allowed(scope, file.channel_id, "src")
     try:
         chunks = runtime.blobs.read(file.blob)
         upload = await receive_upload(
@@ -175,8 +177,15 @@ async def _render_visible(scope: HumanScope, gifs: Sequence[Gif]) -> list[GifObj
     file_ids = [gif.file_id for gif in gifs if gif.file_id]
     rows = await scope.runtime.metadata.files_by_id(file_ids) if file_ids else []
     files = {file.id: file for file in rows if await can_view_file(scope, file)}
-    objects = (_gif_object(scope, gif, files.get(gif.file_id or 0)) for gif in gifs)
-    return [gif for gif in objects if gif is not None]
+    channel_ids = {file.channel_id for file in files.values()}
+    restricted_ids = {id for id in channel_ids if await is_age_restricted(scope.runtime, id)}
+    objects: list[GifObject] = []
+    for gif in gifs:
+        file = files.get(gif.file_id or 0)
+        if rendered := _gif_object(scope, gif, file):
+            rendered.age_restricted = file is not None and file.channel_id in restricted_ids
+            objects.append(rendered)
+    return objects
 
 
 def _gif_object(scope: HumanScope, gif: Gif, file: StoredFile | None) -> GifObject | None:

@@ -81,6 +81,7 @@ class GifObject(Struct, kw_only=True):
     height: int
     video: bool
     size: int | None
+    age_restricted: bool = False
 
 
 class GifLibraryObject(Struct, kw_only=True):

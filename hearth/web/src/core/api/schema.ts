@@ -328,7 +328,7 @@ export type GatewayObject = { url: string };
 
 export type GifLibraryObject = { favorites: Array<GifObject>; recent: Array<GifObject>; provider: string | null };
 
-export type GifObject = { key: string; src: string; url: string | null; title: string; width: number; height: number; video: boolean; size: number | null };
+export type GifObject = { key: string; src: string; url: string | null; title: string; width: number; height: number; video: boolean; size: number | null; age_restricted: boolean };
 
 export type GifPageObject = { gifs: Array<GifObject>; has_more: boolean };
 
