@@ -16,20 +16,25 @@ TYPES = ROOT / "hearth/web/src/core/api/schema.ts"
 HEADER = "// The API's objects, events and error codes. `make tables` generates this file.\n"
 
 
+def flatten_union(schema):
+    if isinstance(schema.get("type"), list):
+        return [schema | {"type": kind} for kind in schema["type"]]
+    variants = schema.get("anyOf") or schema.get("oneOf") or []
+    return [leaf for variant in variants for leaf in flatten_union(variant)] or [schema]
+
+
 def to_typescript(schema):
     if not isinstance(schema, dict):
         return "unknown"
     if "$ref" in schema:
-        return schema["$ref"].rpartition("/")[2]
+        return schema["$ref"].rpartition("/")[2].replace(".", "_")
     if "const" in schema:
         return json.dumps(schema["const"])
     if "enum" in schema:
         return " | ".join(map(json.dumps, schema["enum"]))
-    if variants := schema.get("anyOf") or schema.get("oneOf"):
+    if (variants := flatten_union(schema)) != [schema]:
         return " | ".join(dict.fromkeys(map(to_typescript, variants)))
     match schema.get("type"):
-        case list(kinds):
-            return to_typescript({"anyOf": [schema | {"type": kind} for kind in kinds]})
         case "array" if "prefixItems" in schema:
             return f"[{', '.join(map(to_typescript, schema['prefixItems']))}]"
         case "array":
@@ -55,7 +60,7 @@ def render():
     lines = [
         HEADER,
         *(
-            f"export type {name} = {to_typescript(schema)};\n"
+            f"export type {name.replace('.', '_')} = {to_typescript(schema)};\n"
             for name, schema in document["components"]["schemas"].items()
         ),
         "export type EventName =",

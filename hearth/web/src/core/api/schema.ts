@@ -16,7 +16,7 @@ export type ActionRequest = { type: 1 | 2 | 3 | 4; metadata?: ActionMetadata | n
 
 export type ActionRow = { id?: number | null; components: Array<Button | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect>; type: 1 };
 
-export type ActionsObject = { actions: Array<undo_forms.ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number };
+export type ActionsObject = { actions: Array<undo_forms_ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number };
 
 export type Allowance = { allowed: boolean; most: number };
 
@@ -90,7 +90,7 @@ export type AuthorizeObject = { application: PublicApplicationObject; bot: UserO
 
 export type AuthorsObject = { service: string; total: number; claimed: number; authors: Array<AuthorObject>; requests: Array<ClaimRequestObject>; invitation: InvitationObject };
 
-export type AutocompleteRequest = { application_id: string | number; channel_id: string | number; nonce?: string | string | number | null; locale?: string | null; data: GivenCommand; type: 4 };
+export type AutocompleteRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; data: GivenCommand; type: 4 };
 
 export type BackupCodeObject = { user_id: string; code: string; consumed: boolean };
 
@@ -192,13 +192,13 @@ export type CommandPatch = { name?: string | null; name_localizations?: { [key: 
 
 export type CommandPermissionsObject = { id: string; application_id: string; guild_id: string; permissions: Array<CommandOverwriteObject> };
 
-export type CommandRequest = { application_id: string | number; channel_id: string | number; nonce?: string | string | number | null; locale?: string | null; data: CommandData; type: 2 };
+export type CommandRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; data: CommandData; type: 2 };
 
 export type ComponentData = { component_type: number; custom_id: string; values?: Array<string | number> | null };
 
 export type ComponentEmoji = { id?: string | number | null; name?: string | null; animated?: boolean | null };
 
-export type ComponentRequest = { application_id: string | number; channel_id: string | number; nonce?: string | string | number | null; locale?: string | null; message_id: string | number; data: ComponentData; type: 3 };
+export type ComponentRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; message_id: string | number; data: ComponentData; type: 3 };
 
 export type ConsoleCall = { arguments?: { [key: string]: unknown } };
 
@@ -368,7 +368,7 @@ export type GreetingForm = { message: string };
 
 export type GreetingObject = { author_ids: Array<string>; message: string };
 
-export type GroupOption = { label: string | string | number; value: string | string | number; description?: string | null; default?: boolean | null };
+export type GroupOption = { label: string | number; value: string | number; description?: string | null; default?: boolean | null };
 
 export type GuideEntryForm = { channel_id: string | number; title: string; description?: string | null; emoji?: EmojiForm | null; action_type?: 0 | 1 | null };
 
@@ -500,7 +500,7 @@ export type MessageAnswer = { data?: WebhookExecute | null; type: 4 };
 
 export type MessageCount = { count: number; capped: boolean };
 
-export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown };
+export type MessageCreate = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null; poll?: PollCreate | null; nonce?: string | number | null; enforce_nonce?: boolean | null; tts?: boolean | null; message_reference?: ReferenceRequest | null; shared_client_theme?: unknown };
 
 export type MessageEdit = { content?: string | null; embeds?: Array<Embed> | null; allowed_mentions?: AllowedMentions | null; flags?: string | number | null; attachments?: Array<AttachmentRequest> | null; components?: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator | Container> | null; sticker_ids?: Array<string | number> | null };
 
@@ -526,7 +526,7 @@ export type ModalAnswer = { data: Modal; type: 9 };
 
 export type ModalData = { id: string | number; custom_id: string; components: Array<SubmittedPart>; attachments?: Array<AttachmentRequest> | null };
 
-export type ModalRequest = { application_id: string | number; channel_id: string | number; nonce?: string | string | number | null; locale?: string | null; data: ModalData; type: 5 };
+export type ModalRequest = { application_id: string | number; channel_id: string | number; nonce?: string | number | null; locale?: string | null; data: ModalData; type: 5 };
 
 export type ModeratorNoteObject = { id: string; user_id: string; author_id: string; content: string };
 
@@ -662,7 +662,7 @@ export type ProfileObject = { user: ProfileUserObject; user_profile: ProfileMeta
 
 export type ProfileUserObject = { id: string; username: string; global_name: string | null; avatar: string | null; discriminator: string; public_flags: number; flags: number; primary_guild: null; avatar_decoration_data: null; bot?: boolean; imported?: boolean; bio: string; banner: string | null; accent_color: number | null };
 
-export type PromptForm = { title: string; options: Array<onboarding.OptionForm>; id?: string | number | null; single_select?: boolean | null; required?: boolean | null; in_onboarding?: boolean | null; type?: 0 | 1 | null };
+export type PromptForm = { title: string; options: Array<onboarding_OptionForm>; id?: string | number | null; single_select?: boolean | null; required?: boolean | null; in_onboarding?: boolean | null; type?: 0 | 1 | null };
 
 export type PromptObject = { id: string; title: string; options: Array<OptionObject>; single_select: boolean; required: boolean; in_onboarding: boolean; type: number };
 
@@ -808,7 +808,7 @@ export type SavePut = { due_at?: string | null };
 
 export type SavedMessageObject = { message: MessageObject | null; save_data: SaveData };
 
-export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; nonce?: string | string | number | null; enforce_nonce?: boolean | null };
+export type ScheduleCreate = { channel_id: string | number; scheduled_at: string; content?: string; reply_to?: string | number | null; ping?: boolean; attachments?: Array<AttachmentRequest> | null; sticker_ids?: Array<string | number> | null; nonce?: string | number | null; enforce_nonce?: boolean | null };
 
 export type ScheduleEdit = { scheduled_at?: string; content?: string };
 
@@ -818,7 +818,7 @@ export type ScheduledMessageObject = { id: string; channel_id: string; scheduled
 
 export type Section = { id?: number | null; components: Array<TextDisplay>; accessory: Button | Thumbnail; type: 9 };
 
-export type SelectOption = { label: string | string | number; value: string | string | number; description?: string | null; default?: boolean | null; emoji?: ComponentEmoji | null };
+export type SelectOption = { label: string | number; value: string | number; description?: string | null; default?: boolean | null; emoji?: ComponentEmoji | null };
 
 export type SelfVoicePatch = { channel_id?: string | number | null; suppress?: boolean | null; request_to_speak_timestamp?: string | null };
 
@@ -974,7 +974,7 @@ export type Undo = { action_ids?: Array<string | number> | null; user_id?: strin
 
 export type UndoMine = { action_type: 20 | 22 | 24 | 72; user_ids: Array<string | number> };
 
-export type UndoneObject = { undone: Array<string>; left: Array<undo_forms.ActionObject> };
+export type UndoneObject = { undone: Array<string>; left: Array<undo_forms_ActionObject> };
 
 export type UnfurledMedia = { url: string };
 
@@ -1070,21 +1070,21 @@ export type WidgetPatch = { enabled?: boolean | null; channel_id?: string | numb
 
 export type WidgetSettingsObject = { enabled: boolean; channel_id: string | null };
 
-export type accounts.TokenObject = { token: string };
+export type accounts_TokenObject = { token: string };
 
-export type claims.GreetingObject = { service: string; bot: boolean; author: UserObject | null };
+export type claims_GreetingObject = { service: string; bot: boolean; author: UserObject | null };
 
-export type oauth.LocationObject = { location: string };
+export type oauth_LocationObject = { location: string };
 
-export type onboarding.OptionForm = { title: string; id?: string | number | null; description?: string | null; emoji_id?: string | number | null; emoji_name?: string | null; emoji_animated?: boolean | null; role_ids?: Array<string | number> | null; channel_ids?: Array<string | number> | null };
+export type onboarding_OptionForm = { title: string; id?: string | number | null; description?: string | null; emoji_id?: string | number | null; emoji_name?: string | null; emoji_animated?: boolean | null; role_ids?: Array<string | number> | null; channel_ids?: Array<string | number> | null };
 
-export type sight.DryRunObject = { gains: Array<EffectObject>; losses: Array<EffectObject> };
+export type sight_DryRunObject = { gains: Array<EffectObject>; losses: Array<EffectObject> };
 
-export type undo_forms.ActionObject = { id: string; user_id: string | null; action_type: number; target_id: string | null; reason: string | null; expires_at: string; effects: Array<undo_forms.EffectObject> };
+export type undo_forms_ActionObject = { id: string; user_id: string | null; action_type: number; target_id: string | null; reason: string | null; expires_at: string; effects: Array<undo_forms_EffectObject> };
 
-export type undo_forms.EffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
+export type undo_forms_EffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
 
-export type verification.VerificationObject = { verification_level: number; unmet: Requirement | null; skipped: Array<"email" | "phone"> };
+export type verification_VerificationObject = { verification_level: number; unmet: Requirement | null; skipped: Array<"email" | "phone"> };
 
 export type EventName =
   | "APPEALS_UPDATE"
