@@ -20,7 +20,7 @@ from hearth.core.guilds.public_access import is_open_to_everyone
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
-from hearth.core.text.words import search_terms, tokenize
+from hearth.core.text.words import fold, search_terms, signed_words, tokenize
 from hearth.core.voice.models import stage_object
 from hearth.runtime.dispatch import dispatch_to_available
 from hearth.runtime.runtime import Runtime
@@ -88,7 +88,7 @@ async def list_discoverable_guilds(scope: HumanScope, query: DiscoveryQuery) -> 
 
     Each word of `query` must be part of the name or the description. Matches by name come first.
     """
-    runtime, terms = scope.runtime, search_terms(query.query)
+    runtime, terms = scope.runtime, search_terms(query.query) + signed_words(query.query)
     guilds = [
         guild
         for guild in await _load_listed_guilds(runtime)
@@ -188,7 +188,7 @@ async def _load_listed_guilds(runtime: Runtime) -> list[Guild]:
 
 
 def _matches_terms(terms: list[str], text: str) -> bool:
-    folded = " ".join(tokenize(text)) if terms else ""
+    folded = " ".join([*tokenize(text), fold(text)]) if terms else ""
     return all(word in folded for word in terms)
 
 

@@ -25,7 +25,7 @@ from hearth.core.notifications.models import (
 )
 from hearth.core.text.markdown import MarkdownToken, parse, visible_text
 from hearth.core.text.message_parts import message_parts
-from hearth.core.text.words import PHRASE_BREAK, index_terms, tokenize
+from hearth.core.text.words import PHRASE_BREAK, index_terms, signed_term, signed_words, tokenize
 from hearth.core.users.settings import INHERIT, ChannelOverride, NotificationSettings
 
 ACTIVE_WINDOW_MS: Final = 5 * 60_000
@@ -229,14 +229,17 @@ def _strip_markup(text: str) -> str:
 
 
 @lru_cache(4096)  # Cache only keywords. Message text must not stay in memory.
-def _fold_keyword(keyword: str) -> str:
-    return f" {' '.join(tokenize(_strip_markup(keyword)))} "
+def _fold_keyword(keyword: str) -> tuple[str, tuple[str, ...]]:
+    """Return a keyword's phrase, and its words with a sign, such as ".NET"."""
+    text = _strip_markup(keyword)
+    signed = tuple(f" {signed_term(word)} " for word in signed_words(text))
+    return f" {' '.join(tokenize(text))} ", signed
 
 
 def _has_keyword(text: str, keyword: str) -> bool:
     """Return whether a folded text has a keyword. A keyword that is only a link is never found."""
-    phrase = _fold_keyword(keyword)
-    return not phrase.isspace() and phrase in text
+    phrase, signed = _fold_keyword(keyword)
+    return not phrase.isspace() and phrase in text and all(word in text for word in signed)
 
 
 @lru_cache(4096)

@@ -5,6 +5,8 @@
 - Scripts without spaces between words (such as Chinese, Japanese and Thai) are split into single
   characters, and so are symbols such as emoji. A query then looks for them side by side.
 - So is Korean, which attaches particles to words. Its spaces count.
+- "C++" and "C#" are words of their own. ".NET" and "Disney+" are found without their signs too, but
+  a query with such a sign requires it.
 """
 
 import re
@@ -46,6 +48,13 @@ _PROCLITICS = re.compile(
 _SEMITIC = re.compile("[\u05d0-\u064a]")
 _RESPELLED = {"ä": "ae", "ö": "oe", "ü": "ue", "\u200c": " ", "\u200b": " ", "™": " "}
 _RESPELLABLE = re.compile(f"[{''.join(_RESPELLED)}]")
+
+_SIGNS = str.maketrans("+#.", "\u1429\u2d4c\u1427")
+"""Letters that look like these signs stand for them, because the index splits at punctuation."""
+_SIGNED_LETTER = re.compile(r"(?<![a-z0-9])[a-z](?:\+\+|#)(?![a-z])")
+_DOTTED = re.compile(r"\.(?<!\.\.)[a-z][a-z0-9]*")
+_SUFFIXED = re.compile(r"(?<![a-z0-9])[a-z0-9]++(?:\+\+?|#)")
+_SIGNED_QUERY = re.compile(rf"(?<![a-z0-9]){_DOTTED.pattern}|{_SUFFIXED.pattern}(?![a-z0-9+#])")
 
 _WITHOUT_SPACES = (
     (0x0E00, 0x0EFF),  # Thai, Lao
@@ -107,13 +116,35 @@ def tokenize(text: str) -> list[str]:
 
     They contain letters, numbers, marks and symbols only, nothing that has a meaning in SQL.
     """
-    if text.isascii():
+    if text.isascii() and "++" not in text and "#" not in text:
         return text.encode().translate(_ASCII).decode().split()
-    first, *others = _BETWEEN_KOREAN.split(fold(text))
+    text = fold(text)
+    if "++" in text or "#" in text:
+        text = _SIGNED_LETTER.sub(lambda match: f" {signed_term(match[0])} ", text)
+    first, *others = _BETWEEN_KOREAN.split(text)
     tokens = first.translate(_TABLE).split()
     for other in others:
         tokens += [PHRASE_BREAK, *other.translate(_TABLE).split()]
     return tokens
+
+
+def signed_words(query: str) -> list[str]:
+    """Return the folded words of a query whose sign a result must have, such as ".net"."""
+    return _SIGNED_QUERY.findall(fold(query))
+
+
+def signed_term(word: str) -> str:
+    """Return one of `signed_words` as `index_terms` spells it."""
+    return word.translate(_SIGNS)
+
+
+def _signed_terms(text: str) -> list[str]:
+    if not text.isascii() and re.search("[.+#\uff0e\uff0b\uff03]", text):
+        text = fold(text)
+    words = _DOTTED.findall(text.lower()) if "." in text else []
+    if "+" in text or "#" in text:
+        words += _SUFFIXED.findall(text.lower())
+    return [*map(signed_term, words)]
 
 
 def fold(text: str) -> str:
@@ -128,13 +159,12 @@ def fold(text: str) -> str:
 def index_terms(text: str) -> list[str]:
     """Return the words of a string, followed by other spellings that should find it.
 
-    These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds, and
-    German words with "ue" for "ü".
+    These are Arabic and Hebrew words without their prefixes, the halves of Persian compounds,
+    German words with "ue" for "ü", and words with their signs.
     """
-    tokens = tokenize(text)
+    tokens, others = tokenize(text), _signed_terms(text)
     if text.isascii():
-        return tokens
-    others: list[str] = []
+        return with_extras(tokens, others) if others else tokens
     respelled, count = _RESPELLABLE.subn(
         lambda match: _RESPELLED[match[0]], normalize("NFC", text).lower()
     )

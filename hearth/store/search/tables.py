@@ -12,7 +12,7 @@ from msgspec import Struct
 from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchDocument
 from hearth.store.sql.database import SqlConnection
 
-INDEX_FORMAT = 3
+INDEX_FORMAT = 4
 """Increment this when tokenization or tags change.
 
 The next start reindexes all messages. Until that finishes, searches use the old tokens.

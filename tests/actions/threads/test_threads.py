@@ -251,6 +251,9 @@ async def test_search_by_name_ignores_case_and_accents(app: AppHarness) -> None:
     query = {"archived": "false", "sort_by": "creation_time", "sort_order": "asc", "limit": "1"}
     found = await app.call("thread_search", BOB, query=query, channel_id=TEXT)
     assert (found["threads"][0]["name"], found["total_results"]) == ("100% cafeteria", 2)
+    await start_thread(app, name="C++ help")
+    await start_thread(app, name="C# help")
+    assert await names(app, "thread_search", name="c++") == ["C++ help"]
 
 
 async def test_members_who_leave_the_guild_leave_its_threads(app: AppHarness) -> None:

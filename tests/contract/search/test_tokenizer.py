@@ -137,6 +137,11 @@ def test_splitting_words_again_changes_nothing(text: str) -> None:
             ['"new berlin wall fell"', "猫"],
             [],
         ),
+        ("I like C++17", ['"like C++"', "c++", "C++17", "Ｃ＋＋"], ["C#", "c"]),
+        ("学习C#语言", ["c#", "C#语言"], ["C++", "c"]),
+        ("vitamin C...net income, Disney", ["c", "net"], ["C++", "C#", ".NET", "Disney+"]),
+        ("ASP.NET Core in Notepad++", ['".net core"', "net", '"notepad"', "notepad++"], [".core"]),
+        ("a.config by ann#1234, Ctrl+C", [".conf", "ann#1234", "ctrl+c", "ctrl+", "c"], []),
         (":warning: disk", ["warning", "⚠️"], []),
     ],
 )

@@ -22,6 +22,9 @@ from tests.support.unit.automod import NOW_MS, find, post
     ("keyword", "caught", "free"),
     [
         ("cat", ["Cat", "a cat!", "**cat**", "_cat_", "catalog cat"], ["cats", "écat", "c a t"]),
+        ("C++", ["I like c++."], ["plan c", "C#"]),
+        ("C#", ["C# is fine"], ["plan c", "C++"]),
+        (".NET", ["on .net"], ["net income"]),
         ("cat*", ["cat", "CATalog"], ["bobcat"]),
         ("*cat", ["cat", "bobcat."], ["bobcats"]),
         ("*cat*", ["location"], ["cart"]),

@@ -246,6 +246,16 @@ SITUATIONS: dict[str, tuple[NotifiablePost, dict[str, Any], str]] = {
         own(keywords=("release",)),
         "now keyword",
     ),
+    "a keyword with a sign": (
+        here(text=fold_words("ASP.NET Core")),
+        own(keywords=(".NET core",)),
+        "now keyword",
+    ),
+    "a keyword without its sign": (
+        here(text=fold_words("plan c: net income in C#"), **ONLY_MENTIONS),
+        own(keywords=("C++", ".NET")),
+        "never level_mentions",
+    ),
     "a keyword of two words": (
         here(text=fold_words("a code  REVIEW?")),
         own(keywords=("Code review",)),

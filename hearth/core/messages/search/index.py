@@ -26,6 +26,8 @@ from hearth.core.text.words import (
     PHRASE_BREAK,
     index_terms,
     is_unspaced_script,
+    signed_term,
+    signed_words,
     tokenize,
     with_extras,
 )
@@ -218,7 +220,7 @@ def _index_words(source: str) -> list[str]:
         if kind in ("text", "code"):  # Markup sets "pizza" apart in "**pizza**s".
             extras += tokenize(text)
         elif kind == "target" or (kind == "url" and readable_url(text) != text):
-            terms += [PHRASE_BREAK, *tokenize(readable_url(text))]
+            terms += [PHRASE_BREAK, *index_terms(readable_url(text))]
     return with_extras(terms, [*extras, *map(id_word, _HIDDEN_ID.findall(source))])
 
 
@@ -381,14 +383,21 @@ def parse_phrases(content: str) -> list[Phrase]:
     The last word also matches longer words, unless it is in quotes.
     """
     phrases: dict[Phrase, None] = {}
+    signs: list[Phrase] = []
     last: Phrase | None = None
     for quoted, bare in _QUERY.findall(_QUOTES.sub('"', _TAG.sub(r" \1 ", content))):
         text = quoted or bare
-        parts = tuple(tokenize(readable_url(text) if "://" in text else text))
+        text = readable_url(text) if "://" in text else text
+        parts = tuple(tokenize(text))
         if not parts or len(phrases) == MAX_PHRASES:
             continue
         last = Phrase(parts) if bare else None
         phrases[Phrase(parts)] = None
+        signs += [
+            Phrase((term,), prefix=bool(bare) and len(term) > MIN_PREFIX_LENGTH)
+            for term in map(signed_term, signed_words(text))
+            if term not in parts
+        ]
     if (
         last is not None
         and len(last.words[-1]) >= MIN_PREFIX_LENGTH
@@ -396,4 +405,4 @@ def parse_phrases(content: str) -> list[Phrase]:
     ):
         del phrases[last]
         phrases[Phrase(last.words, prefix=True)] = None
-    return list(phrases)
+    return [*phrases, *signs[:MAX_PHRASES]]

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Sequence
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.channels import Channel
 from hearth.core.ids import EPOCH_MS
-from hearth.core.text.words import PHRASE_BREAK, fold, search_terms
+from hearth.core.text.words import PHRASE_BREAK, fold, search_terms, signed_words
 from hearth.core.threads.models import PINNED, Thread, ThreadCount, ThreadFilter, ThreadMember
 from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.name_search import name_condition
@@ -73,7 +73,11 @@ def _filter_sql(connection: SqlConnection, criteria: ThreadFilter) -> tuple[str,
         connection, search_terms(criteria.name), "name_words", id="id",
         source=f"FROM channels {where}", parameters=parameters, key=_strip_separators,
     )  # fmt: skip
-    return f"{where} AND {name_clause}", [*parameters, *values]
+    sign_clause, signs = name_condition(
+        connection, signed_words(criteria.name), "name", id="id",
+        source=f"FROM channels {where}", parameters=parameters,
+    )  # fmt: skip
+    return f"{where} AND {name_clause} AND {sign_clause}", [*parameters, *values, *signs]
 
 
 def _strip_separators(name_words: str) -> str:
