@@ -308,9 +308,9 @@ def _load_backup_config(operator: AdminClient, place: str | None) -> Config:
     """Return the configuration with `--place` applied. Exit if no destination is set."""
     config = load_stored_settings(operator.config)
     if place is not None:
-        place = place if "://" in place else os.path.abspath(place)
+        place = place if "://" in place else os.path.abspath(os.path.expanduser(place))
         try:
-            parse_option("--place", "backups", "place", place)
+            place = parse_option("--place", "backups", "place", place)
         except ConfigError as error:
             raise click.ClickException(str(error)) from None
         chosen = msgspec.structs.replace(config.backups, place=place)

@@ -12,6 +12,7 @@ from hearth.commands.file_ownership import owner_name
 from hearth.config import Config, ConfigError
 from hearth.config.derived import ConfigValues
 from hearth.config.load import apply_setup_choice, build_config, read_values
+from hearth.config.normalize import Warn
 from hearth.config.sections import ConfigSource
 from hearth.store.data_directory import has_data
 from hearth.util.containers import in_container
@@ -20,17 +21,21 @@ from hearth.util.tcp_ports import ALLOW_LOW_PORTS
 
 def load_config(config: Path | None, data: str | None, listen: str | None = None) -> Config:
     """Load the configuration with command-line overrides. Exit if it is invalid."""
-    explicit = load_explicit_values(config, data, listen)
+    warnings: list[str] = []
+    explicit = load_explicit_values(config, data, listen, warnings.append)
     names = frozenset(f"{section}.{key}" for section, table in explicit.items() for key in table)
     try:
         return replace(
-            build_config(apply_setup_choice(explicit)), source=ConfigSource(config, names)
+            build_config(apply_setup_choice(explicit)),
+            source=ConfigSource(config, names, warnings=tuple(warnings)),
         )
     except ConfigError as error:
         raise click.ClickException(str(error)) from None
 
 
-def load_explicit_values(config: Path | None, data: str | None, listen: str | None) -> ConfigValues:
+def load_explicit_values(
+    config: Path | None, data: str | None, listen: str | None, warn: Warn = lambda _: None
+) -> ConfigValues:
     """Return only the settings that the operator has set. Exit if one is invalid."""
     overrides = {
         name: text
@@ -38,7 +43,7 @@ def load_explicit_values(config: Path | None, data: str | None, listen: str | No
         if text is not None
     }
     try:
-        return read_values(config, given=overrides)
+        return read_values(config, given=overrides, warn=warn)
     except ConfigError as error:
         raise click.ClickException(str(error)) from None
 

@@ -14,7 +14,9 @@ class LazyCommands(MutableMapping[str, click.Command]):
 
     def __getitem__(self, name: str) -> click.Command:
         command = self._commands[name]
-        return resolve_name(f"hearth.commands.{command}") if isinstance(command, str) else command
+        if isinstance(command, str):
+            command = _keep_summaries(resolve_name(f"hearth.commands.{command}"))
+        return command
 
     def __setitem__(self, name: str, command: click.Command) -> None:
         self._commands[name] = command
@@ -27,3 +29,12 @@ class LazyCommands(MutableMapping[str, click.Command]):
 
     def __len__(self) -> int:
         return len(self._commands)
+
+
+def _keep_summaries(command: click.Command) -> click.Command:
+    """Make command lists wrap a long summary. Click would truncate it."""
+    command.short_help = command.get_short_help_str(limit=1000)
+    if isinstance(command, click.Group) and not isinstance(command.commands, LazyCommands):
+        for subcommand in command.commands.values():
+            _keep_summaries(subcommand)
+    return command

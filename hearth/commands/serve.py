@@ -51,6 +51,8 @@ def serve(config: Path | None, data: str | None, listen: tuple[str, ...]) -> Non
     options = _Options(config, data, ",".join(listen) or None)
     settings = load_config(*options)
     logs.setup(settings.log.level)
+    for warning in settings.source.warnings:
+        logger.warning("%s", warning)
     for problem, remedy in find_permission_problems(settings):
         logger.warning("%s %s", problem, remedy)
     with report_errors(settings), exec_on_restart(), preserve_ownership(settings.server.data):

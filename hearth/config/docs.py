@@ -43,8 +43,21 @@ Settings come from five sources. Later ones win:
 4. environment variables: `HEARTH_SECTION_KEY`, for example `HEARTH_HTTP_LISTEN`
 5. the options `--data` and `--listen`
 
-In environment variables and options, the items of a list are separated by commas. An unknown
-section or key, or an invalid value, prevents startup. The error names the source and valid values.
+An invalid value, an unknown key, or an unknown section in the file prevents startup. The error
+names the source and the valid values. Doubtful input gets a warning in the log and in
+`hearth doctor`.
+
+| Input | How Hearth reads it |
+| --- | --- |
+| Lists | Commas and semicolons of any script, and whitespace, separate the items. |
+| Quotes and spaces around a value | Removed. Secrets and names keep them, with a warning. |
+| Booleans in variables | `true`, `yes`, `on` or `1`, and `false`, `no`, `off` or `0`. |
+| Paths | `~` and `$NAME` are expanded, unless the path exists as written. |
+| Relative paths | They start at the working directory, not at the config file. |
+| Passwords in URLs | Encoded for you. Percent-encode `%`, `/` and `@` to rule out ambiguity. |
+| An empty variable | Clears a list. Otherwise it is ignored with a warning. |
+| An empty variable for the data's location, the certificate or `cluster.address` | An error. |
+| Other `HEARTH_` variables | Ignored with a warning. Those that Kubernetes sets get none. |
 
 | Section | Settings for |
 | --- | --- |

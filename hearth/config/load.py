@@ -5,31 +5,53 @@ import os
 import re
 import tomllib
 from collections.abc import Mapping
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
-from typing import Annotated, Any, Literal, cast, get_args, get_origin
+from typing import Any, Literal, cast, get_args, get_origin
 
 import msgspec
 from msgspec import Meta
 
 from hearth.config import derived
 from hearth.config.derived import ConfigValues
+from hearth.config.names import is_meant_as_setting, suggest_section, suggest_setting
+from hearth.config.normalize import (
+    Warn,
+    canonical_origin,
+    expand_destination,
+    expand_path,
+    has_type,
+    normalize_value,
+)
 from hearth.config.sections import SECTIONS, Config, SsoConfig
 from hearth.config.values import (
     PROVIDER_ID_PATTERN,
-    AcmeDirectoryUrl,
+    BackupUrl,
     BucketEndpoint,
     Host,
     Ip,
     IpPort,
     Network,
-    Origin,
     PrivateHost,
 )
+from hearth.util.typed_input import strip_quotes
 from hearth.util.urls import ENCODING_HINT, may_contain_secret, strip_credentials
+
+_NEVER_EMPTY = re.compile(
+    r"HEARTH_(SERVER_(EXPECT_)?DATA|STORAGE_(METADATA|MESSAGES|FILES)|CLUSTER_ADDRESS"
+    r"|TLS_(CERTIFICATE|KEY))",
+    re.IGNORECASE,
+)
+"""With the defaults of these, a server would start without its data or its encryption."""
 
 
 class ConfigError(Exception):
     """An invalid setting. The message gives its source and the valid values."""
+
+
+def _ignore(warning: str) -> None:
+    """Discard a warning."""
 
 
 def load(
@@ -49,31 +71,98 @@ def read_values(
     file: Path | None,
     environ: Mapping[str, str] | None = None,
     given: Mapping[str, str] | None = None,
+    warn: Warn = _ignore,
 ) -> ConfigValues:
-    """Return the settings that are set, without defaults. The arguments are those of `load`."""
+    """Like `load`, but return only the settings that are set, and report doubts to `warn`."""
     values: ConfigValues = {section: {} for section in SECTIONS}
     tables = {} if file is None else _read_toml(file)
     environ = os.environ if environ is None else environ
-    values["sso"] = _read_sso_providers(str(file), tables.pop("sso", {}), environ)
+    variables = _read_variables(environ, warn)
+    values["sso"] = _read_sso_providers(str(file), tables.pop("sso", {}), variables, warn)
+    validate = partial(_validate, environ=environ, warn=warn)
     if file is not None:
         for section, table in tables.items():
             if section not in SECTIONS:
                 for parent, kind in SECTIONS.items():
                     if not isinstance(table, dict) and section in kind.__struct_fields__:
                         raise ConfigError(f"{file}: {section} belongs in the [{parent}] section.")
-                raise ConfigError(f"{file}: there is no section [{section}].")
+                hint = f" Did you mean [{near}]?" if (near := suggest_section(section)) else ""
+                raise ConfigError(f"{file}: there is no section [{section}].{hint}")
             if not isinstance(table, dict):
                 raise ConfigError(f"{file}: {section} must be a section, [{section}].")
             for key, value in cast(dict[str, Any], table).items():
-                values[section][key] = _validate(str(file), section, key, value, strict=True)
-    for name, text in sorted(environ.items()):
-        section, _, key = name.removeprefix("HEARTH_").lower().partition("_")
-        if name.startswith("HEARTH_") and section in SECTIONS and key:
-            values[section][key] = _validate(name, section, key, text, strict=False)
+                value = values[section][key] = validate(str(file), section, key, value, strict=True)
+                if isinstance(value, Path) and _is_only_beside(file, value):
+                    warn(
+                        f"{file}: {section}.{key} is relative to the working directory, so it means"
+                        f" {value.absolute()}. Did you mean {file.absolute().parent / value}?"
+                    )
+    for name, text in variables.items():
+        section, key = _split_variable(name)
+        if section != "sso":
+            value = validate(name, section, key, text, strict=False)
+            if value == () and values[section].get(key, getattr(SECTIONS[section](), key)):
+                warn(f"{name} is empty, which clears {section}.{key}. Unset it to keep that list.")
+            values[section][key] = value
     for path, text in (given or {}).items():
         section, _, key = path.partition(".")
-        values[section][key] = _validate("command line", section, key, text, strict=False)
+        values[section][key] = validate("command line", section, key, text, strict=False)
+    if url := values["http"].get("public_url"):
+        has_redirect_uris = bool(values["sso"] or values["imports"].get("discord_client_id"))
+        values["http"]["public_url"] = _clean_public_url(url, warn, keep_spelling=has_redirect_uris)
     return values
+
+
+def _split_variable(name: str) -> tuple[str, str]:
+    section, _, key = name.removeprefix("HEARTH_").lower().partition("_")
+    return section, key
+
+
+def _read_variables(environ: Mapping[str, str], warn: Warn) -> dict[str, str]:
+    """Return the variables that set something, and warn about those that only seem to."""
+    variables: dict[str, str] = {}
+    for name, text in sorted(environ.items()):
+        if not is_meant_as_setting(name, text):
+            continue
+        section, key = _split_variable(name)
+        if not key or section not in (*SECTIONS, "sso"):
+            near = suggest_setting("", name.partition("_")[2])
+            hint = f" Did you mean {env_var_name(*near.split('.'))}?" if near else ""
+            warn(f"{name} is not a setting, and is ignored.{hint}")
+        elif _is_unset(name, text):
+            warn(f"{name} is empty, and is ignored.")
+        else:
+            variables[name] = text
+    return variables
+
+
+def _is_unset(name: str, text: str) -> bool:
+    """Return whether a variable is empty, as Compose passes an unset one, and cannot mean that."""
+    if strip_quotes(text) or _NEVER_EMPTY.fullmatch(name):
+        return False
+    section, key = _split_variable(name)
+    if section == "sso":
+        return not text
+    with suppress(ConfigError):
+        _validate(name, section, key, text, strict=False)
+        return False
+    return True
+
+
+def _is_only_beside(file: Path, path: Path) -> bool:
+    return not os.path.exists(path) and os.path.exists(file.parent / path)
+
+
+def _clean_public_url(typed: str, warn: Warn, *, keep_spelling: bool) -> str:
+    """Return the origin for links. Login providers compare redirect URIs letter by letter."""
+    url = strip_credentials(typed)
+    if url != typed:
+        warn("http.public_url is used without its credentials, because all users can see it.")
+    canonical = canonical_origin(url)
+    if keep_spelling and canonical != url:
+        warn(f"Browsers write http.public_url as {canonical}. Use that, also in redirect URIs.")
+        return url
+    return canonical
 
 
 def apply_setup_choice(values: ConfigValues) -> ConfigValues:
@@ -116,7 +205,7 @@ def build_config(values: ConfigValues) -> Config:
 
 
 def _read_sso_providers(
-    file: str, tables: object, environ: Mapping[str, str]
+    file: str, tables: object, environ: Mapping[str, str], warn: Warn
 ) -> dict[str, SsoConfig]:
     """Return the sections `[sso.ID]` of a file, and of the variables `HEARTH_SSO_ID_KEY`."""
     try:
@@ -136,7 +225,9 @@ def _read_sso_providers(
             raise ConfigError(
                 f"{source}: a provider ID must be up to 32 lowercase letters and digits."
             )
-        values.setdefault(id, {})[key] = _validate(source, f"sso.{id}", key, value, strict=True)
+        values.setdefault(id, {})[key] = _validate(
+            source, f"sso.{id}", key, value, strict=True, warn=warn
+        )
     issuers: dict[str, str] = {}
     for id, table in values.items():
         if not table.keys() >= {"issuer", "client_id"}:
@@ -201,22 +292,34 @@ def _read_toml(file: Path) -> dict[str, Any]:
         raise ConfigError(f"{file} is not valid TOML: {error}.") from None
 
 
-def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) -> Any:
+def _validate(
+    source: str,
+    section: str,
+    key: str,
+    value: Any,
+    *,
+    strict: bool,
+    environ: Mapping[str, str] = os.environ,
+    warn: Warn = _ignore,
+) -> Any:
     """Return `value` as the type of its key. Without `strict`, text can stand for a number."""
     family = section.partition(".")[0]
     struct = SsoConfig if family == "sso" else SECTIONS[section]
     known = {known.name: known for known in msgspec.structs.fields(struct)}
     if key not in known:
-        from difflib import get_close_matches
-
-        moved = [name for name, kind in SECTIONS.items() if key in kind.__struct_fields__]
-        hint = f" Did you mean {moved[0]}.{key}?" if moved else ""
-        if not moved and (similar := get_close_matches(key, known, 1, 0.8)):
-            hint = f" Did you mean {section}.{similar[0]}?"
+        hint = f" Did you mean {near}?" if (near := suggest_setting(section, key)) else ""
         raise ConfigError(f"{source}: unknown setting {section}.{key}.{hint}")
     kind = known[key].type
+
+    def report(doubt: str) -> None:
+        warn(f"{source}: {section}.{key} {doubt}")
+
+    # Not in `convert_value`, because the console must not reveal the environment.
+    if isinstance(value, str) and "\0" not in value and has_type(kind, Path, BackupUrl):
+        expand = expand_path if has_type(kind, Path) else expand_destination
+        value = expand(value, environ, report)
     try:
-        return convert_value(kind, value, strict=strict)
+        return convert_value(kind, value, strict=strict, warn=report)
     except msgspec.ValidationError:
         hidden = (family, key) in {*SECRET_SETTINGS, ("backups", "place")}
         actual = "" if hidden or may_contain_secret(value) else f", not {value!r}"
@@ -227,30 +330,17 @@ def _validate(source: str, section: str, key: str, value: Any, *, strict: bool) 
         ) from None
 
 
-def convert_value(kind: Any, value: Any, *, strict: bool) -> Any:
-    """Return `value` as `kind`. Text with commas can stand for a list. Raises ValidationError."""
-    bare = get_args(kind)[0] if get_origin(kind) is Annotated else kind
-    if get_origin(bare) is tuple and isinstance(value, str):
+def convert_value(kind: Any, value: Any, *, strict: bool, warn: Warn = _ignore) -> Any:
+    """Return `value` as `kind`. Text can stand for a list. Raises ValidationError."""
+    convert = partial(msgspec.convert, type=kind, strict=strict, dec_hook=_decode_hook)
+    with suppress(msgspec.ValidationError):
+        return convert(normalize_value(kind, value, warn))
+    # A value that is valid as written must never stop the server.
+    if has_type(kind, tuple) and isinstance(value, str):
         value = [part.strip() for part in value.split(",") if part.strip()]
-    value = msgspec.convert(value, kind, strict=strict, dec_hook=_decode_hook)
-    if isinstance(value, str) and "@" in value:
-        kinds = kind, *get_args(kind)
-        if BucketEndpoint in kinds:
-            return strip_credentials(value)  # S3 requests are signed instead.
-        if Origin in kinds or AcmeDirectoryUrl in kinds:
-            _check_http_url(value)
-    return value
-
-
-def _check_http_url(text: str) -> None:
-    """Reject a URL that aiohttp cannot use, because its errors would quote the password."""
-    from yarl import URL
-
-    try:
-        url = URL(text)
-        f"{url.user}:{url.password}".encode("latin-1")  # As in basic authentication.
-    except ValueError:
-        raise msgspec.ValidationError("invalid URL") from None
+    value = convert(value)
+    warn("looks malformed, and is used as written. Check its quotes and separators.")
+    return strip_credentials(value) if has_type(kind, BucketEndpoint) else value
 
 
 SECRET_SETTINGS = {

@@ -57,6 +57,7 @@ from hearth.config.values import (
     Seconds,
     Secret,
     SenderAddress,
+    ServerName,
     SetupHost,
     SetupPort,
     SftpKey,
@@ -92,9 +93,7 @@ class ServerConfig(Struct, frozen=True, kw_only=True):
     this setting.
     """
 
-    name: Annotated[
-        str, Meta(min_length=1, max_length=100, description="text of 1 to 100 characters")
-    ] = "Hearth"
+    name: ServerName = "Hearth"
     """The server name that users see."""
 
     workers: WorkerCount = 1
@@ -832,6 +831,8 @@ class ConfigSource(Struct, frozen=True):
     """The settings that the file, the environment or an option sets."""
     stored: frozenset[str] = frozenset()
     """The settings that the console sets."""
+    warnings: tuple[str, ...] = ()
+    """What was ignored, or may not mean what the operator intended."""
 
 
 class Config(Struct, frozen=True, kw_only=True):

@@ -147,6 +147,9 @@ ValkeyUrl = Annotated[
 ]
 FilePath = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/tls.pem"])]
 KeyFile = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/tls.key"])]
+ServerName = Annotated[
+    str, Meta(min_length=1, max_length=100, description="text of 1 to 100 characters")
+]
 NodeName = Annotated[
     str,
     Meta(

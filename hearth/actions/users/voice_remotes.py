@@ -41,6 +41,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, SystemUserScope
+from hearth.util.typed_input import normalize_code
 
 MAX_REMOTES = 10
 CODE_TTL_S = 300
@@ -50,7 +51,7 @@ REMOTE_RATE = Rate(30, per=1)
 """The limit per remote and route. The one per address is higher, because players share networks."""
 
 _CODE_ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
-_CODE_TYPOS = str.maketrans("OIL", "011", "- ")
+_CODE_TYPOS = str.maketrans("OIL", "011")
 
 _SILENCING_ACTIONS = frozenset({"release", "mute", "deafen"})
 
@@ -63,7 +64,7 @@ class StatusRequest(Struct, gc=False):
 
 
 def _hash_code(runtime: Runtime, code: str) -> bytes:
-    normalized = code.strip().upper().translate(_CODE_TYPOS)
+    normalized = normalize_code(code).upper().translate(_CODE_TYPOS)
     return keyed_hash(runtime.settings.key, "remote code", normalized.encode())
 
 

@@ -39,11 +39,13 @@ def query_server(config: Config, operation: str) -> dict[str, Any] | None:
 
 
 def check_server(config: Config) -> list[Finding]:
-    """Check the state of the server, and the permissions of its secrets."""
+    """Check the state of the server, its settings, and the permissions of its secrets."""
     secrets = [
         Finding("secrets", "warning", *problem) for problem in find_permission_problems(config)
     ]
-    return [*_check_state(config), *secrets]
+    remedy = "Correct the setting, and restart the server."
+    settings = [Finding("settings", "warning", text, remedy) for text in config.source.warnings]
+    return [*_check_state(config), *settings, *secrets]
 
 
 def _check_state(config: Config) -> list[Finding]:

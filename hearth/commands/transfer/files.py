@@ -44,7 +44,7 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
 
     settings = load_config(config, data)
     require_data(settings)
-    _validate_backend(to)
+    to = _parse_backend(to)
     folder = settings.server.data
     with report_errors(settings), preserve_ownership(folder), ExitStack() as stack:
         is_stopped = False
@@ -75,11 +75,11 @@ def copy(to: str, config: Path | None, data: str | None, without_damaged: bool) 
         click.echo(f'Set storage.files = "{to}", and start the server.')
 
 
-def _validate_backend(to: str) -> None:
-    """Exit if `to` is not a valid backend."""
+def _parse_backend(to: str) -> str:
+    """Return `to` as the server reads it. Exit if it is not a valid backend."""
     keys = {"storage.s3_key_id": "x", "storage.s3_secret": "x"}
     try:
-        load(None, {}, {"storage.files": to, **keys})
+        return load(None, {}, {"storage.files": to, **keys}).storage.files
     except ConfigError as error:
         raise click.ClickException(str(error).replace("storage.files", "--to")) from None
 

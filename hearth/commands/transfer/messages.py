@@ -51,7 +51,7 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
             )
         to = settings.storage.messages
     elif to != DISK:
-        _validate_backend(to)
+        to = _parse_backend(to)
 
     def on_progress(count: int) -> None:
         if sys.stderr.isatty():
@@ -93,10 +93,10 @@ def copy(to: str, config: Path | None, data: str | None) -> None:
         click.echo("Set storage.messages to this URL, and start the server.")
 
 
-def _validate_backend(to: str) -> None:
-    """Exit if `to` is not a valid address."""
+def _parse_backend(to: str) -> str:
+    """Return `to` as the server reads it. Exit if it is not a valid address."""
     try:
-        load(None, {}, {"storage.messages": to})
+        return load(None, {}, {"storage.messages": to}).storage.messages or DISK
     except ConfigError as error:
         text = str(error).replace("storage.messages", "--to")
         raise click.ClickException(text) from None

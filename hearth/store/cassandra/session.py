@@ -18,6 +18,7 @@ from hearth.core.ports.errors import (
 from hearth.core.retry import FailureKind
 from hearth.store.cassandra.errors import classify, remedy_for
 from hearth.store.cassandra.url import KeyspaceLocation
+from hearth.util.urls import ENCODING_HINT
 
 Statement = tuple[str, Sequence[Any]]
 """A statement in CQL and its values. `{}` stands for the keyspace."""
@@ -91,6 +92,9 @@ class CassandraSession:
                     f"Hearth cannot log in to {location.name}. Check the username and password in"
                     " storage.messages."
                 ) from error
+            if location.is_ambiguous:  # The driver's error would quote the host and port.
+                text = f"Hearth cannot connect to {location.name}. {ENCODING_HINT}"
+                raise StorageUnreachableError(text, "messages") from None
             raise StorageUnreachableError(
                 f"Hearth cannot connect to {location.name}, port {location.port}. Check that"
                 " Cassandra is running, and that storage.messages is correct."

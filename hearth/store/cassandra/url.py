@@ -26,10 +26,14 @@ class KeyspaceLocation(Struct, frozen=True):
     user: str | None = None
     password: str = ""
     datacenter: str | None = None
+    is_ambiguous: bool = False
+    """Whether the hosts, port and keyspace may be parts of a password."""
 
     @property
     def name(self) -> str:
         """The URL for display, without the password."""
+        if self.is_ambiguous:
+            return "the Cassandra keyspace in storage.messages"
         return f"the Cassandra keyspace {self.keyspace} on {', '.join(self.hosts)}"
 
 
@@ -50,6 +54,7 @@ def parse_cassandra_url(url: str) -> KeyspaceLocation:
             port=int(port or DEFAULT_PORT),
             user=unquote(user) or None,
             password=unquote(password),
+            is_ambiguous="@" in parts.fragment,
             **options,
         )
     except (TypeError, ValueError):
@@ -61,7 +66,6 @@ def parse_cassandra_url(url: str) -> KeyspaceLocation:
     )
     if (
         not is_valid
-        or "@" in parts.fragment  # Parts of a password were taken for the host and keyspace.
         or len(location.keyspace) > 48
         or not all(location.hosts)
         or not options.keys() <= _OPTIONS

@@ -230,7 +230,7 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
         parsed = conninfo_to_dict(address)
     except (psycopg.Error, UnicodeError):
         parsed = None
-    if parsed is None or _is_misread(address, parsed):
+    if parsed is None or "@" in str(parsed.get("host", "")):
         raise StorageOpenError(
             "storage.metadata must be a URL such as postgresql://USER:PASSWORD@HOST/DATABASE."
             f" {ENCODING_HINT}"
@@ -244,22 +244,17 @@ def parse_postgres_url(address: str, name: str) -> dict[str, Any]:
     return {**defaults, **parsed, "application_name": name}
 
 
-def _is_misread(address: str, parsed: dict[str, Any]) -> bool:
-    """Return whether libpq has split a password. It ends the credentials at the first @ or /."""
-    return bool(
-        "@" in parsed.get("host", "")
-        or not re.fullmatch(r"[0-9,]*", parsed.get("port", ""))
-        or re.match(r"\w+://[^/]*/[^?]*@[^?]*[/:]", address)  # The real host is in the path.
-        or re.match(r"\w+://[^/@]*[?&]\w*password=[^/@]*@", address)
-    )
-
-
 def _is_ambiguous(parameters: dict[str, Any]) -> bool:
     """Return whether the host, port and database may be parts of a password.
 
     In postgresql://a:1/b@c, either the database is b@c, or the password is 1/b.
     """
-    return "@" in parameters.get("dbname", "")
+    return (
+        "@" in parameters.get("dbname", "")
+        or not re.fullmatch(r"[0-9,]*", str(parameters.get("port", "")))
+        # libpq ends the credentials at the first @, even in postgresql://host?password=a@b.
+        or any("password=" in parameters.get(name, "") for name in ("user", "password"))
+    )
 
 
 def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnection:
@@ -271,12 +266,12 @@ def connect(parameters: dict[str, Any], lost: Host | None = None) -> RawConnecti
     except psycopg.Error as error:
         if _is_ambiguous(parameters):
             reason = str(error)
-            for name in "dbname", "host", "port":
+            for name in "dbname", "host", "port", "user":
                 value = parameters.get(name, "")
                 for part in filter(None, (value, *value.split(","))):
                     for shown in f'"{part}"', repr(part), f"port {part}":
                         reason = reason.replace(shown, "…")
-            raise type(error)(reason) from None
+            raise type(error)(f"{ENCODING_HINT} The error was: {reason}") from None
         raise
     try:
         _primaries[key] = raw.info.host, raw.info.port

@@ -200,7 +200,7 @@ def test_a_database_that_cannot_be_used_stops_the_start(
     latin = database.create("ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
     assert "is LATIN1, but Hearth needs UTF8" in refusal(new, latin)
     assert 'database "none" does not exist' in refusal(new, database.url("none"))
-    assert "such as %40 for @" in refusal(new, own.replace("secret", "secret@more"))
+    assert "such as %40 for @" in refusal(new, own.replace("secret", "secret%00"))
     name = (foreign := database.create()).rpartition("/")[2]
     database.run("CREATE TABLE users (id INT)", name)
     assert "Another program has tables" in refusal(new, foreign)

@@ -216,7 +216,8 @@ REFUSED = {
     "[http]\nlissten = 'a:1'": "unknown setting http.lissten. Did you mean http.listen?",
     "[server]\nlisten = 'a:1'": "unknown setting server.listen. Did you mean http.listen?",
     "public_url = 'http://a'": "public_url belongs in the [http]",
-    "[sever]\nlisten = 'a:1'": "there is no section [sever]",
+    "[sever]\nlisten = 'a:1'": "there is no section [sever]. Did you mean [server]?",
+    "[server]\nlisen = 1": "unknown setting server.lisen. Did you mean http.listen?",
     "server = 3": "server must be a section, [server]",
     "[http]\nlisten = 8080": "http.listen must be HOST:PORT, such as",
     "[http]\nlisten = 'a:65536'": "http.listen must be HOST:PORT, such as",
@@ -233,7 +234,7 @@ REFUSED = {
     ),
     "[server]\ndata = ''": "server.data must be a directory path, not ''",
     "[http]\npublic_url = 'h'": "http.public_url must be http:// or https://",
-    "[http]\npublic_url = 'http://h/'": "http.public_url must be http:// or",
+    "[http]\npublic_url = 'http://h/x'": "http.public_url must be http:// or",
     "[server]\nname = ''": "server.name must be text of 1 to 100 characters",
     "[log]\nlevel = 'loud'": "must be one of debug, info, warning, error, not 'loud'",
     "[limits]\nscale = '2'": "limits.scale must be a number above 0 and at most",
@@ -305,7 +306,7 @@ def test_a_cluster_names_the_setting_that_is_missing():
         ConfigError, match=r"Set storage.metadata .*Set storage.messages .*Set storage.files .*"
     ):
         load(None, {item: text for item, text in environ.items() if "CLUSTER" in item})
-    for roles in ("", "gateway,cook"):
+    for roles in (",", "gateway,cook"):
         with pytest.raises(ConfigError, match="at least one of gateway, rest, voice, jobs"):
             load(None, {**environ, "HEARTH_CLUSTER_ROLES": roles})
     with pytest.raises(ConfigError, match=r"cluster\.address must be IP:PORT"):

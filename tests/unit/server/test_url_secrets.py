@@ -12,6 +12,7 @@ from aiohttp import ClientHttpProxyError, web
 from aiohttp.test_utils import RawTestServer
 from click.testing import CliRunner
 from psycopg.conninfo import conninfo_to_dict
+from yarl import URL
 
 from hearth.cli import main
 from hearth.config.load import ConfigError, read_values
@@ -42,7 +43,7 @@ SETTINGS = [
 ]
 
 HTTP_SETTINGS = {
-    *("http.public_url", "outside.proxy", "tls.acme_directory", "gifs.api_url"),
+    *("outside.proxy", "tls.acme_directory", "gifs.api_url"),
     *("imports.discord_url", "imports.discord_files_url", "imports.slack_files_url"),
 }
 """These keep their credentials, which the log removes."""
@@ -95,7 +96,7 @@ def parse_postgres(url: str) -> tuple[str | None, object]:
 
 def parse_cassandra(url: str) -> tuple[str | None, object]:
     location = parse_cassandra_url(url)
-    return location.password, (location.name, location.port)
+    return location.password, (location.name, location.is_ambiguous or location.port)
 
 
 def parse_valkey(url: str) -> tuple[str | None, object]:
@@ -143,19 +144,37 @@ def test_no_engine_shows_a_password(parse, form: str, monkeypatch: pytest.Monkey
         "u:p@h/db?sslrootcert=/home/me@org/ca.pem",
         "u:p@h/db@org",
         "h:1/db@org",
+        "u:p@h/db@org:x",
+        "u:p@h:+1/db",
+        "u:a&password=b@h/db",
         "/db?host=/run/postgresql",
         "%2Frun%2Fpostgresql/db",
     ],
 )
 def test_postgres_urls_mean_the_same_as_in_libpq(rest: str) -> None:
     url = f"postgresql://{rest}"
-    assert parse_postgres_url(url, "test").items() >= conninfo_to_dict(url).items()
+    parameters = parse_postgres_url(read("storage.metadata", url), "test")
+    assert parameters.items() >= conninfo_to_dict(url).items()
 
 
-def test_the_doctor_explains_a_slash() -> None:
+@pytest.mark.parametrize("password", [*SIMPLE[:-1], "/Qx+7/a=", "p@ss#1", "123#a", "100%"])
+def test_a_pasted_password_arrives_whole(password: str) -> None:
+    login = f"u:{password}@h:1"
+    postgres = read("storage.metadata", f"postgresql://{login}/db?application_name=a@b")
+    assert parse_postgres_url(postgres, "test")["password"] == password
+    assert parse_cassandra(read("storage.messages", f"cassandra://{login}/db"))[0] == password
+    assert parse_valkey(read("storage.counters", f"valkey://{login}/1"))[0] == password
+    assert URL(read("updates.url", f"https://{login}/sums")).password == password
+
+
+def test_a_cassandra_url_can_have_a_fragment() -> None:
+    assert parse_cassandra_url(read("storage.messages", "cassandra://h/db#a@b")).keyspace == "db"
+
+
+def test_the_doctor_accepts_a_slash() -> None:
     env = {"HEARTH_STORAGE_METADATA": "postgresql://localhost:zq/zq@127.0.0.1:1/db"}
     result = CliRunner().invoke(main, ["doctor", "database"], env=env)
-    assert "%2F" in result.output
+    assert "db on 127.0.0.1" in result.output
     assert not is_shown(result.output)
 
 

@@ -13,6 +13,7 @@ from hearth.core.errors import ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.imports.claims.models import PRESENT, ClaimSecret, ImportedAuthor, ImportOrigin
 from hearth.runtime.runtime import Runtime
+from hearth.util.typed_input import normalize_code
 
 CODE, BOT_LINK, ADMIN_LINK = "code", "sent link", "given link"
 """Secret kinds. A link sent by the bot does not invalidate one from an administrator."""
@@ -78,7 +79,7 @@ async def create_code(runtime: Runtime, author: ImportedAuthor, user_id: int) ->
 
 async def verify_code(runtime: Runtime, author: ImportedAuthor, user_id: int, entered: str) -> None:
     """Redeem a code, or raise. Only guesses by the user who requested it are counted."""
-    hash = _code_hash(runtime, author, user_id, "".join(entered.split()))
+    hash = _code_hash(runtime, author, user_id, normalize_code(entered))
     async with runtime.claims.lock:
         stored = {
             secret.kind: secret for secret in await runtime.metadata.list_claim_secrets(author.id)

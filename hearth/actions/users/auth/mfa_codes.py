@@ -9,6 +9,7 @@ from hearth.core.users.auth.models import MfaCodeSubmission, RecoveryCode
 from hearth.core.users.auth.totp import verify_code
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import SystemUserScope
+from hearth.util.typed_input import normalize_code
 
 
 @operation(name="take_code", commits=True)
@@ -39,7 +40,7 @@ async def consume_mfa_code(runtime: Runtime, user_id: int, submission: MfaCodeSu
 
 def normalize_mfa_code(text: str) -> str:
     """Lowercase a code and remove its spaces and hyphens."""
-    return "".join(text.split()).replace("-", "").lower()
+    return normalize_code(text).lower()
 
 
 def hash_backup_code(runtime: Runtime, user_id: int, normalized: str) -> bytes:
