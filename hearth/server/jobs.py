@@ -25,6 +25,7 @@ from hearth.actions.moderation.undo import expiry
 from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
 from hearth.actions.operator.account_deletion import finish_deletions, resume_deletions
+from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
 from hearth.actions.threads import auto_archive
 from hearth.actions.users import email_queue
@@ -103,6 +104,7 @@ LOG_JOBS = (
     # Work that a restart or a handover may have interrupted.
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
     Job("objections", _COORDINATOR, apply_objections),
+    Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
     Job("orphaned-messages", _PARTITIONS, purge_orphans),
     Job("account-deletions", _PARTITIONS, resume_deletions, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions,

@@ -35,6 +35,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import authored_text
 from hearth.core.users.models import UserObject, user_object
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.moderation.age_gate import has_restricted_content
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
@@ -74,11 +75,18 @@ async def report_message(
     around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
     context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
-    quotes = tuple(_quote_message(scope, other) for other in context)
+    # The copies get their own IDs, so that the author's URLs still end with the message.
+    files = tuple(replace(file, id=scope.runtime.make_id()) for file in message.attachments)
+    for file in files:
+        await scope.runtime.blobs.touch(file.blob)
+    reported = replace(_quote_message(scope, message), attachments=files)
+    quotes = tuple(
+        reported if other is message else _quote_message(scope, other) for other in context
+    )
     report = replace(
         report,
         user_id=None if message.by_webhook else message.author_id,
-        names=(_quote_message(scope, message).author_name,),
+        names=(reported.author_name,),
         channel_id=channel.id,
         channel_name=channel.name,
         parent_id=None if channel.id in scope.snapshot.channels else channel.parent_id,
@@ -125,6 +133,7 @@ def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:
             *(attachment.filename for attachment in message.attachments),
             *(sticker.name for sticker in message.stickers),
         ),
+        age_restricted=has_restricted_content(scope.snapshot, message),
     )
 
 
@@ -245,6 +254,7 @@ async def apply_report_decision(
     return [
         replace(
             related,
+            context=tuple(replace(quote, attachments=()) for quote in related.context),
             state=decision.state,
             answer=decision.answer.strip(),
             moderator_id=moderator_id,
@@ -308,6 +318,8 @@ def report_object(runtime: Runtime, report: Report) -> ReportObject:
                 author_name=message.author_name,
                 content=message.content,
                 files=message.files,
+                attachments=runtime.sign_attachments(report.id, message.attachments),
+                age_restricted=message.age_restricted,
             )
             for message in report.context
         ],

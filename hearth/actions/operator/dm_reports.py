@@ -17,7 +17,7 @@ PAGE_SIZE = 200
 @operation(name="announce_direct_reports")
 async def announce_direct_reports(scope: SystemScope) -> None:
     """Alert the operators that a report about a direct message is waiting."""
-    await _update_alert(scope.runtime)
+    await update_report_alert(scope.runtime)
 
 
 async def decide_dm_report(runtime: Runtime, report: Report, decision: ReportDecision) -> None:
@@ -26,10 +26,14 @@ async def decide_dm_report(runtime: Runtime, report: Report, decision: ReportDec
     await runtime.write(decided)
     for reporter_id in filter(None, (report.reporter_id for report in decided)):
         runtime.notify_user(CasesUpdate(reporter_id))
-    await _update_alert(runtime)
+    await update_report_alert(runtime)
 
 
-async def _update_alert(runtime: Runtime) -> None:
+async def update_report_alert(runtime: Runtime) -> None:
+    """Make the alert match the queue.
+
+    This also runs as a job, because a crash or a deleted reporter can leave the alert outdated.
+    """
     if count := await _count_open(runtime):
         text = f"Reports about direct messages are waiting for review: {count}."
         await raise_alert(runtime, ALERT_KEY, text, "Open Reports and appeals in the console.")

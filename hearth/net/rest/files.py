@@ -192,7 +192,9 @@ class FileRoutes:
     ) -> web.StreamResponse:
         """Serve an attachment if its URL signature is valid and unexpired."""
         runtime, query = self._runtime, request.query
-        file = await runtime.metadata.file(id) if id <= MAX_ID else None
+        if id > MAX_ID:
+            raise ApiError(ROUTE_NOT_FOUND)
+        file = await runtime.metadata.file(id) or await runtime.metadata.get_report_file(id)
         if file is None or file.channel_id != channel_id:
             raise ApiError(ROUTE_NOT_FOUND)
         # The signature counts, not the current name: an edit may have renamed the file.

@@ -4,13 +4,13 @@ import pytest
 
 from hearth.core.errors import INVALID_FORM
 from tests.support.actions import messages
-from tests.support.actions.app import ANN, BOB, HIDDEN, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, HIDDEN, TEXT, AppHarness
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.automod import rule
 from tests.support.actions.calls import dm
 from tests.support.actions.digests import DigestEnv, post
 from tests.support.actions.push import DeviceEnv, phones
-from tests.support.actions.reports import say
+from tests.support.actions.reports import SPAM, queue, say
 from tests.support.samples.images import animation
 
 __all__ = ["phones", "post"]
@@ -71,3 +71,9 @@ async def test_reminders_omit_older_forwards_alerts_and_thread_titles(app: AppHa
     saved = await app.call("list_saved_messages", ANN)
     summaries = sorted(item["save_data"]["message_summary"] for item in saved)
     assert summaries == ["#text", PLACEHOLDER, PLACEHOLDER]
+
+
+async def test_a_report_marks_its_quotes(app: AppHarness) -> None:
+    await app.call("report_message", CAT, SPAM, **await say(app, BOB, "hi", await restrict(app)))
+    (report,) = await queue(app, ANN)
+    assert [quote["age_restricted"] for quote in report["context"]] == [True]

@@ -2,10 +2,18 @@
 
 import pytest
 
+from hearth.actions.messages.consumers import attachments
+from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
+from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, UNKNOWN_CHANNEL
 from hearth.core.operations import OPERATOR
+from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, AppHarness
+from tests.support.actions.attachments import uploaded_file
+from tests.support.actions.gifs import served_type
+from tests.support.actions.messages import post
 from tests.support.actions.reports import SPAM, queue, say
+from tests.support.samples.images import still
 
 SHELL = 0
 """Stands for the operator at the command line."""
@@ -58,3 +66,39 @@ async def test_a_reported_operator_is_not_alerted(app: AppHarness) -> None:
     report = await app.call("report_message", CAT, SPAM, **await direct_message(app, ANN, CAT))
     assert not report["has_reader"]
     assert await alerts(app) == []
+
+
+@pytest.mark.parametrize("ending", ["decision", "purged author", "deleted reporter"])
+async def test_a_reported_image_lasts_as_long_as_its_case(app: AppHarness, ending: str) -> None:
+    channel = (await direct_message(app, BOB, CAT))["channel_id"]
+    image = await uploaded_file(app, data=still(), filename="a.png", content_type="image/png")
+    message = await post(app, BOB, channel, {}, image)
+    at = {"channel_id": channel, "message_id": int(message["id"])}
+    await app.call("update_user_settings", CAT, {"restricted_guilds": [GUILD]})
+    for _ in range(2):
+        await app.call("report_message", CAT, SPAM, **at)
+    await app.call("delete_message", BOB, **at)
+    assert await served_type(app, message["attachments"][0]["url"]) is None
+    app.clock.seconds += 2 * 86_400
+    for job in (attachments.step, collect_files, collect_blobs):
+        await app.run_job(job)
+
+    (report,) = (await app.call("list_reports_as_operator", SHELL, {}))["reports"]
+    (file,) = report["context"][-1]["attachments"]
+    assert await served_type(app, file["url"]) == "image/png"
+    assert await app.leader.metadata.referenced_blobs(b"", 9) == [image.blob], "backups have it"
+    unsigned = file["url"].partition("?")[0]
+    assert await served_type(app, unsigned) is None
+    refreshed = await app.call("refresh_attachment_urls", BOB, {"attachment_urls": [unsigned]})
+    assert "hm=" not in str(refreshed)
+
+    if ending == "decision":
+        decision = {"report": report["id"], "state": "dismissed"}
+        await app.call("decide_report_as_operator", SHELL, decision)
+    else:
+        user = "bob" if ending == "purged author" else "cat"
+        await operate(app, "delete_user", {"user": user, "purge": True})
+    assert await served_type(app, file["url"]) is None
+    assert await app.run_job(collect_blobs) == 1
+    await update_report_alert(app.coordinator)
+    assert bool(await alerts(app)) == (ending == "purged author")

@@ -5,6 +5,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta, Struct
 
 from hearth.core.ids import created_ms
+from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.serialization import Snowflake, timestamp
 from hearth.core.users.models import UserObject
 from hearth.core.wire_names import wire_name
@@ -17,13 +18,18 @@ AUTOMOD_FAULT = "automod_fault"
 
 
 class QuotedMessage(Struct, frozen=True, gc=False, kw_only=True):
-    """A message as it was at the time of a report. `files` are names; the files are not kept."""
+    """A message as it was at the time of a report.
+
+    `files` are names. Only the reported message has `attachments`, and only until the decision.
+    """
 
     id: int
     author_id: int
     author_name: str
     content: str
     files: tuple[str, ...] = ()
+    attachments: tuple[Attachment, ...] = ()
+    age_restricted: bool = False
 
 
 @wire_name("Report")
@@ -56,6 +62,11 @@ class Report(Struct, frozen=True, gc=False, kw_only=True):
     decided_at_ms: int | None = None
     seen: bool = False
 
+    @property
+    def attachments(self) -> list[Attachment]:
+        """The files that this report keeps."""
+        return [file for quote in self.context for file in quote.attachments]
+
 
 @wire_name("Appeal")
 class Appeal(Struct, frozen=True, gc=False, kw_only=True):
@@ -84,6 +95,8 @@ class QuoteObject(Struct, gc=False, kw_only=True):
     author_name: str
     content: str
     files: tuple[str, ...]
+    attachments: tuple[AttachmentObject, ...] = ()
+    age_restricted: bool = False
 
 
 class Case(Struct, gc=False, kw_only=True):

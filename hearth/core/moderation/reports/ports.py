@@ -3,6 +3,7 @@
 from typing import Protocol
 
 from hearth.core.guilds.bans import Ban
+from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.moderation.reports.models import Appeal, Report
 from hearth.core.moderation.reports.visibility import ReportSubject
 
@@ -12,6 +13,10 @@ class ReportStore(Protocol):
 
     async def get_report(self, report_id: int) -> Report | None:
         """Return one report."""
+        ...
+
+    async def get_report_file(self, file_id: int) -> StoredFile | None:
+        """Return a file of an open report. The report's ID takes the place of a channel's."""
         ...
 
     async def list_reports(

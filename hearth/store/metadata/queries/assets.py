@@ -14,6 +14,7 @@ BLOB_COLUMNS = (
     ("attachments", "blob"),
     ("uploads", "blob"),
     ("kept_blobs", "blob"),
+    ("report_files", "blob"),
 )
 """Every table and column that refers to a blob."""
 

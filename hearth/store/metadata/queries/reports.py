@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 
 from hearth.core.guilds.bans import Ban
+from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.moderation.reports.models import Appeal, Report
 from hearth.core.moderation.reports.visibility import ReportSubject
 from hearth.store.metadata.base import BaseQueries
@@ -18,16 +19,27 @@ class _ReportAuthor(Struct):
     author_id: int
 
 
+class _ReportFile(Struct):
+    id: int
+    report_id: int
+    blob: bytes
+
+
 class _ReportTable(Table[Report]):
-    """Also indexes whom each report quotes, for erasure."""
+    """Also indexes whom each report quotes, for erasure, and the blobs that it keeps."""
 
     _authors = Table(_ReportAuthor, "report_authors", ["report_id", "author_id"])
+    _files = Table(_ReportFile, "report_files")
 
     def save(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
         super().save(connection, structs)
-        reports = (report for report in structs if isinstance(report, Report))
+        reports = [report for report in structs if isinstance(report, Report)]
         rows = [_ReportAuthor(r.id, quote.author_id) for r in reports for quote in r.context]
         self._authors.save(connection, rows)
+        for report in reports:
+            connection.execute("DELETE FROM report_files WHERE report_id = ?", [report.id])
+            files = [_ReportFile(file.id, report.id, file.blob) for file in report.attachments]
+            self._files.save(connection, files)
 
 
 REPORTS = _ReportTable(Report, "reports", ids=["id"])
@@ -50,6 +62,25 @@ class ReportQueries(BaseQueries):
 
     async def get_report(self, report_id: int) -> Report | None:
         return await self._one(REPORTS, "id = ?", report_id)
+
+    async def get_report_file(self, file_id: int) -> StoredFile | None:
+        where = "id = (SELECT report_id FROM report_files WHERE id = ?)"
+        if (report := await self._one(REPORTS, where, file_id)) is None:
+            return None
+        files = (
+            StoredFile(
+                id=file.id,
+                channel_id=report.id,
+                blob=file.blob,
+                size=file.size,
+                filename=file.filename,
+                content_type=file.content_type,
+                title=file.title,
+            )
+            for file in report.attachments
+            if file.id == file_id
+        )
+        return next(files, None)
 
     async def list_reports(
         self, guild_id: int | None, limit: int, before: int, decided: bool

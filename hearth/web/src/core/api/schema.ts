@@ -686,7 +686,7 @@ export type QueueOutcome = { user_ids: Array<string>; waiting: number };
 
 export type QuietHours = { days: Array<number>; start: string; end: string };
 
-export type QuoteObject = { id: string; author_id: string; author_name: string; content: string; files: Array<string> };
+export type QuoteObject = { id: string; author_id: string; author_name: string; content: string; files: Array<string>; attachments: Array<AttachmentObject>; age_restricted: boolean };
 
 export type RadioGroup = { id?: number | null; custom_id: string; options: Array<GroupOption>; required?: boolean | null; type: 21 };
 
