@@ -31,7 +31,7 @@ export const automod = texts("automod", {
     name: "Rule name",
     catches: "Trigger",
     keywords: "Words",
-    keywordsHint: "Separate them with commas or line breaks. “cat” matches only that word, “cat*” also “catalog”, and “*cat*” also “location”.",
+    keywordsHint: "Separate them with commas or line breaks. Quotes keep an entry together. “cat” matches only that word, “cat*” also “catalog”, and “*cat*” also “location”.",
     patterns: "Regex patterns",
     patternsHint: "Optional. Up to 10 regular expressions, one per line.",
     allowed: "Allowed words",

@@ -5,6 +5,7 @@ export const common = texts("common", {
   copy: "Copy",
   copied: "Copied.",
   notCopied: "Couldn't copy to the clipboard. Select the text and copy it manually.",
+  entries: { one: "{count} entry:", other: "{count} entries:" },
   tryAgain: "Try again",
   loading: "Loading",
   waiting: "Can't reach the server. Retrying…",

@@ -2,6 +2,7 @@
 import { createUniqueId, type JSX, Show, splitProps } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import styles from "./Field.module.css";
+import { ListPreview } from "./fields/ListPreview.tsx";
 import { PasswordInput } from "./fields/PasswordInput.tsx";
 import { Icon } from "./Icon.tsx";
 import { autoGrow } from "./text/autoGrow.ts";
@@ -12,6 +13,8 @@ interface Around {
   error?: string;
   /** Hide the label; screen readers still read it. */
   plain?: boolean;
+  /** How the text of a list field is understood. */
+  entries?: string[];
 }
 
 export function Frame(props: Around & { id: string; children: JSX.Element }): JSX.Element {
@@ -24,6 +27,7 @@ export function Frame(props: Around & { id: string; children: JSX.Element }): JS
           {props.error || props.hint}
         </p>
       </Show>
+      <ListPreview entries={props.entries ?? []} />
     </div>
   );
 }
@@ -31,7 +35,7 @@ export function Frame(props: Around & { id: string; children: JSX.Element }): JS
 /** A field for one line of text. */
 export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputElement>): JSX.Element {
   const id = createUniqueId();
-  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
+  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain", "entries"]);
   return (
     <Frame {...own} id={id}>
       <Dynamic
@@ -49,7 +53,7 @@ export function TextField(props: Around & JSX.InputHTMLAttributes<HTMLInputEleme
 /** A field for several lines of text. */
 export function TextArea(props: Around & JSX.TextareaHTMLAttributes<HTMLTextAreaElement>): JSX.Element {
   const id = createUniqueId();
-  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain"]);
+  const [own, rest] = splitProps(props, ["label", "hint", "error", "plain", "entries"]);
   return (
     <Frame {...own} id={id}>
       <textarea ref={(textarea) => autoGrow(textarea, () => rest.value)} {...rest} id={id} class={styles.input} />

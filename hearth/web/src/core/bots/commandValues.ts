@@ -1,4 +1,5 @@
 // Turns the fields of a command into the options that its bot gets.
+import { plainNumber } from "../text/words.ts";
 import { type Entry, labelOf, type Option, OptionType } from "./commands.ts";
 import type { GivenOption } from "./interactions.ts";
 
@@ -35,7 +36,7 @@ export function read(option: Option, filled: Filled | undefined): Value | File |
   // An ID names somebody who is not offered, such as a banned person.
   const id = NAMES_THING.includes(option.type) && /^(?:<[@#][!&]?)?(\d{15,19})>?$/.exec(text)?.[1];
   if (isClosed(option)) return id || { kind: "choose" };
-  if (option.type !== OptionType.STRING) return number(option, text);
+  if (option.type !== OptionType.STRING) return number(option, plainNumber(text));
   const [length, least, most] = [[...text].length, option.min_length ?? 0, option.max_length ?? LONGEST];
   return length < least ? { kind: "short", limit: least } : length > most ? { kind: "long", limit: most } : text;
 }

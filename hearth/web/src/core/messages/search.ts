@@ -1,7 +1,7 @@
 // A search in messages: words and filters, the query that they make, and the words to highlight.
 import { idAt } from "../api/snowflake.ts";
 import type { Id } from "../api/types.ts";
-import { fold, stems, UNSPACED } from "../text/words.ts";
+import { fold, SIGNED_LETTER, stems, UNSPACED } from "../text/words.ts";
 
 export const KINDS = ["from", "mentions", "in", "has", "before", "after", "pinned"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -96,7 +96,7 @@ export function queryOf(text: string, filters: Filter[], sort: Sort, page: numbe
 }
 
 /** Signs that nobody sees stand inside words: soft hyphens, joiners, marks. */
-const WORD = new RegExp(String.raw`[${UNSPACED}][${UNSPACED}\p{M}]*|(?:(?![${UNSPACED}])[\p{L}\p{N}\p{M}\p{Cf}])+`, "gu");
+const WORD = new RegExp(String.raw`${SIGNED_LETTER}|[${UNSPACED}][${UNSPACED}\p{M}]*|(?:(?![${UNSPACED}])[\p{L}\p{N}\p{M}\p{Cf}])+`, "gu");
 /** Scripts without spaces between words: a search finds any part of a run of them. */
 const RUN = new RegExp(`[${UNSPACED}]`, "u");
 /** Letters from which on the last word also finds longer words. */

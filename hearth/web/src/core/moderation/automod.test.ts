@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
-import { draftFrom, formOf, marked, newRule, Trigger, wordsIn } from "./automod.ts";
+import { draftFrom, formOf, marked, newRule, Trigger } from "./automod.ts";
 
 test("words are separated by lines and commas, but a saved one keeps its comma", () => {
-  expect(wordsIn("a, b\n\nyes, sir\na", ["yes, sir"])).toEqual(["a", "b", "yes, sir"]);
+  const draft = draftFrom({ ...newRule(Trigger.KEYWORD, ""), trigger_metadata: { keyword_filter: ["yes, sir"] } });
+  expect(formOf({ ...draft, keywords: `a，b\n\n${draft.keywords}\na` }).trigger_metadata.keyword_filter).toEqual(["a", "b", "yes, sir"]);
 });
 
 test("the editor keeps a bot's second alert", () => {

@@ -1,5 +1,6 @@
 // Automod rules as the API has them and as the editor holds them, and the facts of an alert.
 import type { Id, Message, User } from "../api/types.ts";
+import { joinList, splitList } from "../text/lists.ts";
 
 export const Trigger = { KEYWORD: 1, SPAM: 3, PRESET: 4, MENTIONS: 5, PROFILE: 6 } as const;
 export type Trigger = (typeof Trigger)[keyof typeof Trigger];
@@ -93,9 +94,9 @@ export function draftFrom(rule: RuleDraft["saved"]): RuleDraft {
   return {
     saved: rule,
     name: rule.name,
-    keywords: (given.keyword_filter ?? []).join("\n"),
+    keywords: joinList(given.keyword_filter ?? [], "\n"),
     patterns: (given.regex_patterns ?? []).join("\n"),
-    allowed: (given.allow_list ?? []).join("\n"),
+    allowed: joinList(given.allow_list ?? [], "\n"),
     presets: given.presets ?? [],
     limit: String(given.mention_total_limit ?? 50),
     raids: given.mention_raid_protection_enabled ?? false,
@@ -108,15 +109,9 @@ export function draftFrom(rule: RuleDraft["saved"]): RuleDraft {
   };
 }
 
-/** Return the words of a field, separated by lines or commas. A saved entry keeps its commas. */
-export function wordsIn(text: string, saved: string[] = []): string[] {
-  const words = text.split("\n").flatMap((line) => (saved.includes(line) ? [line] : line.split(",").map((word) => word.trim())));
-  return [...new Set(words.filter(Boolean))];
-}
-
 /** Return the request for a draft. Bots can give a rule further alerts, which stay. */
 export function formOf(draft: RuleDraft): RuleForm {
-  const { trigger_type, event_type, enabled, trigger_metadata: saved, actions } = draft.saved;
+  const { trigger_type, event_type, enabled, actions } = draft.saved;
   const further = actions.filter((one) => one.type === Act.ALERT).slice(1);
   return {
     name: draft.name.trim(),
@@ -124,9 +119,9 @@ export function formOf(draft: RuleDraft): RuleForm {
     trigger_type,
     enabled,
     trigger_metadata: {
-      keyword_filter: wordsIn(draft.keywords, saved.keyword_filter),
+      keyword_filter: splitList(draft.keywords),
       regex_patterns: draft.patterns.split("\n").filter((line) => line.trim()),
-      allow_list: wordsIn(draft.allowed, saved.allow_list),
+      allow_list: splitList(draft.allowed),
       presets: draft.presets,
       mention_total_limit: Number(draft.limit),
       mention_raid_protection_enabled: draft.raids,

@@ -2,7 +2,7 @@
 import { textOf } from "../bots/components.ts";
 import { isBlock, type Node, parse } from "../messages/markup/markdown.ts";
 import type { Message } from "../api/types.ts";
-import { fold, stems, UNSPACED } from "../text/words.ts";
+import { fold, hasSignedWords, SIGNED_LETTER, stems, UNSPACED } from "../text/words.ts";
 
 /** A period that begins on these days; 0 is Monday. If `end` is not after `start`, it ends on the next day. */
 export interface QuietHours {
@@ -37,7 +37,7 @@ function localTime(timeZone: string, wallMs: number): [day: number, clock: strin
 }
 
 /** Words. In scripts without spaces, each character is one, and so is a gap between Korean words. */
-const WORDS = new RegExp(String.raw`[${UNSPACED}]|(?:(?![${UNSPACED}])[\p{L}\p{M}\p{N}])+|¶`, "gu");
+const WORDS = new RegExp(String.raw`${SIGNED_LETTER}|[${UNSPACED}]|(?:(?![${UNSPACED}])[\p{L}\p{M}\p{N}])+|¶`, "gu");
 const KOREAN_GAP = /(?<=[가-힣])[^\p{L}\p{N}]+(?=[가-힣])/gu;
 
 /** Return the text of a tree without URLs, mentions and custom emoji. */
@@ -74,5 +74,8 @@ export function hasKeyword(text: string, keywords: string[]): boolean {
   if (!keywords.length) return false;
   const words = wordsOf(text);
   const spaced = ` ${[...words, "¶", ...words.flatMap(stems)].join(" ")} `;
-  return keywords.map(wordsOf).some((keyword) => keyword.length > 0 && spaced.includes(` ${keyword.join(" ")} `));
+  return keywords.some((keyword) => {
+    const phrase = wordsOf(keyword).join(" ");
+    return phrase && spaced.includes(` ${phrase} `) && hasSignedWords(fold(prose(parse(text))), fold(prose(parse(keyword))));
+  });
 }

@@ -29,6 +29,22 @@ function asciiDigit(char: string): string {
   return run ? String((run - 1) % 10) : char;
 }
 
+/** Return a typed number with ASCII digits and signs, and without spaces between thousands. */
+export function plainNumber(text: string): string {
+  const ascii = text.replace(/[\p{Nd}\p{Cf}\uff0b-\uff0e]/gu, fold).replace("\u066b", ".").replace("\u2212", "-");
+  return ascii.trim().replace(/(?<=\d)[\s\u066c](?=\d{3}(?!\d))/g, "");
+}
+
+/** "C++" and "C#" are words of their own. */
+export const SIGNED_LETTER = String.raw`(?<![a-zA-Z0-9])[a-zA-Z](?:\+\+|#)(?![a-zA-Z])`;
+
+/** Return whether a folded text has each word of a folded query that has a sign, such as ".net". */
+export function hasSignedWords(text: string, query: string): boolean {
+  const wanted = query.match(/(?<![a-z0-9.])\.[a-z][a-z0-9]*|(?<![a-z0-9])[a-z0-9]+(?:\+\+?|#)(?![a-z0-9+#])/g) ?? [];
+  const patterns = [/(?<!\.)\.[a-z][a-z0-9]*/g, /(?<![a-z0-9])[a-z0-9]+(?:\+\+?|#)/g];
+  return wanted.every((word) => patterns.some((pattern) => text.match(pattern)?.includes(word)));
+}
+
 /** Return a folded word without each of its prefixes. */
 export function stems(word: string): string[] {
   return PROCLITICS.exec(word)?.indices?.flatMap((span) => (span?.[1] ? [word.slice(span[1])] : [])) ?? [];

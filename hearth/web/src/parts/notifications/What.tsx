@@ -2,10 +2,12 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { changePreferences } from "../../actions/notifications/push.ts";
 import { registration } from "../../actions/users/session.ts";
+import { joinList, splitList } from "../../core/text/lists.ts";
 import { notifications } from "../../i18n/notifications.ts";
 import { type Digest, preferences } from "../../store/notifications/alerts.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Choice, SelectField, Switch, TextField } from "../../ui/Field.tsx";
+import { pasteAsList } from "../../ui/fields/ListPreview.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { span } from "../shell/durations.ts";
 import styles from "./notifications.module.css";
@@ -17,12 +19,12 @@ export function What(): JSX.Element {
   const [keywords, setKeywords] = createSignal<string | null>(null);
   const [mailed, setMailed] = createSignal(false);
   registration().then((found) => setMailed(found.mail), () => {});
-  const saved = () => preferences.keywords.join(", ");
+  const saved = () => joinList(preferences.keywords, ", ");
+  const entries = () => splitList(keywords() ?? saved());
   const change = (next: Parameters<typeof changePreferences>[0]) => attempt(() => changePreferences(next));
   const save = async (event: Event) => {
     event.preventDefault();
-    const list = (keywords() ?? saved()).split(/[,\n]/).map((one) => one.trim()).filter(Boolean);
-    if (!(await change({ keywords: list }))) return;
+    if (!(await change({ keywords: entries() }))) return;
     setKeywords(null);
     say(text.saved);
   };
@@ -36,7 +38,7 @@ export function What(): JSX.Element {
     <section class={styles.part}>
       <h2>{text.title}</h2>
       <form class={styles.keywords} onSubmit={(event) => void save(event)}>
-        <TextField label={text.keywords} hint={text.keywordsHint} value={keywords() ?? saved()} onInput={(event) => setKeywords(event.currentTarget.value)} />
+        <TextField label={text.keywords} hint={text.keywordsHint} value={keywords() ?? saved()} entries={entries()} onPaste={pasteAsList} onInput={(event) => setKeywords(event.currentTarget.value)} />
         <Show when={keywords() !== null && keywords() !== saved()}>
           <Button type="submit">{text.save}</Button>
         </Show>

@@ -88,7 +88,7 @@ export function RuleEditor(props: { guildId: Id; draft: RuleDraft; onChange: (ne
       <section class={styles.part}>
         <h2>{text.catches}</h2>
         <Show when={worded}>
-          <TextArea label={text.keywords} hint={text.keywordsHint} rows="4" spellcheck={false} autocapitalize="off" value={props.draft.keywords} onInput={field("keywords")} />
+          <TextArea label={text.keywords} hint={text.keywordsHint} rows="4" spellcheck={false} autocapitalize="off" value={props.draft.keywords} entries={form().trigger_metadata.keyword_filter} onInput={field("keywords")} />
           <div class={own.code}>
             <TextArea label={text.patterns} hint={text.patternsHint} rows="2" spellcheck={false} autocapitalize="off" value={props.draft.patterns} onInput={field("patterns")} />
           </div>
@@ -99,7 +99,7 @@ export function RuleEditor(props: { guildId: Id; draft: RuleDraft; onChange: (ne
           </For>
         </Show>
         <Show when={worded || trigger === Trigger.PRESET}>
-          <TextArea label={text.allowed} hint={text.allowedHint} rows="2" spellcheck={false} autocapitalize="off" value={props.draft.allowed} onInput={field("allowed")} />
+          <TextArea label={text.allowed} hint={text.allowedHint} rows="2" spellcheck={false} autocapitalize="off" value={props.draft.allowed} entries={form().trigger_metadata.allow_list} onInput={field("allowed")} />
         </Show>
         <Show when={trigger === Trigger.SPAM}>
           <p>{text.spam}</p>

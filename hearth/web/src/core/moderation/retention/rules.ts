@@ -1,4 +1,6 @@
 // Retention rules as the API has them, and how several of them combine.
+import { plainNumber } from "../../text/words.ts";
+
 export type Level = "server" | "guild" | "channel";
 export type AgeField = "message_days" | "file_days" | "audit_log_days";
 export type Limits = Record<AgeField, number | null> & { keep_pins: boolean; include_dms: boolean };
@@ -10,7 +12,7 @@ export const MIN_DAYS: Record<AgeField, number> = { message_days: 1, file_days: 
 
 /** Return the days in a field: null for forever, and undefined for anything but a plain number in range. */
 export function parseDays(field: AgeField, input: string): number | null | undefined {
-  const text = input.trim();
+  const text = plainNumber(input);
   if (!text) return null;
   return /^\d+$/.test(text) && Number(text) >= MIN_DAYS[field] && Number(text) <= MAX_DAYS ? Number(text) : undefined;
 }

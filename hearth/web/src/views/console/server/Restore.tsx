@@ -2,6 +2,7 @@
 import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
+import { splitTokens } from "../../../core/text/lists.ts";
 import { full, stamp } from "../../../core/time/time.ts";
 import { common } from "../../../i18n/common.ts";
 import { consoleRestore as text } from "../../../i18n/consoleRestore.ts";
@@ -157,7 +158,7 @@ function PlaceDialog(props: { hasPlace: boolean; run: (place: Place) => Promise<
   const isSecret = (name: string) => /secret|password/.test(name);
   const place = (): Place => {
     const given = names().map((name) => [name, isSecret(name) ? (typed()[name] ?? "") : (typed()[name] ?? "").trim()] as const);
-    return Object.fromEntries(given.filter(([, value]) => value).map(([name, value]) => [name, name === "backups.sftp_host_keys" ? value.split(/[\s,]+/) : value]));
+    return Object.fromEntries(given.filter(([, value]) => value).map(([name, value]) => [name, name === "backups.sftp_host_keys" ? splitTokens(value) : value]));
   };
   const hints = (): Record<string, string> => ({
     "backups.place": kind() === "folder" ? text.place.folder : backups.place.hints[kind()],

@@ -2,6 +2,7 @@
 import { createSignal, For, type JSX, Match, Show, Switch as Cases } from "solid-js";
 import { consoleCall } from "../../../actions/console/console.ts";
 import { reasonOf, Refusal } from "../../../core/api/refusal.ts";
+import { splitTokens } from "../../../core/text/lists.ts";
 import { consoleSettings as text } from "../../../i18n/consoleSettings.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { SelectField, Switch, TextField } from "../../../ui/Field.tsx";
@@ -133,6 +134,7 @@ function Field(props: { name: Name; setting: Setting; typed: string; hint?: stri
           placeholder={hasSecret() ? "••••••••" : undefined}
           disabled={props.setting.fixed}
           value={props.typed}
+          entries={Array.isArray(props.setting.default) && props.typed !== textOf(props.name, props.setting) ? splitTokens(props.typed) : undefined}
           onInput={(event) => props.onType(event.currentTarget.value)}
         />
       }

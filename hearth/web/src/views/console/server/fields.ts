@@ -1,4 +1,6 @@
 // The settings of the server as fields of a form: the text that each value has, and the value that a text means.
+import { splitTokens } from "../../../core/text/lists.ts";
+import { plainNumber } from "../../../core/text/words.ts";
 import type { consoleSettings } from "../../../i18n/consoleSettings.ts";
 
 export type Name = keyof typeof consoleSettings.fields;
@@ -34,11 +36,12 @@ export function textOf(name: Name, { value, secret }: Setting): string {
 export function valueOf(name: Name, setting: Setting, typed: string): Value | undefined {
   if (setting.secret) return typed;
   if (typeof setting.default === "boolean") return typed === "true";
-  if (Array.isArray(setting.default)) return typed.split(/[\s,]+/).filter(Boolean);
+  if (Array.isArray(setting.default)) return splitTokens(typed);
   if (!typed.trim()) return null;
   if (!isNumber(name, setting)) return typed.trim();
-  // "1,000" could mean one or a thousand.
-  if (!/^\d+(\.\d+|,\d\d?)?$/.test(typed.trim())) return undefined;
-  const number = Number(typed.replace(",", "."));
+  const plain = plainNumber(typed);
+  // "1,000" and "1.000" could mean one or a thousand.
+  if (!/^\d+(\.\d+|,\d\d?)?$/.test(plain) || /^[1-9]\d{0,2}\.\d00$/.test(plain)) return undefined;
+  const number = Number(plain.replace(",", "."));
   return unitOf(name) === 1 ? number : Math.round(number * MEGABYTE);
 }
