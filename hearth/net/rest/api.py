@@ -8,18 +8,15 @@ Routes come from the `@operation` decorators in `hearth/actions`, so a new endpo
 here. Permissions and per-route rate limits are checked in `hearth/runtime/dispatch.py`.
 """
 
-import re
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
 from typing import Any, get_args
 from urllib.parse import unquote
 
-from msgspec import Struct
+from msgspec import Struct, json
 
 from hearth.actions.messages.files.direct_uploads import ingest_referenced_uploads
 from hearth.core.errors import (
-    INVALID_API_VERSION,
-    ROUTE_NOT_FOUND,
     UNAUTHORIZED,
     ApiError,
     invalid_form,
@@ -34,30 +31,23 @@ from hearth.core.operations import (
     PngImage,
     Principal,
 )
-from hearth.core.serialization import encode
+from hearth.core.serialization import decode, encode
 from hearth.net.proxies import rate_limit_key
-from hearth.net.rest import oauth
+from hearth.net.rest import oauth, versions
 from hearth.net.rest.bodies import Request, read_body, read_json, read_query
 from hearth.net.rest.fast_parser import FastRequest
 from hearth.net.rest.reference import DOCUMENT_PATHS
 from hearth.net.rest.responses import ApiResponse, rate_limit_headers
 from hearth.net.rest.router import Router, parse_path_params
+from hearth.net.rest.versions import MAX_AUDIT_REASON_LENGTH
 from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
-
-API_PATH = re.compile(r"/api(?:/v(\d+))?(/.*)$")
-"""Captures the optional API version and the operation's path."""
 
 ROUTE_CACHE_SIZE = 512
 MAX_CACHED_PATH_LENGTH = 108
 """Longer paths bypass the route cache, which bounds its memory."""
 
-MAX_AUDIT_REASON_LENGTH = 512
-
-_API_VERSIONS = (None, "9", "10")
-_LEGACY_WEBHOOK_VERSIONS = ("6", "7", "8")
-"""Many services have stored webhook URLs with these versions, and Discord still accepts them."""
 
 _HEADER_PARAMS = {
     "agent": "User-Agent",
@@ -90,6 +80,10 @@ class Route(Struct, frozen=True, gc=False, kw_only=True):
     """Whether the response is always JSON or empty, which the fast path requires."""
     allows_cors: bool
     """Whether the response gets CORS headers."""
+    version: int
+    accepts_old_fields: bool
+    lists_threads: bool
+    """Whether this is the old route for a channel's active threads, which takes two operations."""
 
 
 class RestApi:
@@ -133,8 +127,17 @@ class RestApi:
             params = route.params.copy()  # Cached routes are shared between requests.
         for name in route.context_params:
             params[name] = self._context_param(request, name)
-        read = partial(self._read_request, request, operation, caller, params)
-        return await dispatch(self._runtime, operation, caller, params, read=read)
+        read = partial(self._read_request, request, route, caller, params)
+        result = await dispatch(self._runtime, operation, caller, params, read=read)
+        return await self._list_threads(caller, result) if route.lists_threads else result
+
+    async def _list_threads(self, caller: Principal, found: OperationResult) -> OperationResult:
+        channel = json.decode(encode(found.value))
+        operation = OPERATIONS["get_active_guild_threads"]
+        params = {"guild_id": int(channel.get("guild_id") or 0)}
+        result = await dispatch(self._runtime, operation, caller, params)
+        result.value = versions.channel_threads(json.decode(encode(result.value)), channel["id"])
+        return result
 
     def build_response(self, route: Route, result: OperationResult) -> ApiResponse:
         """Encode a JSON or empty result, with its rate limit headers."""
@@ -143,13 +146,15 @@ class RestApi:
         if operation.status == 204 or result.value is None:
             return ApiResponse(204, b"", headers)
         body = encode(result.value)
+        if route.version < 8:
+            body = versions.downgrade_response(route.version, body)
         if operation.name in oauth.TOKEN_ROUTES:
             return ApiResponse(200, body, oauth.NO_STORE + headers)
         return ApiResponse(201 if result.created else operation.status, body, headers)
 
     def _resolve(self, method: str, full_path: str) -> Route:
-        path = _strip_api_prefix(full_path)
-        operation, raw_params = self._router.find(method, path)
+        version, path = versions.split_version(full_path)
+        operation, raw_params = self._router.find(*versions.upgrade_route(version, method, path))
         try:
             params = parse_path_params(operation, raw_params)
         except ApiError:
@@ -161,6 +166,9 @@ class RestApi:
             context_params=_context_params_for(operation),
             is_json=_always_returns_json(operation, path),
             allows_cors=oauth.allows_cors(operation),
+            version=version,
+            accepts_old_fields=versions.accepts_old_fields(version, operation),
+            lists_threads=operation.name == "get_channel" and "/threads/" in path,
         )
 
     async def _authenticate(self, request: Request, operation: Operation) -> Principal:
@@ -186,27 +194,30 @@ class RestApi:
     async def _read_request(
         self,
         request: Request,
-        operation: Operation,
+        route: Route,
         caller: Principal,
         params: dict[str, Any],
         check: PermissionCheck,
     ) -> RequestContent:
         """Decode the request. The dispatcher calls this as its `RequestReader`."""
-        runtime = self._runtime
+        runtime, operation = self._runtime, route.operation
         content = RequestContent()
         reason_header = request.headers.get("X-Audit-Log-Reason")
         if reason_header:
             content.reason = _parse_audit_reason(reason_header)
         if operation.query is not None:
             content.query = read_query(request, operation)
+        decoder = decode
+        if route.accepts_old_fields:
+            decoder = versions.LegacyDecoder(operation, request.rel_url.query, content).decode
         if operation.body is None:
             return content
         if isinstance(request, FastRequest):
-            content.body = read_json(request, operation)
+            content.body = read_json(request, operation, decoder)
         else:
             uploader_id = operation.scope.uploader_id(caller, params)
             content.body, content.uploads = await read_body(
-                runtime, uploader_id, request, operation, check
+                runtime, uploader_id, request, operation, check, decoder
             )
         if runtime.files.presigner is not None:
             await ingest_referenced_uploads(runtime, caller.user_id, content.body)
@@ -221,18 +232,6 @@ class RestApi:
 def header_text(request: Request, name: str) -> str:
     """Return a header as text. Invalid UTF-8 becomes question marks."""
     return request.headers.get(name, "").encode(errors="replace").decode()
-
-
-def _strip_api_prefix(full_path: str) -> str:
-    """Return the path after /api and its version. Raise `ApiError` for an unsupported version."""
-    match = API_PATH.match(full_path)
-    if match is None:
-        raise ApiError(ROUTE_NOT_FOUND)
-    version, path = match.groups()
-    is_legacy_webhook = version in _LEGACY_WEBHOOK_VERSIONS and path.startswith("/webhooks/")
-    if version not in _API_VERSIONS and not is_legacy_webhook:
-        raise ApiError(INVALID_API_VERSION)
-    return path
 
 
 def _always_returns_json(operation: Operation, path: str) -> bool:

@@ -41,7 +41,7 @@ from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
 from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
 from hearth.net.rest import companion, oauth, qr, unsubscribe
-from hearth.net.rest.api import API_PATH, RestApi, Route, header_text
+from hearth.net.rest.api import RestApi, Route, header_text
 from hearth.net.rest.bodies import Request
 from hearth.net.rest.fast_connection import PendingResponse
 from hearth.net.rest.fast_parser import FastRequest, parse_fast_request
@@ -52,6 +52,7 @@ from hearth.net.rest.request_log import record_failed_request
 from hearth.net.rest.responses import ApiResponse, error_response, parse_headers, rate_limit_headers
 from hearth.net.rest.static import DIST, SHARE_PATH, StaticRoutes
 from hearth.net.rest.trust_page import TrustPage
+from hearth.net.rest.versions import API_PATH, downgrade_error
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -250,7 +251,7 @@ class HttpApp:
             error = ApiError(BODY_TOO_LARGE)
         if isinstance(error, ApiError):
             await record_failed_request(self.runtime, request, error)
-            return error_response(error, wall())
+            return downgrade_error(request.path, error_response(error, wall()))
         if isinstance(error, web.RequestPayloadError) and not isinstance(request, FastRequest):
             # Chunks or a Content-Encoding are invalid, so nothing after them can be read.
             request.content.feed_eof()

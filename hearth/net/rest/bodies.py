@@ -1,6 +1,6 @@
 """Reads a request's body: JSON, a urlencoded form, or multipart with `payload_json` and files."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from functools import lru_cache
 from typing import Any
 from urllib.parse import parse_qsl
@@ -17,7 +17,7 @@ from hearth.core.json_limits import MAX_TEXT_BYTES, too_large
 from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Upload
 from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import Operation, RawBody
-from hearth.core.serialization import decode, decode_query
+from hearth.core.serialization import decode_query
 from hearth.net.rest.fast_parser import FastRequest
 from hearth.net.rest.multipart import BoundedMultipartReader, read_text
 from hearth.net.rest.responses import JSON
@@ -37,8 +37,11 @@ Uploads = tuple[Upload, ...]
 
 Request = web.BaseRequest | FastRequest
 
+Decoder = Callable[[Any, bytes], Any]
+"""Decodes JSON into a form. It depends on the API version."""
 
-def read_json(request: FastRequest, operation: Operation) -> Any:
+
+def read_json(request: FastRequest, operation: Operation, decode: Decoder) -> Any:
     """Return the body of a fast-path request as the operation's form, as `read_body` does."""
     form = operation.body
     if len(request.body) > operation.body_bytes:
@@ -52,6 +55,7 @@ async def read_body(
     request: web.BaseRequest,
     operation: Operation,
     check: PermissionCheck,
+    decode: Decoder,
 ) -> tuple[Any, Uploads]:
     """Return the request's body as the operation's form, and the files that came with it.
 
@@ -65,7 +69,7 @@ async def read_body(
     if operation.body_is_list:
         return decode(form, await _read_all(request, max_bytes) or b"[]"), ()
     if content_type == "multipart/form-data":
-        return await _read_multipart(runtime, sender, request, operation, check)
+        return await _read_multipart(runtime, sender, request, operation, check, decode)
     raw = await _read_all(request, max_bytes)
     if not raw:
         return decode(form, b"{}"), ()
@@ -77,7 +81,7 @@ async def read_body(
     if content_type == "application/x-www-form-urlencoded":
         if len(raw) <= MAX_TEXT_BYTES and not _is_utf8(raw):
             raise _content_type_error("form is not UTF-8")
-        return _from_fields(operation, parse_form(raw)), ()
+        return _from_fields(operation, parse_form(raw), decode), ()
     raise _content_type_error("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
@@ -128,16 +132,17 @@ async def _read_multipart(
     request: web.BaseRequest,
     operation: Operation,
     check: PermissionCheck,
+    decode: Decoder,
 ) -> tuple[Struct, Uploads]:
     try:
         fields, files = await _read_parts(runtime, sender, request, operation, check)
     except (ValueError, AssertionError, LookupError, RuntimeError, HttpProcessingError):
         # aiohttp raises these for incomplete parts, and for unknown charsets and encodings.
         raise _content_type_error("multipart body is malformed") from None
-    return _from_fields(operation, fields), files
+    return _from_fields(operation, fields, decode), files
 
 
-def _from_fields(operation: Operation, fields: MultiDict[bytes]) -> Struct:
+def _from_fields(operation: Operation, fields: MultiDict[bytes], decode: Decoder) -> Struct:
     """Return a form from its fields, or from the JSON in one of them.
 
     GitHub and senders for Slack call that field `payload`.

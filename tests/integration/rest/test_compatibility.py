@@ -150,14 +150,14 @@ async def test_a_token_can_have_a_prefix(guild_env: GuildEnv, prefix: str) -> No
 # Versions, routes, methods
 
 
-@pytest.mark.parametrize("base", ["/api", "/api/v9", "/api/v10"])
+@pytest.mark.parametrize("base", ["/api", "/api/v6", "/api/v8", "/api/v9", "/api/v10"])
 async def test_the_api_has_several_base_paths(guild_env: GuildEnv, base: str) -> None:
     headers = {"Authorization": guild_env.ann.token}
     response = await ask(guild_env.server, "GET", f"{base}/users/@me", headers=headers)
     assert (response.status, response.body["id"]) == (200, str(guild_env.ann.id))
 
 
-@pytest.mark.parametrize("version", ["6", "8", "11"])
+@pytest.mark.parametrize("version", ["0", "5", "11"])
 async def test_other_versions_are_rejected(guild_env: GuildEnv, version: str) -> None:
     response = await ask(guild_env.server, "GET", f"/api/v{version}/gateway")
     assert (response.status, response.code) == (400, 50041)

@@ -130,7 +130,7 @@ REQUESTS: dict[str, tuple[str, str, dict[str, Any], int, int]] = {
     "an id that is too big": ("GET", f"/channels/{1 << 70}/messages", {}, 400, 50035),
     "a query that is none": ("GET", PATH + "?limit=%ff&around=%zz", {}, 400, 50035),
     "a bad token": ("GET", PATH, {"headers": {"Authorization": "Bot \xff"}}, 401, 0),
-    "an old version": ("GET", "/../v8/gateway", {}, 400, 50041),
+    "an old version": ("GET", "/../v5/gateway", {}, 400, 50041),
 }  # fmt: skip
 
 
