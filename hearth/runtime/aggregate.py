@@ -10,6 +10,7 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
 from hearth.core.messages.log import MessageLog
+from hearth.core.messages.models import Message
 from hearth.core.moderation.raid_detection import JoinMeter
 from hearth.core.ports.clock import Clock
 from hearth.core.users.models import User
@@ -48,6 +49,10 @@ class AggregateHost(Protocol):
 
     def user(self, user_id: int) -> User:
         """Return a cached user, or a deleted-user placeholder."""
+        ...
+
+    def renew_links(self, message: Message) -> Message:
+        """Return a message with new signatures on the attachment links that it shares."""
         ...
 
     def sign_attachments(
@@ -212,6 +217,10 @@ class Aggregate:
     ) -> tuple[AttachmentObject, ...]:
         """Return attachments with signed URLs that are valid for a day."""
         return self._runtime.sign_attachments(channel_id, attachments)
+
+    def renew_links(self, message: Message) -> Message:
+        """Return a message with new signatures on the attachment links that it shares."""
+        return self._runtime.renew_links(message)
 
     def pinned(self, channel_id: int, message_id: int) -> bool:
         """Return whether a message is pinned."""

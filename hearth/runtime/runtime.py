@@ -44,6 +44,7 @@ from hearth.core.messages.files.attachments import (
 )
 from hearth.core.messages.files.blobs import BlobStore
 from hearth.core.messages.files.image_processor import MediaProcessor
+from hearth.core.messages.files.shared_links import LinkSigner, has_file_links
 from hearth.core.messages.log import (
     CommitCallback,
     EntryExistsError,
@@ -53,7 +54,7 @@ from hearth.core.messages.log import (
     LogEntry,
     MessageLog,
 )
-from hearth.core.messages.models import message_user_ids
+from hearth.core.messages.models import Message, message_user_ids
 from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
 from hearth.core.notifications.push.models import StoredDevice
@@ -495,6 +496,16 @@ class Runtime:
     async def load_users(self, ids: Iterable[int]) -> None:
         """Load any of these users that are not cached yet."""
         await self.users.load(ids)
+
+    def link_signer(self) -> LinkSigner:
+        """Return a signer of attachment links for the current time."""
+        return LinkSigner(self.settings.key, self.settings.origin, self.wall_ms())
+
+    def renew_links(self, message: Message) -> Message:
+        """Return a message with new signatures on the attachment links that it shares."""
+        if not has_file_links(message):
+            return message
+        return self.link_signer().renew(message, by_bot=self.user(message.author_id).bot)
 
     def sign_attachments(
         self, channel_id: int, attachments: Sequence[Attachment]

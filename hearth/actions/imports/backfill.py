@@ -87,6 +87,7 @@ async def _update(
             embeds=new.embeds,
             components=new.components,
         )
+        updated = runtime.link_signer().strip_expired(updated)
         with suppress(EntryNotFoundError):
             await runtime.append(
                 aggregate,

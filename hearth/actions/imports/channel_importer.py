@@ -224,7 +224,7 @@ class ChannelImporter:
                 await runtime.write(rows)
             entries = (
                 LogEntry(EntryKind.IMPORT, channel_id, message.id, encode_record(message))
-                for message in messages
+                for message in map(runtime.link_signer().strip_expired, messages)
             )
             marks = [mark for mark in page.marks if mark.id in ids]
             self._has_written = True

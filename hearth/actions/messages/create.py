@@ -26,6 +26,7 @@ from hearth.actions.messages.files.attachments import (
     commit_attachments,
     prepare_attachments,
 )
+from hearth.actions.messages.files.local_links import localize_media, preview_local_links
 from hearth.actions.messages.files.voice_messages import (
     validate_voice_message,
     with_waveform,
@@ -80,6 +81,7 @@ from hearth.core.messages.models import (
     WebhookOrigin,
     message_object,
 )
+from hearth.core.messages.previews.embeds import with_previews
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
 from hearth.core.permissions import P
@@ -269,6 +271,9 @@ async def _compose(
         await load_message_users(scope.runtime, [referenced])
     stickers = await resolve_stickers(scope, body.sticker_ids) if body.sticker_ids else ()
     poll = await compose_poll(scope, body.poll) if body.poll else None
+    if body.embeds or body.components:
+        await localize_media(scope, body)
+    previews = await preview_local_links(scope, content) if "://" in content else ()
     prepared = await prepare_attachments(scope, body, files)
 
     # Automod checks a draft, so that a blocked message does not consume its uploads.
@@ -307,6 +312,8 @@ async def _compose(
         via=via,
         poll=poll,
     )
+    if previews:
+        message = with_previews(message, previews)
     return with_components(message, body, interactive=is_interactive(message)), referenced
 
 

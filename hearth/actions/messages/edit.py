@@ -21,6 +21,7 @@ from hearth.actions.messages.files.attachments import (
     delete_files,
     prepare_attachments,
 )
+from hearth.actions.messages.files.local_links import localize_media, preview_local_links
 from hearth.actions.messages.files.voice_messages import reject_voice_message_edit
 from hearth.actions.messages.polls.create import poll_from_edit
 from hearth.actions.messages.render import (
@@ -46,6 +47,7 @@ from hearth.core.errors import (
 from hearth.core.messages.embeds import embedded_files, embeds_json
 from hearth.core.messages.events import MessageDelete, MessageUpdate
 from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.shared_links import has_file_links
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
 from hearth.core.messages.models import (
     USER_MESSAGE_TYPES,
@@ -55,7 +57,7 @@ from hearth.core.messages.models import (
     MessageFlag,
     MessageObject,
 )
-from hearth.core.messages.previews.embeds import keep_previews, uploaded_files
+from hearth.core.messages.previews.embeds import keep_previews, uploaded_files, with_previews
 from hearth.core.messages.record import encode_record
 from hearth.core.operations import operation
 from hearth.core.permissions import P
@@ -96,6 +98,9 @@ async def compose_edit(
     text, values = await _resolve_content(scope, before, body)
     if poll is not None:
         values["poll"] = poll
+    await localize_media(scope, body)
+    is_author = before.author_id == scope.caller.user_id
+    previews = await preview_local_links(scope, text) if is_author else ()
     prepared = await prepare_attachments(scope, body, uploaded_files(before))
     if changes_content and scope.snapshot.automod_rules:
         embeds = embeds_json(body.embeds) if body.embeds else before.embeds
@@ -106,7 +111,13 @@ async def compose_edit(
 
     await preload_messages(scope, with_referenced_key(before))  # Uploads can outlast a preload.
     before = read_message()
-    return before, _apply_edit(scope, before, body, values, changes_content=changes_content)
+    after = _apply_edit(scope, before, body, values, changes_content=changes_content)
+    if previews:
+        after = with_previews(after, previews)
+    if changes_content and has_file_links(after):
+        by_bot = scope.caller.kind != "user"
+        after = scope.runtime.link_signer().carry_over(before, after, by_bot=by_bot)
+    return before, after
 
 
 def _sets_content(body: MessageFields) -> bool:

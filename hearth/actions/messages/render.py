@@ -15,6 +15,7 @@ from msgspec import UNSET, UnsetType
 
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError, missing_permissions
 from hearth.core.messages.events import is_author_or_mentioned
+from hearth.core.messages.files.shared_links import has_file_links
 from hearth.core.messages.log import MessageMarks
 from hearth.core.messages.models import (
     HAS_THREAD,
@@ -227,12 +228,14 @@ async def render_messages(
         # Fast path for most pages: plain messages come from a cache of encoded JSON.
         return [
             message_json(message, cached_users.get(message.author_id, WEBHOOK_AUTHOR))
-            if message.id not in marks_by_id and not message.attachments
+            if message.id not in marks_by_id
+            and not message.attachments
+            and not has_file_links(message)
             else _add_marks(
                 scope,
                 message,
                 message_object(
-                    message,
+                    runtime.renew_links(message),
                     cached_users.get(message.author_id, WEBHOOK_AUTHOR),
                     files=runtime.sign_attachments(message.channel_id, message.attachments),
                 ),
@@ -285,7 +288,7 @@ def render_message(
             with_content = full_content or is_author_or_mentioned(referenced, caller_id)
             author = user(referenced.author_id)
             other = message_object(
-                referenced,
+                scope.runtime.renew_links(referenced),
                 author,
                 mentioned,
                 with_content=with_content,
@@ -301,7 +304,12 @@ def render_message(
     author = user(message.author_id)
     files = scope.runtime.sign_attachments(message.channel_id, message.attachments)
     rendered = message_object(
-        message, author, mentioned, other, with_content=with_content, files=files
+        scope.runtime.renew_links(message),
+        author,
+        mentioned,
+        other,
+        with_content=with_content,
+        files=files,
     )
     add_interaction(rendered, message, user)
     if message.forward is not None:

@@ -14,7 +14,11 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.create import write_message
 from hearth.actions.messages.expressions.stickers import resolve_stickers
-from hearth.actions.messages.files.attachments import attachment_rows, prepare_attachments
+from hearth.actions.messages.files.attachments import (
+    attachment_rows,
+    claim_uploads,
+    prepare_attachments,
+)
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.messages.scheduled_nonces import NonceHistory
 from hearth.core.cluster.partitions import PartitionFilter
@@ -130,7 +134,10 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
     )
     # One transaction: a crash leaves either the uploads or the scheduled message.
     rows = [replace(item, scheduled_id=message.id) for item in files.rows]
-    return await _save_scheduled(scope, message, [*rows, *nonces.add(body, message.id)], files.used)
+    async with claim_uploads(runtime, files.used):
+        return await _save_scheduled(
+            scope, message, [*rows, *nonces.add(body, message.id)], files.used
+        )
 
 
 def _from_form(id: int, user_id: int, body: ScheduleCreate) -> ScheduledMessage:

@@ -7,13 +7,17 @@ long as the guild. Clients never load avatars from third-party servers.
 import asyncio
 import re
 
-from hearth.actions.messages.files.assets import asset_type, store_image
+from hearth.actions.messages.files.assets import asset_type, find_asset, store_blob, store_image
+from hearth.actions.messages.files.local_links import find_shareable_file
 from hearth.actions.webhooks.scopes import WebhookTokenScope
 from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.blobs import BlobNotFoundError, BlobTooLargeError
+from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, parse_cdn_url, parse_file_link
 from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import IMAGE_MIME_TYPES
 from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.default_avatars import default_avatar
 from hearth.core.webhooks.models import Webhook
 from hearth.runtime.runtime import Runtime
 
@@ -33,11 +37,8 @@ CACHE_TTL_S = 1800.0
 
 MAX_CACHED_URLS = 2000
 
-_LOCAL_ASSET_URL = re.compile(
-    r"/((?:guilds/\d{1,20}/users/\d{1,20}/avatars|(?:avatars|icons)/\d{1,20}))"
-    r"/((?:a_)?[0-9a-f]{32})\.\w+(?:\?|$)"
-)
-"""An avatar or icon URL. The host is ignored, because libraries hard-code Discord's."""
+_AVATAR_PATH = re.compile(r"(?<=/)(?:guilds|avatars|icons)/[^?#]+")
+"""Finds an avatar or icon behind any base URL. Its hash identifies it."""
 
 
 def build_avatar_asset(webhook: Webhook, hash: str, blob: bytes = b"", type: str = "") -> Asset:
@@ -91,15 +92,22 @@ async def resolve_avatar_url(scope: WebhookTokenScope, url: str) -> str | None:
 
 
 async def _copy_local_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:
-    """Return a row for an avatar or icon on this server, identified by the hash in its URL."""
-    match = _LOCAL_ASSET_URL.search(url)
-    if match is None:
+    """Return a row for an image on this server."""
+    runtime, webhook = scope.runtime, scope.webhook
+    if link := parse_file_link(url):
+        file = await find_shareable_file(scope, link)
+        if file is None or file.content_type not in IMAGE_MIME_TYPES.values():
+            return None
+        return await _resize_avatar(runtime, webhook, file.blob)
+    found = parse_cdn_url(url) or _AVATAR_PATH.search(url)
+    path = found[0] if found else ""
+    if default := DEFAULT_AVATAR_PATH.fullmatch(path):
+        blob = await store_blob(runtime, default_avatar(int(default[1])))
+        return build_avatar_asset(webhook, blob.hash.hex()[:32], blob.hash, "png")
+    asset = await find_asset(runtime, path)
+    if asset is None:
         return None
-    path, hash, metadata = match[1], match[2], scope.runtime.metadata
-    asset = await metadata.asset(path) or await metadata.asset(f"{path}/{hash}")
-    if asset is None or asset.hash != hash:
-        return None
-    return build_avatar_asset(scope.webhook, hash, asset.blob, asset.type)
+    return build_avatar_asset(webhook, asset.hash or asset.blob.hex()[:32], asset.blob, asset.type)
 
 
 async def _download_avatar(scope: WebhookTokenScope, url: str) -> Asset | None:

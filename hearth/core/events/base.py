@@ -12,6 +12,7 @@ from msgspec import Struct
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
+from hearth.core.messages.models import Message
 from hearth.core.users.models import User
 
 
@@ -79,6 +80,10 @@ class EventContext(Protocol):
 
     def last_id(self, channel_id: int) -> int | None:
         """Return the ID of a channel's newest message."""
+        ...
+
+    def renew_links(self, message: Message) -> Message:
+        """Return a message with new signatures on the attachment links that it shares."""
         ...
 
     def sign_attachments(

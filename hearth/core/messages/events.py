@@ -92,7 +92,7 @@ class MessageCreate(Event):
             referenced = None
             if other is not None:
                 referenced = message_object(
-                    other,
+                    context.renew_links(other),
                     context.user(other.author_id),
                     [mention_json(context.user(i), members.get(i)) for i in other.mentions],
                     with_content=with_referenced,
@@ -101,7 +101,7 @@ class MessageCreate(Event):
                 referenced.pinned = context.pinned(other.channel_id, other.id)
                 _hide_open_poll_results(referenced)
         rendered = message_object(
-            message,
+            context.renew_links(message),
             context.user(message.author_id),
             [mention_json(context.user(i), members.get(i)) for i in message.mentions],
             referenced,

@@ -8,12 +8,14 @@ from urllib.parse import quote
 
 from aiohttp import web
 
+from hearth.actions.messages.files.assets import find_asset
 from hearth.core.community.widget_avatars import resolve_widget_avatar
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import StoredFile, has_valid_signature
 from hearth.core.messages.files.blobs import BlobNotFoundError, BlobStore
+from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH
 from hearth.core.messages.files.filenames import content_disposition
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, OutputImageType
@@ -51,20 +53,8 @@ A bucket cannot send `SECURITY_HEADERS`, so it serves all others as application/
 """
 
 _ID = r"\d{1,20}"
-_IMAGE = re.compile(
-    rf"^((?:avatars|icons|splashes|discovery-splashes|banners|role-icons|channel-icons)/{_ID}"
-    rf"|(?:app-icons|home-headers|guild-events)/{_ID}"
-    rf"|guilds/{_ID}/users/{_ID}/(?:avatars|banners))"
-    r"/((?:a_)?[0-9a-f]{32})\.(png|jpe?g|gif|webp)$"
-)
-_COVER = re.compile(
-    rf"^app-(?:icons|assets)/({_ID})(?:/store)?/((?:a_)?[0-9a-f]{{32}})\.(png|jpe?g|gif|webp)$"
-)
-"""The cover image of an application. Libraries look for it in three places."""
-_EXPRESSION = re.compile(rf"^((?:emojis|stickers)/{_ID})()\.(png|jpe?g|gif|webp)$")
 _SOUND = re.compile(rf"^soundboard-sounds/({_ID})(?:\.mp3|\.ogg)?$")
 _ATTACHMENT = re.compile(rf"^attachments/({_ID})/({_ID})/[^/]+$")
-_DEFAULT_AVATAR = re.compile(r"^embed/avatars/([0-5])\.png$")
 _RANGE = re.compile(r"^bytes=(\d{0,19})-(\d{0,19})$")
 
 _TYPES: Mapping[str, OutputImageType] = {
@@ -95,21 +85,10 @@ class FileRoutes:
             raise error.to_api_error() from error
 
     async def _route(self, request: web.BaseRequest, path: str) -> web.StreamResponse:
-        match = _IMAGE.match(path) or _EXPRESSION.match(path)
-        if match is not None:
-            find = self._runtime.metadata.asset
-            # A webhook has many images, each with its hash in the path.
-            asset = await find(match[1])
-            if asset is None or (asset.hash or "") != match[2]:
-                asset = await find(f"{match[1]}/{match[2]}")
-            # Emojis and stickers have no hash, in the database and in the path.
-            if asset is not None and (asset.hash or "") == match[2]:
-                return await self._serve_image(request, asset, _TYPES[match[3]])
-        match = _COVER.match(path)
-        if match is not None:
-            asset = await self._runtime.metadata.asset(f"app-covers/{match[1]}")
-            if asset is not None and asset.hash == match[2]:
-                return await self._serve_image(request, asset, _TYPES[match[3]])
+        asset = await find_asset(self._runtime, path)
+        if asset is not None:
+            extension = path.partition(".")[2] or asset.type
+            return await self._serve_image(request, asset, _TYPES.get(extension, "webp"))
         attachment = _ATTACHMENT.match(path)
         if attachment is not None:
             return await self._serve_attachment(request, int(attachment[1]), int(attachment[2]))
@@ -118,7 +97,7 @@ class FileRoutes:
         sound = _SOUND.match(path)
         if sound is not None:
             return await self._serve_sound(request, int(sound[1]))
-        default = _DEFAULT_AVATAR.match(path)
+        default = DEFAULT_AVATAR_PATH.fullmatch(path)
         if default is not None:
             headers = {
                 **SECURITY_HEADERS,

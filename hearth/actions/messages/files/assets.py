@@ -7,6 +7,7 @@ from hearth.core.commits import Entity
 from hearth.core.errors import invalid_form
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.blobs import Blob
+from hearth.core.messages.files.cdn_urls import DEFAULT_AVATAR_PATH, asset_keys, parse_cdn_url
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri, sniff_image_type
 from hearth.core.messages.files.media_headers import MediaInfo
@@ -93,3 +94,20 @@ async def prepare_image_change(
 def asset_type(content: MediaInfo) -> str:
     """Return the `type` of an `Asset`, such as "png"."""
     return (content.content_type or "").removeprefix("image/")
+
+
+async def find_asset(runtime: Runtime, path: str) -> Asset | None:
+    """Return the image at a CDN path, or None."""
+    for key, hash in asset_keys(path):
+        asset = await runtime.metadata.asset(key)
+        if asset is not None and (asset.hash or None) == hash:
+            return asset
+    return None
+
+
+async def local_image_url(runtime: Runtime, url: str) -> str | None:
+    """Return this server's URL for a CDN URL of any host, if it has that image."""
+    path, query = parse_cdn_url(url) or ("", "")
+    if DEFAULT_AVATAR_PATH.fullmatch(path) or await find_asset(runtime, path):
+        return f"{runtime.settings.origin}/cdn/{path}?{query}".removesuffix("?")
+    return None

@@ -3,13 +3,14 @@
 import mimetypes
 import re
 import secrets
-from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from functools import partial
-from urllib.parse import unquote, urlsplit
 
 from msgspec import UNSET, Struct
 from msgspec.structs import replace
 
+from hearth.actions.messages.files.assets import local_image_url
 from hearth.core.errors import (
     BODY_TOO_LARGE,
     FILE_TOO_LARGE,
@@ -19,7 +20,6 @@ from hearth.core.errors import (
     invalid_form,
     rate_limited,
 )
-from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import (
     DIRECT_UPLOAD_PREFIX,
     MAX_ATTACHMENTS,
@@ -38,6 +38,7 @@ from hearth.core.messages.files.attachments import (
     sign_attachment_path,
 )
 from hearth.core.messages.files.blobs import BlobTooLargeError
+from hearth.core.messages.files.cdn_urls import FileLink, parse_file_link
 from hearth.core.messages.files.filenames import clean_title, file_title, url_filename
 from hearth.core.messages.files.image_processor import InvalidImageError
 from hearth.core.messages.files.images import IMAGE_MIME_TYPES, sniff_image_type
@@ -60,7 +61,6 @@ from hearth.runtime.scopes import (
 )
 
 _CONTENT_TYPE = re.compile(r"[a-z]+/[a-z0-9.+-]{1,100}")
-_ATTACHMENT_PATH = re.compile(r"^/(?:cdn|media)/attachments/(\d{1,20})/(\d{1,20})/[^/]+$")
 
 EXTRA_CONTENT_TYPES = {".webp": "image/webp", ".opus": "audio/ogg", ".md": "text/markdown"}
 """Missing from `mimetypes` in some Python versions."""
@@ -180,8 +180,26 @@ async def commit_attachments(
 
 async def store_files(scope: ChannelScope, prepared: PreparedFiles) -> None:
     """Convert uploads to attachments. A rollback restores the uploads, so the client can retry."""
-    await scope.runtime.write(prepared.rows, prepared.used)
+    async with claim_uploads(scope.runtime, prepared.used):
+        await scope.runtime.write(prepared.rows, prepared.used)
     scope.rollback.append(partial(scope.runtime.write, prepared.used, prepared.rows))
+
+
+@asynccontextmanager
+async def claim_uploads(runtime: Runtime, uploads: Sequence[PendingUpload]) -> AsyncGenerator[None]:
+    """Reserve uploads for the write that deletes them. Raise if another request was faster."""
+    claimed, names = runtime.files.claimed_uploads, {upload.name for upload in uploads}
+    for index, upload in enumerate(uploads):
+        if upload.name in claimed:
+            raise _unknown_file_error(index, "uploaded_filename")
+    claimed |= names
+    try:
+        for index, upload in enumerate(uploads):
+            if await runtime.metadata.upload(upload.name) is None:
+                raise _unknown_file_error(index, "uploaded_filename")
+        yield
+    finally:
+        claimed -= names
 
 
 async def prepare_attachments(
@@ -466,24 +484,21 @@ async def refresh_attachment_urls(scope: UserScope, body: RefreshUrls) -> Refres
 
 async def visible_file(scope: Scope, url: str) -> StoredFile | None:
     """Return the file at an attachment URL, even an expired one, if the caller may see it."""
-    try:
-        path = unquote(urlsplit(url).path)
-    except ValueError:
-        return None
-    match = _ATTACHMENT_PATH.match(path)
-    if match is None or int(match[2]) > MAX_ID:
-        return None
-    runtime = scope.runtime
-    file = await runtime.metadata.file(int(match[2]))
-    if file is None or file.channel_id != int(match[1]) or not await can_view_file(scope, file):
-        return None
-    return file
+    link = parse_file_link(url)
+    file = link and await find_linked_file(scope.runtime, link)
+    return file if file and await can_view_file(scope, file) else None
+
+
+async def find_linked_file(runtime: Runtime, link: FileLink) -> StoredFile | None:
+    """Return the file that a link names, without checking access."""
+    file = await runtime.metadata.file(link.id)
+    return file if file is not None and file.channel_id == link.channel_id else None
 
 
 async def _refresh_url(scope: UserScope, url: str) -> str | None:
     runtime, file = scope.runtime, await visible_file(scope, url)
     if file is None:
-        return None
+        return await local_image_url(runtime, url)
     wall_s = int(runtime.clock.wall())
     path = sign_attachment_path(
         runtime.settings.key, wall_s, file.channel_id, file.id, file.filename

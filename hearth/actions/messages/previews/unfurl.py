@@ -16,6 +16,7 @@ from hearth.actions.messages.files.attachments import (
     delete_files,
     require_storage_quota,
 )
+from hearth.actions.messages.files.local_links import names_local_object
 from hearth.actions.messages.previews.fetch import PreviewFetcher
 from hearth.actions.messages.render import (
     get_referenced_message,
@@ -50,7 +51,7 @@ MAX_CACHED_PAGES = 1000
 
 HOURLY_FETCHES_PER_USER, HOURLY_FETCHES_PER_HOST = 120, 600
 
-_DISCORD_CHANNEL_URL = re.compile(r"https://(\w+\.)?discord(app)?\.com/channels/")
+_DISCORD_APP_URL = re.compile(r"https://(\w+\.)?discord(app)?\.com/(channels|events|users)/")
 
 _Images = dict[str, Attachment]
 """Copies of embed images, by the URL of their original."""
@@ -104,7 +105,7 @@ class LinkUnfurler:
         """Return whether a link points into Hearth. The client renders these itself."""
         return (
             url.startswith(self._runtime.settings.origin + "/")
-            or _DISCORD_CHANNEL_URL.match(url) is not None
+            or _DISCORD_APP_URL.match(url) is not None
         )
 
     def _can_embed(self, aggregate: Aggregate, message: Message) -> bool:
@@ -215,6 +216,8 @@ class LinkUnfurler:
             url = urldefrag(link).url  # Links that differ only by fragment share a request.
         except ValueError:
             return None  # The text only looks like a link.
+        if await names_local_object(self._runtime, url):
+            return None  # Discord must not learn an invite code or a signature.
         preview = await self._fetch_cached(url, author_id)
         return preview and replace(preview, embed=replace(preview.embed, url=link))
 

@@ -47,8 +47,9 @@ async def test_each_kind_of_image_has_its_url(
         f"banners/{guild}/{result['banner']}",
         f"discovery-splashes/{guild}/{result['discovery_splash']}",
     ):
-        async with http.get(f"{path}.png") as response:
-            assert (response.status, await response.read()) == (200, LARGE), path
+        for url in (f"{path}.png", path):
+            async with http.get(url) as response:
+                assert (response.status, await response.read()) == (200, LARGE), url
         async with http.get(f"{path}.webp?size=64") as response:
             image = decode_image(await response.read())
             assert (response.content_type, image.size) == ("image/webp", (64, 43)), path
