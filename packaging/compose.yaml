@@ -24,7 +24,10 @@ services:
       - "80:80/tcp" # ACME challenges and the redirect to HTTPS
       - "443:443/tcp" # HTTPS, and voice for clients that cannot use UDP
       - "443:443/udp" # voice and video
-      - "8080:8080/tcp" # the setup page, until the first account exists
+      # Plain HTTP for the setup page, and then for a proxy, a tunnel or a trial. It is IPv4-only,
+      # because Docker can make IPv6 clients look like a trusted proxy on this host.
+      - "${HTTP_BIND:-0.0.0.0}:8080:8080/tcp"
+      - "8080:8080/udp" # voice and video with a proxy, a tunnel or a trial
     volumes:
       - data:/data
     healthcheck:

@@ -46,7 +46,8 @@ def serve_with_setup(
     from hearth.commands.workers import get_worker_count, serve_with_workers
     from hearth.server.run import run, serve
     from hearth.server.shutdown import StopSignal
-    from hearth.server.tls.setup_page import SetupPage, container_host_address
+    from hearth.server.tls.setup_choices import container_host_address
+    from hearth.server.tls.setup_page import SetupPage
     from hearth.server.workers.supervisor import EXIT_RESTART, Worker
 
     first, code = True, EXIT_RESTART

@@ -4,7 +4,8 @@ from pathlib import Path
 from typing import Any
 
 from hearth.config.sections import ServerConfig, TlsConfig
-from hearth.util.addresses import wildcard_host
+from hearth.util.addresses import LOOPBACK, wildcard_host
+from hearth.util.containers import container_networks
 from hearth.util.hosts import format_host_port, format_origin, is_private
 
 ConfigValues = dict[str, dict[str, Any]]
@@ -43,8 +44,23 @@ def merge_setup_choice(values: ConfigValues, chosen: ConfigValues) -> None:
     if "names" in values["tls"]:
         # They replace the whole choice, which may be a proxy or another issuer.
         return
+    if not values["setup"].get("host") and (networks := container_networks()):
+        _adapt_to_container(chosen, networks)
     for section, table in chosen.items():
         values[section] = table | values[section]
+
+
+def _adapt_to_container(chosen: ConfigValues, networks: list[str]) -> None:
+    """Extend loopback to the container's host, because a published port never reaches loopback.
+
+    This happens at every start: subnets change, and backups move in and out of containers.
+    """
+    http, tls = chosen.get("http", {}), chosen.get("tls", {})
+    for table, key in ((http, "listen"), (tls, "redirect")):
+        if key in table:
+            table[key] = tuple(entry.replace(f"{LOOPBACK}:", "0.0.0.0:") for entry in table[key])
+    if LOOPBACK in http.get("trusted_proxies", ()):
+        http["trusted_proxies"] = (*http["trusted_proxies"], *networks)
 
 
 def check_tls_names(values: ConfigValues) -> str | None:

@@ -82,6 +82,7 @@ SOAK_TESTS = {
     "test_mutated_packets_cause_no_errors",
     "test_random_failures",
     "test_red_works_for_an_hour",
+    "test_the_dockerfile_builds_a_working_image",
 }
 """The only tests that may be marked `soak`. Each has a short variant that CI runs."""
 

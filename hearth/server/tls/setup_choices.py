@@ -10,16 +10,19 @@ from hearth.config.derived import SETUP_CHOICE_FILE, ConfigValues
 from hearth.config.sections import LETS_ENCRYPT
 from hearth.util.addresses import LOOPBACK, local_ipv4, wildcard_host
 from hearth.util.atomic_write import write_atomically
+from hearth.util.containers import in_container
 from hearth.util.hosts import (
     format_host_port,
+    format_origin,
     is_private,
     loopback_address,
     normalize_host,
     parse_ip,
+    split_host_port,
 )
 from hearth.util.tcp_ports import PortConflict, check_port
 
-SetupMode = Literal["domain", "address", "home", "proxy", "tunnel"]
+SetupMode = Literal["domain", "address", "home", "proxy", "tunnel", "local"]
 
 FALLBACK_PORTS = range(8443, 8453)
 """Ports for HTTPS in a home network, if the usual one cannot be used."""
@@ -32,6 +35,16 @@ _FILE_HEADER = """\
 
 class InvalidChoiceError(Exception):
     """A choice that cannot work. The message is a reason code, which the page translates."""
+
+
+def container_host_address(config: Config) -> str | None:
+    """Return the address of the container's host, or None if there is none or it is unknown.
+
+    Browsers cannot reach a container's own address, but they must reach its voice address.
+    """
+    if config.setup.host or not config.voice.addresses or not in_container():
+        return None
+    return str(config.voice.addresses[0])
 
 
 class SetupPlanner:
@@ -49,7 +62,12 @@ class SetupPlanner:
 
     def build_values(self, mode: SetupMode, raw_host: str) -> ConfigValues:
         """Return the settings for a mode and an entered host. Raises `InvalidChoiceError`."""
-        host, setup = self._validate_host(mode, raw_host), self._setup
+        setup = self._setup
+        if mode == "local":
+            address = format_host_port(LOOPBACK, setup.port)
+            url = format_origin("http", "localhost", setup.port)
+            return {"http": {"listen": [address], "public_url": url}} | self._local_voice(address)
+        host = self._validate_host(mode, raw_host)
         if mode in ("proxy", "tunnel"):
             tunnel: ConfigValues = {"network": {"tunnel": True}} if mode == "tunnel" else {}
             return tunnel | {
@@ -72,14 +90,19 @@ class SetupPlanner:
             "http": {"listen": listen},
             "tls": {"names": [host], "issuer": issuer, "redirect": redirect},
         }
-        if (
-            not loopback
-            and parse_ip(host) is not None
-            and host != (local_host := setup.host or local_ipv4())
-        ):
+        if loopback:
+            return values | self._local_voice(listen[0])
+        if parse_ip(host) is not None and host != (local_host := setup.host or local_ipv4()):
             # The address is behind NAT, so the media server cannot detect it.
             values["voice"] = {"addresses": [host, local_host]}
         return values
+
+    def _local_voice(self, listen: str) -> ConfigValues:
+        """Return the voice settings for a server on loopback."""
+        if container_host_address(self._config) in (None, LOOPBACK):
+            return {}
+        # Clients are told to send media to the host's address.
+        return {"voice": {"udp": format_host_port(self._bind_host, split_host_port(listen)[1])}}
 
     def _first_free(self, ports: list[int], host: str | None) -> list[str]:
         free = next((port for port in ports if self.check_port(port) is None), None)
@@ -118,9 +141,11 @@ def store_choice(config: Config, values: ConfigValues) -> None:
 
 def infer_choice(config: Config) -> tuple[SetupMode, str] | None:
     """Return the mode and host behind this configuration, or None before a choice."""
-    host = urlsplit(config.http.public_url or "").hostname
-    if host is None:
+    url = urlsplit(config.http.public_url or "")
+    if (host := url.hostname) is None:
         return None
+    if url.scheme == "http":
+        return "local", host
     if not config.tls.names:
         return "tunnel" if config.network.tunnel else "proxy", host
     if config.tls.uses_local_ca:

@@ -30,11 +30,12 @@ from hearth.server.tls.setup_choices import (
     InvalidChoiceError,
     SetupMode,
     SetupPlanner,
+    container_host_address,
     infer_choice,
     store_choice,
 )
 from hearth.util.addresses import LOOPBACK, local_ipv4
-from hearth.util.containers import in_container
+from hearth.util.containers import container_networks
 from hearth.util.hosts import format_host_port, format_origin, is_private
 from hearth.util.network_status import NETWORK_STATUS_FILE, NetworkStatus, read_network_status
 
@@ -98,16 +99,8 @@ class SetupState(Struct):
     port_mapping: bool
     router_problems: tuple[str, ...]
     network: NetworkCheck | None = None
-
-
-def container_host_address(config: Config) -> str | None:
-    """Return the address of the container's host, or None if there is none or it is unknown.
-
-    Browsers cannot reach a container's own address, but they must reach its voice address.
-    """
-    if config.setup.host or not config.voice.addresses or not in_container():
-        return None
-    return str(config.voice.addresses[0])
+    container: bool = False
+    """Whether the server is behind a container's published ports."""
 
 
 class SetupPage:
@@ -128,6 +121,7 @@ class SetupPage:
         self._on_close = on_close
         self._address = str(config.setup.host or local_ipv4())
         self._host_address = container_host_address(config)
+        self._is_published = not config.setup.host and bool(container_networks())
         self._next: SetupChoice | None = None
         """The choice that the next run applies."""
         self._opened = asyncio.Event()
@@ -231,7 +225,7 @@ class SetupPage:
 
     def _choose(self, mode: SetupMode, host: str, *, port_mapping: bool) -> None:
         values = self._choices.build_values(mode, host)
-        if port_mapping and mode not in ("home", "tunnel"):
+        if port_mapping and mode not in ("home", "tunnel", "local") and not self._is_published:
             values["network"] = {"port_mapping": True}
         store_choice(self._config, values)
         # A new choice need not wait for the pause after a failure.
@@ -247,7 +241,16 @@ class SetupPage:
         port = self._config.setup.port
         address = self._host_address or self._address
         mapping, problems = self._config.network.port_mapping, self._read_network_status().problems
-        return SetupState(address, is_private(address), port, blocked, chosen, mapping, problems)
+        return SetupState(
+            address,
+            is_private(address),
+            port,
+            blocked,
+            chosen,
+            mapping,
+            problems,
+            container=self._is_published,
+        )
 
     def _current_choice(self) -> SetupChoice | None:
         choice, renewer = infer_choice(self._config), self._https.renewer

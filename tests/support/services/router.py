@@ -49,10 +49,10 @@ class HomeNetwork:
         for name, peer, address in (("lan", self.home, HOME), ("wan", self.internet, VISITOR)):
             link = f"link add name {name} type veth peer name eth0 netns {peer.pid}"
             probe("virtual Ethernet", *router.enter(), ip, *link.split())
-            _configure(router, f"link set {name} up")
-            _configure(peer, f"addr add {address}/24 dev eth0", "link set eth0 up")
-        _configure(router, f"addr add {GATEWAY}/24 dev lan")
-        _configure(self.home, f"route add default via {GATEWAY}")
+            configure(router, f"link set {name} up")
+            configure(peer, f"addr add {address}/24 dev eth0", "link set eth0 up")
+        configure(router, f"addr add {GATEWAY}/24 dev lan")
+        configure(self.home, f"route add default via {GATEWAY}")
         self.set_wan_address(WAN)
         probe("routing", *router.enter(), "sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward")
         self.env = {NAMESPACE_VARIABLE: str(Path(f"/proc/{self.home.pid}/ns/net").readlink())}
@@ -61,7 +61,7 @@ class HomeNetwork:
         stack.callback(self._stop_daemon)
 
     def set_wan_address(self, address: str) -> None:
-        _configure(self.router, "addr flush dev wan", f"addr add {address}/24 dev wan")
+        configure(self.router, "addr flush dev wan", f"addr add {address}/24 dev wan")
 
     def reboot_router(self) -> None:
         """Lose all mappings, and serve UPnP on another port."""
@@ -87,6 +87,6 @@ class HomeNetwork:
         self._daemon.wait()
 
 
-def _configure(namespace: NetworkNamespace, *commands: str) -> None:
+def configure(namespace: NetworkNamespace, *commands: str) -> None:
     command = [*namespace.enter(), require_program("ip"), "-batch", "-"]
     subprocess.run(command, input="\n".join(commands), text=True, check=True)

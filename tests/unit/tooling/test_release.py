@@ -83,7 +83,10 @@ def test_the_compose_cluster_has_valid_settings_that_match_its_network() -> None
 def test_compose_publishes_the_default_ports(service: dict[str, Any]) -> None:
     setup = load(environ={}).setup
     tcp = {f"{port}:{port}/tcp" for port in (setup.http_port, setup.https_port, setup.port)}
-    assert set(service["ports"]) == {*tcp, f"{setup.https_port}:{setup.https_port}/udp"}
+    udp = {f"{port}:{port}/udp" for port in (setup.https_port, setup.port)}
+    assert {port.rpartition("}:")[2] for port in service["ports"]} == tcp | udp
+    command = (ROOT / "docs/install/docker.md").read_text().partition("docker run --detach")[2]
+    assert {*re.findall(r"-p (?:[\d.]+:)?(\d+:\d+/\w+)", command.partition("```")[0])} == tcp | udp
 
 
 def test_compose_waits_for_a_shutdown_as_long_as_systemd(service: dict[str, Any]) -> None:
