@@ -1,8 +1,8 @@
 """Finds the users and roles that a message mentions, as far as its sender may mention them.
 
 Sources: Discord reference, "Message formatting" and "Allowed mentions object". They do not cover
-code. Here, code spans and blocks mention nobody, as readers see no mention there. A backslash
-before a mention has no effect. @everyone and @here count anywhere, also within a word.
+markup. Here, only what readers see as a mention is one: nothing in code, in a URL or after a
+backslash.
 """
 
 import re
@@ -15,24 +15,17 @@ from hearth.core.guilds.roles import Role
 from hearth.core.ids import MAX_ID
 from hearth.core.messages.models import AllowedMentions
 from hearth.core.permissions import P
+from hearth.core.text.markdown import parse
 from hearth.core.wire_names import wire_name
 
 MAX_MENTIONED_USERS: Final = 100
 """Maximum users that one message mentions. Further ones are not notified."""
 
-# Linear in practice: a run of backticks matches as a whole or not at all (atomic group), so each
-# length of run can fail to find its end only once.
-_TOKEN: Final = re.compile(
-    r"""
-      \\[\\`]                                           # an escaped backtick opens nothing
-    | (?<!`)```(?s:.+?)```                              # a code block
-    | (?<!`)(?>(?P<run>`+))(?s:.+?)(?<!`)(?P=run)(?!`)  # a code span
-    | <@!?(?P<user>[0-9]{1,19})>
-    | <@&(?P<role>[0-9]{1,19})>
-    | @(?P<everyone>everyone|here)
-    """,
-    re.VERBOSE,
+_MENTION: Final = re.compile(
+    r"<@!?(?P<user>[0-9]{1,20})>|<@&(?P<role>[0-9]{1,20})>|(?P<everyone>@everyone|@here)"
 )
+_MAY_HIDE_MENTION: Final = re.compile(r"[\\`/]|mailto:")
+"""Escapes, code, URLs and commands. A text without them needs no Markdown parser."""
 
 
 class MentionPolicy(Struct, frozen=True, gc=False):
@@ -71,12 +64,18 @@ def mention_policy(requested: AllowedMentions | None) -> MentionPolicy:
     )
 
 
+def displayed_mentions(content: str) -> list[tuple[str, str]]:
+    """Return what readers see as mentions, as the kinds and texts of Markdown tokens."""
+    if "@" not in content or not _MENTION.search(content):
+        return []
+    if _MAY_HIDE_MENTION.search(content):
+        return [token for token in parse(content) if token.kind in ("user", "role", "everyone")]
+    return [(kind, m[kind]) for m in _MENTION.finditer(content) if (kind := m.lastgroup)]
+
+
 def mention_targets(content: str) -> set[str]:
     """Return the IDs, "everyone" and "here" that a string mentions, whether or not it may."""
-    tokens = _TOKEN.finditer(content) if "@" in content else ()
-    return {
-        name for token in tokens if (name := token["user"] or token["role"] or token["everyone"])
-    }
+    return {text.removeprefix("@") for _, text in displayed_mentions(content)}
 
 
 def parse_mentions(
@@ -97,15 +96,14 @@ def parse_mentions(
     role_ids: dict[int, None] = {}
     if replied_to is not None and policy.replied_user:
         users[replied_to] = None
-    # Most messages mention nobody.
-    for token in _TOKEN.finditer(content) if "@" in content else ():
-        match token.lastgroup:
+    for kind, text in displayed_mentions(content):
+        match kind:
             case "user":
-                user_id = int(token["user"])
+                user_id = int(text)
                 if user_id <= MAX_ID and (policy.users is None or user_id in policy.users):
                     users[user_id] = None
             case "role":
-                role = roles.get(int(token["role"]))
+                role = roles.get(int(text))
                 # Mentioning the @everyone role by ID must not bypass MENTION_EVERYONE.
                 if (
                     role is not None
@@ -114,10 +112,8 @@ def parse_mentions(
                     and (policy.roles is None or role.id in policy.roles)
                 ):
                     role_ids[role.id] = None
-            case "everyone":
-                everyone = everyone or (can_mention_everyone and policy.everyone)
             case _:
-                pass
+                everyone = everyone or (can_mention_everyone and policy.everyone)
     return ParsedMentions(everyone, tuple(users)[:MAX_MENTIONED_USERS], tuple(role_ids))
 
 
@@ -125,7 +121,8 @@ def parse_mentions(
 class Mention(Struct, frozen=True, gc=False, kw_only=True):
     """A message that mentions `target_id`: a user, a role, or the guild for everyone.
 
-    In a DM, each message mentions the channel. `author_id` is 0 in old rows.
+    In a DM, each message mentions the channel. A keyword mentions its user. `author_id` is 0 in
+    old rows.
     """
 
     channel_id: int

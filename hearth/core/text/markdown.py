@@ -13,7 +13,7 @@ from unicodedata import category
 
 TokenKind = Literal[
     "text", "code", "url", "target", "language", "bullet", "break", "spoiler", "spoiler_end",
-    "user", "role", "channel", "time", "emoji", "command", "page",
+    "user", "role", "everyone", "channel", "time", "emoji", "command", "page",
 ]  # fmt: skip
 
 
@@ -44,7 +44,7 @@ _MAX_TRIMMED = 16
 _BREAK = MarkdownToken("break")
 _PAIRS = {"|": ("||",), "*": ("**", "*"), "_": ("__", "_"), "~": ("~~",)}
 
-_SPECIAL = re.compile(r"[\\`<\[|*_~/\n]")
+_SPECIAL = re.compile(r"[\\`<\[|*_~/@\n]")
 _LINE = re.compile(
     r"(?:#{1,3}|-#|(?P<indent> *+)(?P<bullet>[-*]|[0-9]{1,9}\.)) ++(?P<text>\S.*)\n?"
 )
@@ -53,7 +53,7 @@ _QUOTE = re.compile(r" *+>>> (?P<rest>(?s:.*))|(?: *+> .*\n?)++")
 _QUOTE_PREFIX = re.compile(r"^ *+> ", re.MULTILINE)
 _LANGUAGE = re.compile(r"([\w+#.-]{0,24})\n++(?=.)", re.ASCII)
 _SHRUG = r"¯\_(ツ)_/¯"
-_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<\[*_¯]|\|\||~~|https?://|^[-#> 0-9]", re.MULTILINE)
+_STOP = re.compile(r"\\[!-/:-@\[-`{-~]|[`<@\[*_¯]|\|\||~~|https?://|^[-#> 0-9]", re.MULTILINE)
 _MARK_STOPS = {pair: re.compile(rf"[\\`{pair}]") for pair in _PAIRS}
 _RUN = re.compile(r"\*+|_+|~+")
 _TAG = re.compile(
@@ -63,6 +63,7 @@ _TAG = re.compile(
     | (?P<command>/[^\s<>:]{1,64}(?:\ [^\s<>:]{1,64}){0,2}):[0-9]{1,20} )>""",
     re.VERBOSE,
 )
+_EVERYONE = re.compile("@(?:everyone|here)")
 _ANGLED = re.compile(r"<((?:https?://|mailto:)[^\s<>]{1,2000}+)>")
 _BARE = re.compile(rf"(?<![A-Za-z0-9_])https?://[^{URL_ENDS}]{{1,2000}}")
 _MASKED = re.compile(
@@ -214,6 +215,9 @@ class _Parser:
         if first == "`" and (code := self._find_code_span(at)):
             out.append(MarkdownToken("code", re.sub(r"^ (?=`)|(?<=`) \Z", "", source[code[0]])))
             return code[1]
+        if first == "@" and (everyone := _EVERYONE.match(source, at)):
+            out.append(MarkdownToken("everyone", everyone[0]))
+            return everyone.end()
         if tag := _TAG.match(source, at):
             kind = cast("TokenKind", tag.lastgroup)
             out.append(MarkdownToken(kind, tag[kind]))

@@ -50,7 +50,8 @@ def users(content: str) -> tuple[int, ...]:
         (f"<@{1 << 63}>", ()),
         ("<@99999999999999999999>", ()),
         ("**<@1>** ||<@2>|| > <@3>", (1, 2, 3)),
-        ("\\<@1>", (1,)),
+        ("\\<@1> <\\@2> \\\\<@3>", (3,)),
+        ('[<@1>](https://a.test "<@2>")', (1,)),
     ],
 )
 def test_mentioned_users_are_listed_once_and_in_order(content: str, expected: tuple[int, ...]):
@@ -79,6 +80,22 @@ def test_mentioned_users_are_listed_once_and_in_order(content: str, expected: tu
 )
 def test_mentions_in_code_are_ignored(content: str, expected: tuple[int, ...]):
     assert users(content) == expected
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "https://video.test/@hereforthemusic",
+        "<https://video.test/@everyone>",
+        "[video](https://video.test/@here)",
+        "<mailto:ann@here.test>",
+        "\\@everyone",
+        f"\\<@&{LOUD}>",
+        "@every**one**",
+    ],
+)
+def test_text_that_is_not_displayed_as_a_mention_mentions_nobody(content: str):
+    assert parse_mentions(content, MentionPolicy(), ROLES, MAY) == ParsedMentions()
 
 
 def test_a_message_mentions_up_to_a_hundred_users():
@@ -166,7 +183,7 @@ def test_random_content_mentions_only_what_it_contains(parts: list[str]):
     assert found.users in ((), (1,))
     assert "<@1>" in content or not found.users
     assert "@here" in content or not found.everyone
-    if "`" not in content:
+    if "`" not in content and "\\" not in content:
         assert bool(found.users) is ("<@1>" in content)
         assert found.everyone is ("@here" in content)
         assert bool(found.roles) is ("<@&201>" in content)

@@ -13,6 +13,7 @@ from msgspec import inspect
 from hearth.core.i18n.english import ENGLISH
 from hearth.core.messages.embeds import Embed
 from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.mentions import displayed_mentions
 from hearth.core.messages.models import Message
 from hearth.core.messages.search.index import build_document
 from hearth.core.moderation.automod.submission import Submission
@@ -48,6 +49,19 @@ def test_the_parser_agrees_with_the_client() -> None:
     for text, expected in zip(texts, shown, strict=True):
         seen = visible_text(signs.get(item.kind, item) for item in outside_spoilers(parse(text)))
         assert seen.split() == expected.split(), repr(text)
+
+
+def test_the_server_finds_the_mentions_that_the_client_displays() -> None:
+    rng = random.Random(2)
+    mentions = ["@everyone", "@here", "<@2>", "<@!3>", "<@&4>"]
+    pieces = [*PIECES, *mentions * 3, "@", "here", "<mailto:", "</", ":1>", ' "', '")']
+    texts = ["".join(rng.choices(pieces, k=rng.randint(1, 14))) for _ in range(size(4000, 200_000))]
+    find = """(t) => client.parse(t).flatMap(function find(node) {
+        if (/^(user|role|everyone)$/.test(node.type)) return `${node.type} ${node.id ?? node.text}`;
+        return (node.children ?? node.items?.flat() ?? []).flatMap(find);
+    })"""
+    for text, expected in zip(texts, map_in_node(find, texts, "markdown.ts"), strict=True):
+        assert [*map(" ".join, displayed_mentions(text))] == expected, repr(text)
 
 
 @pytest.mark.parametrize(
