@@ -599,6 +599,7 @@ class Runtime:
 
     def _invalidate_written(self, rows: Sequence[Entity | Precondition]) -> None:
         self.sanctions.invalidate(rows)
+        self.mentions.keywords.invalidate(rows)
         for hook in self.write_hooks:
             hook(rows)
         if self.has_peers:
@@ -762,6 +763,7 @@ class Runtime:
             for cache in (self.users, self.tokens, self.applications, self.relationships):
                 cache.apply_commit(commit)
             self.sanctions.apply_commit(commit)
+            self.mentions.keywords.invalidate(commit.save)
 
         aggregate = self.aggregates.get(commit.aggregate_id)
         if aggregate is None:
@@ -781,6 +783,7 @@ class Runtime:
         self.applications.clear()
         self.relationships.clear()
         self.sanctions.clear()
+        self.mentions.keywords.clear()
         for hook in self.cache_hooks:
             hook()
 

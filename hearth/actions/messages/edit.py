@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.automod import flag_message, screen_message
 from hearth.actions.messages.components import require_bot_for_components
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.create import is_interactive, resolve_mentions, strip_content
 from hearth.actions.messages.expressions.emoji_access import with_usable_emojis
 from hearth.actions.messages.expressions.stickers import resolve_stickers
@@ -49,6 +50,7 @@ from hearth.core.messages.events import MessageDelete, MessageUpdate
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.shared_links import has_file_links
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
+from hearth.core.messages.mentions import ParsedMentions
 from hearth.core.messages.models import (
     USER_MESSAGE_TYPES,
     Message,
@@ -163,6 +165,11 @@ async def _resolve_content(
     text = content or get_requested_text(body, before)
     if body.content is not UNSET or body.allowed_mentions is not UNSET or text != before.text:
         mentions = await resolve_mentions(scope, text, body, referenced, before.via)
+        if mentions != ParsedMentions(
+            before.mention_everyone, before.mentions, before.mention_roles
+        ):
+            # The original must be counted first, or a quick edit would add a mention.
+            await catch_up(scope.runtime)
         values["mentions"] = mentions.users
         values["mention_roles"] = mentions.roles
         values["mention_everyone"] = mentions.everyone

@@ -1,6 +1,6 @@
 """Lists of active and archived threads, and the search by name (Discord reference, "Threads")."""
 
-from hearth.actions.messages.consumers.unread import update_thread_counters
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.threads.forum_posts import first_messages
 from hearth.core.errors import WRONG_CHANNEL_TYPE, ApiError
 from hearth.core.guilds.channels import FORUM_TYPES, ChannelType
@@ -38,7 +38,7 @@ ARCHIVED_PATH = "/channels/{channel_id}/threads/archived"
 @operation("GET", "/guilds/{guild_id}/threads/active")
 async def get_active_guild_threads(scope: GuildScope) -> ThreadsObject:
     """Return the active threads that the caller can see, newest first."""
-    await update_thread_counters(scope.runtime)
+    await catch_up(scope.runtime)
     scope.authorize()  # The counters are newer now, and the caller may have left.
     threads = sorted(scope.snapshot.threads.values(), key=lambda thread: -thread.channel.id)
     return _render_threads(scope, _filter_visible(scope, threads))
@@ -146,7 +146,7 @@ def _archived_filter(scope: ChannelScope, query: ArchivedQuery, *, private: bool
 async def _load_page(
     scope: ChannelScope, criteria: ThreadFilter, limit: int, offset: int = 0
 ) -> ThreadsObject:
-    await update_thread_counters(scope.runtime)
+    await catch_up(scope.runtime)
     threads = await scope.runtime.metadata.find_threads(criteria, limit + 1, offset)
     await scope.runtime.log.load_heads([thread.channel.id for thread in threads])
     return _render_threads(

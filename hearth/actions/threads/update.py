@@ -7,7 +7,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_title
-from hearth.actions.messages.consumers.unread import update_thread_counters
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.copy_sync import sync_copies
 from hearth.actions.messages.render import (
     get_referenced_message,
@@ -75,7 +75,7 @@ def _tag_ids(post: Channel | None) -> list[str] | None:
 
 async def render_current_thread(scope: ChannelScope) -> ThreadObject:
     """Serialize the scope's thread with up-to-date counters."""
-    await update_thread_counters(scope.runtime)
+    await catch_up(scope.runtime)
     return render_thread(scope.aggregate, scope.thread, scope.caller.user_id)
 
 

@@ -5,14 +5,18 @@ The list has only messages that the user can read now.
 
 from msgspec import Struct
 
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.render import fetch_messages, render_messages
 from hearth.core.errors import UNKNOWN_MESSAGE, ApiError
 from hearth.core.ids import MAX_ID, first_id
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import Message, MessageObject
+from hearth.core.notifications.models import PREFERENCES_SETTING_KIND, parse_preferences
+from hearth.core.notifications.rules import has_keyword, keyword_text
 from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
+from hearth.core.threads.access import visible_threads
 from hearth.core.users.events import RecentMentionDelete
 from hearth.core.users.settings import DismissedMention, RecentMentionsQuery
 from hearth.core.visibility import message_access, visible_channels
@@ -37,11 +41,12 @@ MAX_PAGES = 10
 
 
 class MentionLookup(Struct):
-    """The requested messages of a channel, and whether mentions of roles and everyone count."""
+    """The requested messages of a channel, and what counts besides a mention of the user."""
 
     message_ids: list[int]
     roles: bool
     everyone: bool
+    keywords: tuple[str, ...] = ()
 
 
 class MentionedMessage(Struct):
@@ -55,7 +60,8 @@ class MentionedMessage(Struct):
 async def list_recent_mentions(
     scope: HumanScope, query: RecentMentionsQuery
 ) -> list[MessageObject]:
-    """Return recent messages that mention the caller, a role of the caller or everyone."""
+    """Return recent messages that mention the caller, their roles, their keywords or everyone."""
+    await catch_up(scope.runtime)
     results: list[MentionedMessage] = []
     before = MAX_ID if query.before is None else query.before
     for _ in range(MAX_PAGES):
@@ -98,13 +104,17 @@ async def _load_mentions(
         guild_ids = [guild_id for guild_id in guild_ids if guild_id == query.guild_id]
     for guild_id in guild_ids:
         aggregate = await runtime.load_aggregate(guild_id, members=[caller_id])
-        member = None if aggregate.snapshot is None else aggregate.snapshot.members.get(caller_id)
-        if member is None or aggregate.visibility is None:
+        snapshot = aggregate.snapshot
+        member = None if snapshot is None else snapshot.members.get(caller_id)
+        if snapshot is None or member is None or aggregate.visibility is None:
             continue
         seen = visible_channels(aggregate.visibility, member.roles, caller_id)
         channel_ids += aggregate.visibility.ids(
             message_access(aggregate.visibility, member.roles, caller_id, seen)
         )
+        # Keywords and roles also notify in threads that the user has not joined.
+        threads = visible_threads(snapshot, member, snapshot.threads.values())
+        channel_ids += [thread.channel.id for thread in threads]
         if query.roles:
             targets.update(member.roles)
         if query.everyone:
@@ -122,10 +132,12 @@ async def _render_mentions(
     scope: HumanScope, query: RecentMentionsQuery, rows: list[Mention]
 ) -> list[MentionedMessage]:
     """Return the readable messages of these mentions, newest first."""
+    stored = await scope.runtime.metadata.setting(scope.caller.user_id, PREFERENCES_SETTING_KIND)
+    keywords = parse_preferences(stored).keywords
     requested: dict[int, MentionLookup] = {}
     for row in rows:
         lookup = requested.setdefault(
-            row.channel_id, MentionLookup([], query.roles, query.everyone)
+            row.channel_id, MentionLookup([], query.roles, query.everyone, keywords)
         )
         lookup.message_ids.append(row.message_id)
     rendered: list[MentionedMessage] = []
@@ -159,12 +171,17 @@ async def show_mentions(scope: MessageScope, body: MentionLookup) -> list[Mentio
 
 
 def _mentions_caller(scope: ChannelScope, requested: MentionLookup, message: Message) -> bool:
-    if scope.caller.user_id in message.mentions or (
-        requested.everyone and message.mention_everyone
+    caller_id, thread = scope.caller.user_id, scope.snapshot.threads.get(scope.channel.id)
+    follows = thread is None or caller_id in thread.members
+    if caller_id in message.mentions or (
+        requested.everyone and message.mention_everyone and follows
     ):
         return True
     roles = () if scope.member is None else scope.member.roles
-    return requested.roles and not set(roles).isdisjoint(message.mention_roles)
+    if requested.roles and not set(roles).isdisjoint(message.mention_roles):
+        return True
+    text = keyword_text(message) if requested.keywords else ""
+    return any(has_keyword(text, keyword) for keyword in requested.keywords)
 
 
 async def trim_mentions(runtime: Runtime) -> int:

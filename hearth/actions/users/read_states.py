@@ -19,6 +19,7 @@ from hearth.core.users.settings import (
     NotificationSettings,
     PinAck,
     ReadStateObject,
+    UnreadStateObject,
     UserState,
 )
 from hearth.runtime.aggregate import Aggregate
@@ -38,6 +39,7 @@ async def ack_message(scope: MessageScope, message_id: int, body: AckPut) -> Ack
     ack = MessageAck(scope.caller.user_id, scope.channel.id, message_id, scope.runtime.wall_ms())
     ack.last_viewed, ack.flags = body.last_viewed, body.flags
     if body.manual:
+        await catch_up(scope.runtime)  # Otherwise the caller's newest message would undo the mark.
         ack.manual, ack.mention_count = True, body.mention_count
         if ack.mention_count is None:
             ack.mention_count = await _mentions_after(scope, message_id)
@@ -48,22 +50,55 @@ async def ack_message(scope: MessageScope, message_id: int, body: AckPut) -> Ack
 async def _mentions_after(scope: MessageScope, message_id: int) -> int:
     """Mark a channel as read up to a message; return the mentions of the caller after it."""
     scope.runtime.read_states.set(scope.caller.user_id, scope.channel.id, message_id, rewind=True)
-    return await _unread_mentions(scope)
+    return (await _unread_states(scope, [scope.channel.id]))[0].mention_count
 
 
 @operation("GET", "/channels/{channel_id}/messages/mention-count", rate=Rate(20, per=10))
 async def get_mention_count(scope: MessageScope) -> MentionCountObject:
     """Return the number of unread messages in a channel that mention the caller."""
+    [state] = await _unread_states(scope, [scope.channel.id])
+    return MentionCountObject(mention_count=state.mention_count)
+
+
+@operation("GET", "/channels/{channel_id}/unread-state", rate=Rate(20, per=10))
+async def get_unread_state(scope: MessageScope) -> UnreadStateObject:
+    """Return a channel's newest message, the caller's read position and their unread mentions."""
+    [state] = await _unread_states(scope, [scope.channel.id])
+    return state
+
+
+@operation("GET", "/guilds/{guild_id}/unread-states", rate=Rate(20, per=10))
+async def list_unread_states(scope: GuildScope) -> list[UnreadStateObject]:
+    """Return the unread states of a guild's readable channels and active threads."""
+    snapshot = scope.snapshot
+    threads = (thread.channel for thread in snapshot.threads.values())
+    readable = filter(scope.has_message_access, (*snapshot.channels.values(), *threads))
+    return await _unread_states(scope, [channel.id for channel in readable])
+
+
+async def _unread_states(
+    scope: GuildScope | MessageScope, channel_ids: list[int]
+) -> list[UnreadStateObject]:
     _require_human(scope.caller)
-    return MentionCountObject(mention_count=await _unread_mentions(scope))
-
-
-async def _unread_mentions(scope: MessageScope) -> int:
-    runtime, caller_id, channel_id = scope.runtime, scope.caller.user_id, scope.channel.id
+    runtime, caller_id, aggregate = scope.runtime, scope.caller.user_id, scope.aggregate
+    await catch_up(runtime)
     user_state = await load_user_state(runtime, caller_id)
-    dm_ids = () if scope.snapshot.guild else (channel_id,)
-    counts = await build_read_states(runtime, caller_id, user_state, (scope.aggregate,), dm_ids)
-    return next((count.mention_count for count in counts if count.id == str(channel_id)), 0)
+    dm_ids = () if scope.snapshot.guild else channel_ids
+    read_states = await build_read_states(runtime, caller_id, user_state, (aggregate,), dm_ids)
+    by_id = {int(state.id): state for state in read_states}
+
+    def render(channel_id: int) -> UnreadStateObject:
+        state, thread = by_id.get(channel_id), scope.snapshot.threads.get(channel_id)
+        last_id = aggregate.last_id(channel_id) or (thread.count.last_id if thread else None)
+        return UnreadStateObject(
+            id=str(channel_id),
+            last_message_id=str(last_id) if last_id else None,
+            last_read_id=state.last_message_id if state else "0",
+            mention_count=state.mention_count if state else 0,
+            message_count=thread.count.messages if thread else None,
+        )
+
+    return [*map(render, channel_ids)]
 
 
 @operation("DELETE", "/channels/{channel_id}/messages/ack", rate=Rate(20, per=10))

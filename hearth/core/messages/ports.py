@@ -1,6 +1,6 @@
 """Queries for read states and mentions, as part of `MetadataStore`."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Protocol
 
 from hearth.core.cluster.partitions import PartitionFilter
@@ -33,6 +33,10 @@ class ReadStateStore(Protocol):
         Messages of blocked users do not count, nor do guilds that the user has left. In the
         channels `muted`, only mentions of the user count. Channels without any are omitted.
         """
+        ...
+
+    async def message_mentions(self, keys: Collection[tuple[int, int]]) -> list[Mention]:
+        """Return the stored mentions of messages, given as (channel ID, message ID)."""
         ...
 
     async def recent_mentions(

@@ -27,6 +27,10 @@ class NotificationStore(Protocol):
         """Return settings by user ID. Users with default settings are omitted."""
         ...
 
+    async def get_keywords(self, user_ids: Collection[int] | None) -> dict[int, tuple[str, ...]]:
+        """Return the notification keywords of those users who have any. None means all users."""
+        ...
+
     async def get_read_positions(
         self, user_ids: Iterable[int], channel_id: int, message_id: int
     ) -> dict[int, int]:

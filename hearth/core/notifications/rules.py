@@ -185,7 +185,7 @@ def _strongest_reason(
             return _ROLE_MENTION
         suppressed = _ROLES_SUPPRESSED
     keywords = recipient.preferences.keywords
-    if keywords and any(_has_keyword(post.text, keyword) for keyword in keywords):
+    if keywords and any(has_keyword(post.text, keyword) for keyword in keywords):
         return _KEYWORD
     if not recipient.follows:
         return _NOT_JOINED
@@ -229,16 +229,16 @@ def _strip_markup(text: str) -> str:
 
 
 @lru_cache(4096)  # Cache only keywords. Message text must not stay in memory.
-def _fold_keyword(keyword: str) -> tuple[str, tuple[str, ...]]:
+def fold_keyword(keyword: str) -> tuple[str, tuple[str, ...]]:
     """Return a keyword's phrase, and its words with a sign, such as ".NET"."""
     text = _strip_markup(keyword)
     signed = tuple(f" {signed_term(word)} " for word in signed_words(text))
     return f" {' '.join(tokenize(text))} ", signed
 
 
-def _has_keyword(text: str, keyword: str) -> bool:
+def has_keyword(text: str, keyword: str) -> bool:
     """Return whether a folded text has a keyword. A keyword that is only a link is never found."""
-    phrase, signed = _fold_keyword(keyword)
+    phrase, signed = fold_keyword(keyword)
     return not phrase.isspace() and phrase in text and all(word in text for word in signed)
 
 

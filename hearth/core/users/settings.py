@@ -202,6 +202,16 @@ class MentionCountObject(Struct, gc=False, kw_only=True):
     mention_count: int
 
 
+class UnreadStateObject(Struct, gc=False, kw_only=True):
+    """Everything that a channel's badge depends on. Only threads have a `message_count`."""
+
+    id: str
+    last_message_id: str | None
+    last_read_id: str
+    mention_count: int
+    message_count: int | None
+
+
 class ReadStateObject(Struct, gc=False, kw_only=True):
     """The last message that a user has read in a channel, and the mentions after it."""
 

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 
 from hearth.actions.bots.request_log import log_api_error
+from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.dms import render_dms
 from hearth.actions.users.users import render_ready_user
 from hearth.core.errors import ApiError
@@ -638,6 +639,7 @@ async def _load_login_data(runtime: Runtime, user_id: int, *, bot: bool) -> Read
     """Load a user's login data, after flushing buffered read states."""
     if bot:
         return await runtime.metadata.ready_data(user_id, bot=True)
+    await catch_up(runtime)  # Sending a message marks its channel as read.
     await runtime.read_states.flush_user(user_id)
     return await runtime.metadata.ready_data(user_id)
 

@@ -61,6 +61,7 @@ TAGS = (
     Tag("Poll", "Votes and results.", "/channels/*/polls"),
     Tag("Read State", "Read positions and recent mentions.",
         "/read-states /guilds/*/ack /channels/*/pins/ack /channels/*/messages/ack"
+        " /guilds/*/unread-states /channels/*/unread-state"
         " /channels/*/messages/*/ack /channels/*/messages/mention-count /users/@me/mentions"),
     Tag("Relationship", "Friends, blocked users and notes.",
         "/users/@me/relationships /users/@me/notes"),

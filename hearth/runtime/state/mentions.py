@@ -2,6 +2,8 @@
 
 import asyncio
 
+from hearth.runtime.caches.keywords import KeywordCache
+
 
 class MentionState:
     """Every log write sets `is_dirty`. Hold `lock` while counting mentions."""
@@ -9,3 +11,4 @@ class MentionState:
     def __init__(self) -> None:
         self.is_dirty = False
         self.lock = asyncio.Lock()
+        self.keywords = KeywordCache()

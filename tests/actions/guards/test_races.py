@@ -60,7 +60,7 @@ EPHEMERAL = BY_INTERACTION | {"message_id": "{ephemeral}"}
     rejects(
         "MISSING_ACCESS",
         Request("get_active_guild_threads"),
-        before("threads.lists:update_thread_counters", KICK),
+        before("threads.lists:catch_up", KICK),
     ),
     rejects(
         "INVALID_WEBHOOK_TOKEN",

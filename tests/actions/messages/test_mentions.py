@@ -125,16 +125,15 @@ async def test_deleted_messages_and_removed_mentions_are_not_listed(app: AppHarn
     assert await listed(app, CAT) == []
 
 
-async def test_a_page_of_mentions_continues_after_deleted_messages(
+async def test_a_page_of_mentions_continues_after_outdated_ones(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(mentions, "PAGE_SIZE", 2)
+    await set_keywords(app, CAT, "deploy")
     for number in range(7):
-        sent = await say(app, ANN, f"{number} <@{CAT}>")
+        await say(app, ANN, "deploy" if number in (2, 3, 4, 5) else f"{number} <@{CAT}>")
         await app.run_job(unread.step)
-        if number in (2, 3, 4, 5):
-            where = {"channel_id": TEXT, "message_id": sent}
-            await app.call("update_message", ANN, {"content": "x"}, **where)
+    await set_keywords(app, CAT)
     assert await listed(app, CAT, limit=2) == [f"6 <@{CAT}>", f"1 <@{CAT}>"]
     assert len(await listed(app, CAT)) == 3
     monkeypatch.setattr(mentions, "MAX_PAGES", 1)
@@ -268,3 +267,68 @@ async def test_a_dismissal_is_deleted_with_its_mention(app: AppHarness):
     app.clock.seconds += 8 * DAY_S
     await trimmed(app)
     assert (await store.user_state(CAT)).dismissed_mentions == []
+
+
+async def mention_count(app: AppHarness, who: int) -> int:
+    await listed(app, who)
+    return (await app.call("get_unread_state", who, channel_id=TEXT))["mention_count"]
+
+
+async def set_keywords(app: AppHarness, who: int, *keywords: str) -> None:
+    await app.call("update_notification_preferences", who, {"keywords": [*keywords]})
+
+
+async def test_keywords_count_as_mentions(app: AppHarness):
+    await set_keywords(app, BOB, "deploy", "Release party", "C++")
+    await say(app, BOB, "I deploy")
+    hits = ["we **DEPLOY** now", f"<@{BOB}> release party!", "in C++"]
+    for text in (*hits, "deployment", "release notes", "https://a.test/deploy"):
+        await say(app, ANN, text)
+    secret = await say(app, ANN, "deploy in secret", HIDDEN)
+    assert await listed(app, BOB) == hits[::-1]
+    assert (await mention_count(app, BOB), await mention_count(app, CAT)) == (3, 0)
+    assert await app.leader.metadata.message_mentions([(HIDDEN, secret)]) == []
+
+    await set_keywords(app, BOB)
+    await set_keywords(app, CAT, "deploy")
+    await say(app, ANN, "deploy again")
+    assert (await mention_count(app, BOB), await mention_count(app, CAT)) == (3, 1)
+
+
+async def test_keywords_are_listed_from_threads_that_the_user_has_not_joined(app: AppHarness):
+    await set_keywords(app, BOB, "deploy")
+    for kind in (11, 12):
+        thread = await app.call("create_thread", ANN, {"name": "a", "type": kind}, channel_id=TEXT)
+        for text in (f"deploy {kind}", "@everyone"):
+            await say(app, ANN, text, int(thread["id"]))
+    assert await listed(app, BOB) == ["deploy 11"]
+    states = await app.call("list_unread_states", BOB, guild_id=GUILD)
+    assert [state["message_count"] for state in states if state["message_count"]] == [2]
+
+
+@pytest.mark.parametrize("mention", [f"<@{CAT}>", f"<@&{MODS}>", "@here", "deploy"])
+async def test_an_edit_removes_a_mention_but_adds_none(app: AppHarness, mention: str):
+    await set_keywords(app, CAT, "deploy")
+    at = {"channel_id": TEXT, "message_id": await say(app, ANN, mention)}
+    assert await mention_count(app, CAT) == 1
+    for content, count in ((f"{mention}!", 1), ("never mind", 0), (mention, 0)):
+        await app.call("update_message", ANN, {"content": content}, **at)
+        assert await mention_count(app, CAT) == count
+
+
+async def test_an_edit_right_after_sending_adds_no_mention(app: AppHarness):
+    at = {"channel_id": TEXT, "message_id": await say(app, ANN, "hello")}
+    app.leader.mentions.is_dirty = True  # As the running consumer's hook does.
+    await app.call("update_message", ANN, {"content": f"<@{CAT}>"}, **at)
+    assert await mention_count(app, CAT) == 0
+
+
+async def test_counting_an_own_message_keeps_a_later_read_position(app: AppHarness):
+    await say(app, BOB, "question")
+    answer = await say(app, ANN, f"<@{BOB}>")
+    await app.call("ack_message", BOB, channel_id=TEXT, message_id=answer)
+    await app.leader.read_states.flush()
+    assert await mention_count(app, BOB) == 0
+    states = {int(s["id"]): s for s in await app.call("list_unread_states", BOB, guild_id=GUILD)}
+    assert states[TEXT]["last_read_id"] == states[TEXT]["last_message_id"] == str(answer)
+    assert HIDDEN not in states

@@ -879,6 +879,8 @@ REST: dict[str, Row] = {
     "delete_ack": Row(in_channel(204, 204) | {"bot": 20001}, prepare=a_channel),
     "get_mention_count": Row(in_channel(200, 200) | {"bot": 20001}, prepare=a_channel),
     "ack_pins": Row(in_channel(204, 204) | {"bot": 20001}, prepare=a_channel),
+    "get_unread_state": Row(in_channel(200, 200) | {"bot": 20001}, prepare=a_channel),
+    "list_unread_states": Row(in_guild(200, 200) | {"bot": 20001}),
     "ack_guild": Row(in_guild(204, 204) | {"bot": 20001}),
     "list_guild_roles": Row(in_guild(200, 200)),
     "get_guild_role": Row(in_guild(200, 200), prepare=a_target),

@@ -1,4 +1,4 @@
-"""Stores mentions, and marks channels as read for the authors of new messages.
+"""Stores mentions and keyword matches, and marks channels as read for the authors of new messages.
 
 Rows are keyed by message, so processing a message again after a crash changes nothing. The
 counters of threads are stored along with them.
@@ -19,7 +19,10 @@ from hearth.core.commits import Entity
 from hearth.core.messages.log import EntryKind, JournalRow
 from hearth.core.messages.mentions import Mention
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, MessageType
+from hearth.core.notifications.keywords import KeywordIndex
+from hearth.core.notifications.rules import keyword_text
 from hearth.core.ports.errors import StorageFullError
+from hearth.core.threads.access import can_read_channel
 from hearth.core.users.models import ReadState
 from hearth.runtime.cursors import lagging_cursors, save_cursors
 from hearth.runtime.partitions import NotLeaderError
@@ -39,7 +42,7 @@ async def run(runtime: Runtime) -> None:
 
 
 async def catch_up(runtime: Runtime) -> None:
-    """Count the mentions of the last second, which `run` has not counted yet.
+    """Count the mentions and thread messages of the last second, unless the disk is full.
 
     Without this, someone who logs in right after a mention would not see it. Most of a long backlog
     is left to `run`.
@@ -48,14 +51,8 @@ async def catch_up(runtime: Runtime) -> None:
     async with state.lock:
         if state.is_dirty:
             state.is_dirty = False
-            with suppress(NotLeaderError):
+            with suppress(NotLeaderError, StorageFullError):
                 await _process_batch(runtime)
-
-
-async def update_thread_counters(runtime: Runtime) -> None:
-    """Bring the counters of threads up to date. On a full disk they stay as they are."""
-    with suppress(StorageFullError):
-        await catch_up(runtime)
 
 
 async def step(runtime: Runtime) -> int:
@@ -84,26 +81,54 @@ async def _process_batch(runtime: Runtime) -> tuple[int, bool]:
 
 
 async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity], list[Entity]]:
-    """Return new mentions and read states, and the mentions of deleted messages."""
+    """Return new mentions and read states, and the mentions of deleted and edited messages.
+
+    An edit can remove a mention but not add one, as on Discord.
+    """
+    created = message_keys(rows, {EntryKind.CREATE})
+    added = created | message_keys(rows, {EntryKind.RESTORE})
+    updated = message_keys(rows, {EntryKind.UPDATE}).keys() - added.keys()
+    stored = await runtime.metadata.message_mentions(updated)
+    edited = {(row.channel_id, row.message_id) for row in stored}
+    stored_targets = {(row.message_id, row.target_id) for row in stored}
     save: list[Entity] = []
     delete: list[Entity] = [
         Mention(channel_id=channel_id, message_id=message_id, target_id=0)
-        for channel_id, message_id in message_keys(rows, {EntryKind.DELETE})
+        for channel_id, message_id in (*message_keys(rows, {EntryKind.DELETE}), *edited)
     ]
+    keywords = await runtime.mentions.keywords.load(runtime.metadata)
     read: dict[tuple[int, int], int] = {}
-    async for messages in iter_messages(
-        runtime, message_keys(rows, {EntryKind.CREATE, EntryKind.RESTORE})
-    ):
+    async for messages in iter_messages(runtime, (*added, *edited)):
         for message in messages:
             channel_id = message.channel_id
+            key = channel_id, message.id
             aggregate_id = runtime.cached_aggregate_id_of(
                 channel_id
             ) or await runtime.aggregate_id_of(channel_id)
-            if aggregate_id is not None:
-                if message.via is None and message.type != MessageType.POLL_RESULT:
-                    read[message.author_id, channel_id] = message.id
-                is_dm = aggregate_id == channel_id and await runtime.is_dm(channel_id)
-                save += _mention_rows(message, aggregate_id, is_dm=is_dm)
+            if aggregate_id is None:
+                continue
+            if key in created and message.via is None and message.type != MessageType.POLL_RESULT:
+                read[message.author_id, channel_id] = message.id
+            targets = message.mentions + message.mention_roles
+            is_written = message.type in USER_MESSAGE_TYPES
+            # Each message in a DM counts as a mention of everyone in it.
+            if message.mention_everyone or (
+                is_written and aggregate_id == channel_id and await runtime.is_dm(channel_id)
+            ):
+                targets += (aggregate_id,)
+            if is_written and keywords:
+                targets += await _keyword_targets(runtime, keywords, aggregate_id, message)
+            if targets:
+                save += [
+                    Mention(
+                        channel_id=channel_id,
+                        message_id=message.id,
+                        target_id=target,
+                        author_id=message.author_id,
+                    )
+                    for target in sorted(set(targets))
+                    if key in added or (message.id, target) in stored_targets
+                ]
     await runtime.load_users({user_id for user_id, _ in read})
     for (user_id, channel_id), message_id in read.items():
         user = runtime.cached_account(user_id)
@@ -114,20 +139,12 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
     return save, delete
 
 
-def _mention_rows(message: Message, aggregate_id: int, *, is_dm: bool) -> list[Mention]:
-    """Return a row for each mentioned user and role. `aggregate_id` is the target for @everyone."""
-    targets = message.mentions + message.mention_roles
-    # Each message in a DM counts as a mention of everyone in it.
-    if message.mention_everyone or (is_dm and message.type in USER_MESSAGE_TYPES):
-        targets += (aggregate_id,)
-    if not targets:
-        return []
-    return [
-        Mention(
-            channel_id=message.channel_id,
-            message_id=message.id,
-            target_id=target,
-            author_id=message.author_id,
-        )
-        for target in sorted(set(targets))
-    ]
+async def _keyword_targets(
+    runtime: Runtime, keywords: KeywordIndex, aggregate_id: int, message: Message
+) -> tuple[int, ...]:
+    """Return the users who can read a message, and have one of their keywords in it."""
+    user_ids = keywords.match(keyword_text(message)) - {message.author_id}
+    snapshot = (await runtime.load_aggregate(aggregate_id)).snapshot if user_ids else None
+    if snapshot is None:
+        return ()
+    return tuple(id for id in user_ids if can_read_channel(snapshot, id, message.channel_id))

@@ -91,6 +91,18 @@ class NotificationQueries(BaseQueries):
         id_list = list(user_ids)
         return await self._database.read(lambda c: _load_recipient_settings(c, id_list))
 
+    async def get_keywords(self, user_ids: Collection[int] | None) -> dict[int, tuple[str, ...]]:
+        def read(connection: SqlConnection) -> dict[int, tuple[str, ...]]:
+            clause = f"WHERE kind = {PREFERENCES_SETTING_KIND}"
+            if user_ids is None:
+                rows = SETTINGS.few(connection, clause, ())
+            else:
+                condition, parameter = connection.in_condition("user_id", user_ids)
+                rows = SETTINGS.few(connection, f"{clause} AND {condition}", (parameter,))
+            return {r.user_id: words for r in rows if (words := parse_preferences(r.data).keywords)}
+
+        return await self._database.read(read)
+
     async def get_read_positions(
         self, user_ids: Iterable[int], channel_id: int, message_id: int
     ) -> dict[int, int]:

@@ -1,6 +1,6 @@
 """Read states and mentions in SQL, and the unread counts that follow from both."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.ids import EPOCH_MS
@@ -139,6 +139,15 @@ class ReadStateQueries(BaseQueries):
         muted_ids = set(muted)
         counts = {i: direct if i in muted_ids else total for i, (total, direct) in found.items()}
         return {i: count for i, count in counts.items() if count}
+
+    async def message_mentions(self, keys: Collection[tuple[int, int]]) -> list[Mention]:
+        def read(connection: SqlConnection) -> list[Mention]:
+            in_channels, channel_ids = connection.in_condition("channel_id", {k[0] for k in keys})
+            in_messages, message_ids = connection.in_condition("message_id", {k[1] for k in keys})
+            clause = f"WHERE {in_channels} AND {in_messages}"
+            return MENTIONS.few(connection, clause, (channel_ids, message_ids))
+
+        return await self._database.read(read) if keys else []
 
     async def recent_mentions(
         self,

@@ -978,6 +978,8 @@ export type UndoneObject = { undone: Array<string>; left: Array<undo_forms_Actio
 
 export type UnfurledMedia = { url: string };
 
+export type UnreadStateObject = { id: string; last_message_id: string | null; last_read_id: string; mention_count: number; message_count: number | null };
+
 export type UpdateAnswer = { data?: WebhookEdit | null; type: 7 };
 
 export type UploadPlace = { upload_url: string; upload_filename: string; id?: string | number };

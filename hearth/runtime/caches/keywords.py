@@ -1,0 +1,46 @@
+"""Caches all users' notification keywords, so that matching a message needs no query."""
+
+from collections.abc import Iterable
+
+from hearth.core.cluster.invalidations import RecipientChange
+from hearth.core.notifications.keywords import KeywordIndex
+from hearth.core.notifications.models import PREFERENCES_SETTING_KIND
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.settings import UserSetting
+
+
+class KeywordCache:
+    """A `KeywordIndex` that loads on first use, and then reloads only changed users."""
+
+    def __init__(self) -> None:
+        self._index: KeywordIndex | None = None
+        self._stale: set[int] = set()
+
+    def invalidate(self, rows: Iterable[object]) -> None:
+        """Take note of rows that this process wrote, or that another leader announced."""
+        for row in rows if self._index is not None else ():
+            if type(row) is RecipientChange or (
+                type(row) is UserSetting and row.kind == PREFERENCES_SETTING_KIND
+            ):
+                self._stale.add(row.user_id)
+
+    def clear(self) -> None:
+        """Drop the index."""
+        self._index, self._stale = None, set()
+
+    async def load(self, metadata: MetadataStore) -> KeywordIndex:
+        """Return the current index. Calls must not overlap."""
+        index, stale = self._index, self._stale
+        if index is None:
+            index, stale = KeywordIndex(), None
+        elif not stale:
+            return index
+        self._index, self._stale = index, set()
+        try:
+            keywords = await metadata.get_keywords(stale)
+        except BaseException:
+            self.clear()
+            raise
+        for user_id in stale or keywords:
+            index.replace(user_id, keywords.get(user_id, ()))
+        return index
