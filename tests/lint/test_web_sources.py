@@ -29,6 +29,7 @@ LAYERS = {
 FORBIDDEN = re.compile(
     r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|dangerously|\beval\("
 )
+DEVICE_CLOCK = re.compile(r"Date\.now\b|new Date\b(?!\([^)])|Temporal\.Now")
 
 
 def _layer(path: Path) -> str:
@@ -46,6 +47,10 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
         yield f"{layer} imports {sorted(forbidden)}"
     if found := FORBIDDEN.search(text):
         yield f"uses {found[0]}"
+    # Workers and worklets have no connection from which to learn the server's time.
+    has_own_clock = layer == "worker" or path.name.endswith(("serverClock.ts", ".worklet.ts"))
+    if not has_own_clock and DEVICE_CLOCK.search(text):
+        yield "reads the device's clock; use serverNow from core/time/serverClock.ts"
     if not text.startswith("// "):
         yield "has no opening comment"
     may_connect = layer in ("api", "gateway", "voice", "worker")

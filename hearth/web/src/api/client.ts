@@ -3,6 +3,7 @@ import type { Blocked } from "../core/moderation/blocked.ts";
 import { deviceId } from "../core/shell/device.ts";
 import { Refusal } from "../core/api/refusal.ts";
 import { fieldWords, wordsOf } from "../core/api/refusals.ts";
+import { sampleClock } from "../core/time/serverClock.ts";
 import { chosenLanguage } from "../i18n/index.ts";
 import { media } from "../i18n/media.ts";
 import { refusals } from "../i18n/refusals.ts";
@@ -83,7 +84,10 @@ export async function request<T = unknown>(method: string, path: string, options
     try {
       const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
       const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
+      const sentAt = performance.now();
       reply = await fetch(url, { method, headers, body, signal, keepalive });
+      // The header drops up to a second. An error page may come from a proxy with another clock.
+      if (reply.ok) sampleClock(Date.parse(reply.headers.get("Date") ?? ""), performance.now() - sentAt + 1000);
       // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.
       if (reply.status === 413 || reply.status === 403) data = await reply.json().catch(() => null);
       else if (reply.status !== 204) data = await reply.json();

@@ -4,6 +4,7 @@ import { fullName, InteractionType, type Invocation, type Modal, type Suggestion
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
 import { makeNonce } from "../../core/api/snowflake.ts";
 import type { Id, Message } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { language } from "../../i18n/index.ts";
 import { interactions as words } from "../../i18n/interactions.ts";
 import { channels } from "../../store/guilds/channels.ts";
@@ -18,7 +19,7 @@ const SLOW_MODE = 20016;
 const GONE = [10002, 10008];
 const UPLOAD_MS = 30 * 60_000;
 
-const newNonce = () => makeNonce(Date.now(), Math.random);
+const newNonce = () => makeNonce(serverNow(), Math.random);
 
 interface Sent {
   type: number;

@@ -5,6 +5,7 @@ import { request } from "../../api/client.ts";
 import { followers } from "../../core/guilds/channels/sync.ts";
 import type { ThreadDefaults } from "../../core/threads/threads.ts";
 import { type Channel, type Id, type Invite, type Overwrite, type Role, type User } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -216,7 +217,7 @@ export async function unban(guildId: Id, userId: Id): Promise<void> {
 
 /** Time a member out. 0 seconds end the timeout. */
 export async function timeOut(guildId: Id, userId: Id, seconds: number, reason: string): Promise<void> {
-  const until = seconds ? new Date(Date.now() + seconds * 1000).toISOString() : null;
+  const until = seconds ? new Date(serverNow() + seconds * 1000).toISOString() : null;
   await request("PATCH", `/guilds/${guildId}/members/${userId}`, {
     reason,
     body: { communication_disabled_until: until },

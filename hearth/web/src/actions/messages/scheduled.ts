@@ -4,6 +4,7 @@ import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { makeNonce } from "../../core/api/snowflake.ts";
 import type { Id, StickerItem } from "../../core/api/types.ts";
+import { deviceNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
@@ -29,12 +30,12 @@ let unanswered: { message: string; nonce: string; ms: number } | null = null;
 
 export async function loadScheduled(): Promise<void> {
   noteScheduled(await fresh(() => request<ScheduledMessage[]>("GET", PATH), scheduledChanges));
-  loadedMs = Date.now();
+  loadedMs = deviceNow();
 }
 
 /** Load the list again if its files may have expired. */
 export async function refreshScheduled(): Promise<void> {
-  if (Date.now() - loadedMs > FRESH_MS) await loadScheduled();
+  if (deviceNow() - loadedMs > FRESH_MS) await loadScheduled();
 }
 
 export interface Planned {
@@ -63,13 +64,13 @@ export async function schedule(planned: Planned, atMs: number, givenUp?: AbortSi
     sticker_ids: stickers?.map((one) => one.id),
   };
   const message = JSON.stringify({ ...body, scheduled_at: null });
-  const again = unanswered?.message === message && Date.now() - unanswered.ms < NONCE_MS ? unanswered.nonce : null;
-  const nonce = again ?? makeNonce(Date.now(), Math.random);
+  const again = unanswered?.message === message && deviceNow() - unanswered.ms < NONCE_MS ? unanswered.nonce : null;
+  const nonce = again ?? makeNonce(deviceNow(), Math.random);
   let made: ScheduledMessage;
   try {
     made = await request<ScheduledMessage>("POST", PATH, { body: { ...body, nonce, enforce_nonce: true } });
   } catch (error) {
-    if (error instanceof Refusal && error.passing) unanswered = { message, nonce, ms: Date.now() };
+    if (error instanceof Refusal && error.passing) unanswered = { message, nonce, ms: deviceNow() };
     throw error;
   }
   if (!again) apply("SCHEDULED_MESSAGE_UPDATE", made);

@@ -4,6 +4,7 @@ import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { makeNonce } from "../../core/api/snowflake.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { composer } from "../../i18n/composer.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
@@ -34,7 +35,7 @@ export type Written = Partial<Pick<Outgoing, "content" | "files" | "stickers" | 
 
 /** Queue a message. With `attached`, the files in the channel's composer go with it. */
 export function send(channelId: Id, written: Written, attached = false): void {
-  const at = Date.now();
+  const at = serverNow();
   const nonce = makeNonce(at, Math.random);
   const files = attached ? uploadsIn(channelId) : [];
   const content = nameEmoji(written.content ?? "", channels[channelId]?.guild_id);
@@ -114,7 +115,7 @@ export const sent = (one: Upload): SentFile => ({
 
 /** Return a file of a message as it was in the composer. */
 const unsent = (file: SentFile, channelId: Id): Upload => ({
-  key: makeNonce(Date.now(), Math.random),
+  key: makeNonce(serverNow(), Math.random),
   channel_id: channelId,
   filename: file.filename.replace(/^SPOILER_/, ""),
   size: 0,
@@ -142,7 +143,7 @@ async function pump(channelId: Id): Promise<void> {
         const message = await request<Message>("POST", `/channels/${channelId}/messages`, {
           body: form({ ...next, content }),
           signal: abort.signal,
-          limited: (seconds, why) => waits(next.nonce, why.code === SLOW_MODE ? "slow" : "limit", Date.now() + seconds * 1000),
+          limited: (seconds, why) => waits(next.nonce, why.code === SLOW_MODE ? "slow" : "limit", serverNow() + seconds * 1000),
         });
         apply("MESSAGE_CREATE", { ...message, nonce: next.nonce });
         settle(next.nonce);

@@ -2,6 +2,7 @@
 import { request } from "../../api/client.ts";
 import type { Id, Member } from "../../core/api/types.ts";
 import type { RaidProtection } from "../../core/community/welcome.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { learn } from "../../store/users/users.ts";
 
 export type Decision = "admit" | "kick" | "ban";
@@ -15,7 +16,7 @@ export function changeProtection(guildId: Id, body: { enabled?: boolean; joins_p
 
 /** Pause invites or direct messages for some hours. 0 ends the pause. */
 export function pause(guildId: Id, what: Pause, hours: number): Promise<unknown> {
-  const until = hours ? new Date(Date.now() + hours * 3_600_000).toISOString() : null;
+  const until = hours ? new Date(serverNow() + hours * 3_600_000).toISOString() : null;
   return request("PUT", `/guilds/${guildId}/incident-actions`, { body: { [what]: until } });
 }
 

@@ -5,6 +5,7 @@ import { avatarUrl, groupIconUrl, iconUrl } from "../../core/api/cdn.ts";
 import { picturesOf } from "../../core/messages/media/pictured.ts";
 import { ROOM } from "../../core/shell/room.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Member, type Message, type User } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { channels, isPrivate, privateList } from "../../store/guilds/channels.ts";
 import { guilds, members, roles, setLostMeanwhile } from "../../store/guilds/guilds.ts";
 import { addStore, apply } from "../../store/index.ts";
@@ -124,7 +125,7 @@ async function save(): Promise<void> {
   await reading;
   if (session.phase !== "in") return;
   const mine = token();
-  const known = { userId: myId(), at: session.lostAt ?? Date.now(), world: world(MOST_MEMBERS), channels: visited.flatMap(keptOf) };
+  const known = { userId: myId(), at: session.lostAt ?? serverNow(), world: world(MOST_MEMBERS), channels: visited.flatMap(keptOf) };
   if (known.world.length > ROOM.known / 2) known.world = world(0);
   while (known.channels.length && lengthOf(known) > ROOM.known) known.channels.pop();
   // Another window may have ended the session meanwhile.
@@ -153,7 +154,7 @@ async function renew(): Promise<void> {
 
 async function usable(): Promise<Known | undefined> {
   const known = await readKnown();
-  if (!known || (known.userId === read("owner", null) && Date.now() - known.at < MOST_MS)) return known;
+  if (!known || (known.userId === read("owner", null) && serverNow() - known.at < MOST_MS)) return known;
   forgetKnown();
   return undefined;
 }

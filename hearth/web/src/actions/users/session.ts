@@ -2,6 +2,7 @@
 import { batch } from "solid-js";
 import { request, useToken, whenAnswered } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
+import { resyncClock, sampleClock } from "../../core/time/serverClock.ts";
 import { Connection } from "../../gateway/socket.ts";
 import type { AuthSession, OwnUser } from "../../core/api/types.ts";
 import { gateway } from "../../i18n/gateway.ts";
@@ -35,6 +36,8 @@ export function command(op: number, d: unknown): void {
 
 /** Time after which a silent server counts as away. */
 const SILENT_MS = 4000;
+/** How long READY may have waited for the scripts to load. */
+const MAX_READY_AGE_MS = 30_000;
 
 /** Show what this browser knows, if the server does not answer at the start. */
 function recall(): void {
@@ -49,6 +52,9 @@ function start(token: string): void {
   onStaleMentions(scheduleRecount);
   connection = new Connection(token, {
     dispatch(name, d) {
+      if (name === "READY" || name === "RESUMED") resyncClock();
+      // The version is the server's time. Mutes and statuses need it before the first response arrives.
+      if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
       // In one step: files that come back must find the message that waits for them.
       batch(() => {
         if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);

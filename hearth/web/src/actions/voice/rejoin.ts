@@ -1,5 +1,6 @@
 // Returns a tab to its call after a reload. The camera and screen sharing stay off.
 import { createEffect } from "solid-js";
+import { deviceNow } from "../../core/time/serverClock.ts";
 import { type SavedCall, shouldRejoin } from "../../core/voice/rejoin.ts";
 import { channels, isPrivate } from "../../store/guilds/channels.ts";
 import { myId, session } from "../../store/users/session.ts";
@@ -22,7 +23,7 @@ function currentCall(): SavedCall | null {
     muted: own.selfMute,
     deafened: own.selfDeaf,
     watching: watchedUsers(),
-    savedAt: Date.now(),
+    savedAt: deviceNow(),
   };
 }
 
@@ -50,7 +51,7 @@ function takeSavedCall(): SavedCall | null {
 function rejoin(call: SavedCall): void {
   const channel = channels[call.channelId];
   if (!channel || !canJoin(channel)) return;
-  if (!shouldRejoin(call, myId(), voiceOf(homeOf(channel), myId())?.session_id, Date.now())) return;
+  if (!shouldRejoin(call, myId(), voiceOf(homeOf(channel), myId())?.session_id, deviceNow())) return;
   setMuted(call.muted);
   setDeafened(call.deafened);
   join(channel);

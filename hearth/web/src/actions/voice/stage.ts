@@ -1,6 +1,7 @@
 // Actions on a stage: open and close it, ask to speak, and invite speakers.
 import { request } from "../../api/client.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { myId } from "../../store/users/session.ts";
 import * as store from "../../store/voice/voice.ts";
 
@@ -21,7 +22,7 @@ async function changeOwn(channel: Channel, change: { suppress?: boolean; request
 
 /** Ask to speak, or cancel the request. */
 export async function askToSpeak(channel: Channel, on: boolean): Promise<void> {
-  await changeOwn(channel, { request_to_speak_timestamp: on ? new Date().toISOString() : null });
+  await changeOwn(channel, { request_to_speak_timestamp: on ? new Date(serverNow()).toISOString() : null });
 }
 
 /** Accept or decline an invitation to speak. */

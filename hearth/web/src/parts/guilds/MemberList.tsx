@@ -3,6 +3,7 @@ import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, o
 import { subscribe } from "../../actions/guilds/members.ts";
 import { P, resolve } from "../../core/guilds/permissions.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import { worldOf } from "../../store/guilds/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
@@ -28,7 +29,7 @@ function computed(channel: Channel): Item[] {
   const guildId = channel.guild_id as Id;
   const world = worldOf(guildId);
   if (!world) return [];
-  const now = Date.now();
+  const now = serverNow();
   const seen = Object.values(members[guildId] ?? {}).filter((one) => resolve(world, one, channel, now) & P.VIEW_CHANNEL);
   const hoisted = rolesOf(guildId).filter((role) => role.hoist && role.id !== guildId);
   const groups = new Map<string, Id[]>([...hoisted.map((role) => [role.id, []] as [string, Id[]]), ["online", []], ["offline", []]]);

@@ -7,6 +7,7 @@ import { avatarUrl } from "../../core/api/cdn.ts";
 import { messageOf, pathOf, type Pushed, tagOf } from "../../core/notifications/pushed.ts";
 import { compare } from "../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
 import { alertOf, isHeldBack, preferences } from "../../store/notifications/alerts.ts";
@@ -87,7 +88,7 @@ function hear(message: Message): void {
   if (message.author.id === myId()) return seen(message.channel_id);
   const channel = channels[message.channel_id];
   if (!channel || isOpen(channel.id)) return;
-  const kind = alertOf(message, Date.now());
+  const kind = alertOf(message, serverNow());
   if (!kind) return;
   const now = performance.now();
   const before = shown.get(channel.id);
@@ -206,7 +207,7 @@ function watchCalls(): void {
     for (const id of before) if (!now.includes(id)) void close(callTag(id));
     return now;
   }, []);
-  const rings = createMemo(() => ringing().some((id) => !isHeldBack(callerOf(id), Date.now())));
+  const rings = createMemo(() => ringing().some((id) => !isHeldBack(callerOf(id), serverNow())));
   createEffect(() => {
     if (!rings()) return;
     const ring = () => isLeader() && playAlert("ring");
@@ -221,7 +222,7 @@ function called(id: Id): void {
   // A page with conversations shows the call itself.
   if (!channel || !isLeader() || (document.hasFocus() && path().startsWith("/channels"))) return;
   const caller = callerOf(id);
-  if (isHeldBack(caller, Date.now())) return;
+  if (isHeldBack(caller, serverNow())) return;
   const named = preferences.show_text;
   const icon = named ? avatarUrl(users[caller]) : undefined;
   const title = named ? text.call({ name: channelName(channel) }) : text.hidden.call;

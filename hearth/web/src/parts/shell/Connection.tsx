@@ -1,5 +1,6 @@
 // A banner while there is no connection, with the number of messages that wait.
 import { createEffect, createMemo, createRoot, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { sinceWhen } from "../../core/time/time.ts";
 import { shell } from "../../i18n/shell.ts";
 import { outbox } from "../../store/messages/outbox.ts";
@@ -25,7 +26,7 @@ const late = createRoot(() => {
 });
 
 export function Connection(): JSX.Element {
-  const since = () => sinceWhen(session.lostAt ?? Date.now(), today());
+  const since = () => sinceWhen(session.lostAt ?? serverNow(), today());
   const waiting = () => outbox.filter((one) => !one.failed).length;
   return (
     <div class={styles.line} role="status" data-connection={session.connection}>

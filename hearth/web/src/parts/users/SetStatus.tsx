@@ -2,6 +2,7 @@
 import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { setCustomStatus } from "../../actions/users/presence.ts";
 import { duration } from "../../core/time/duration.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { stamp } from "../../core/time/time.ts";
 import type { Emoji } from "../../core/api/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -27,7 +28,7 @@ const ENDS: [string, string][] = [["today", text.today], ...[1800, 3600, 14_400]
 function endOf(chosen: string): string | null {
   if (!chosen) return null;
   if (chosen.includes("T")) return chosen;
-  return new Date(chosen === "today" ? new Date().setHours(24, 0, 0, 0) : Date.now() + Number(chosen) * 1000).toISOString();
+  return new Date(chosen === "today" ? new Date(serverNow()).setHours(24, 0, 0, 0) : serverNow() + Number(chosen) * 1000).toISOString();
 }
 
 export default function SetStatus(props: { onClose: () => void }): JSX.Element {

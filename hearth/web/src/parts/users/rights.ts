@@ -1,6 +1,7 @@
 // Decides which actions on another user are offered. The server checks each of them again.
 import { P, resolve } from "../../core/guilds/permissions.ts";
 import type { Id } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { mayIn, worldOf } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { isBlocked } from "../../store/users/relationships.ts";
@@ -22,7 +23,7 @@ export function moderationRights(guildId: Id, id: Id): Record<"rename" | "timeou
     return { rename: false, timeout: false, kick: false, ban };
   }
   const outranked = rankOf(guildId, myId()) > rankOf(guildId, id);
-  const isAdministrator = Boolean(resolve(world, member, null, Date.now()) & P.ADMINISTRATOR);
+  const isAdministrator = Boolean(resolve(world, member, null, serverNow()) & P.ADMINISTRATOR);
   return {
     rename: id === myId() ? mayIn(guildId, "CHANGE_NICKNAME") : outranked && mayIn(guildId, "MANAGE_NICKNAMES"),
     timeout: outranked && !isAdministrator && mayIn(guildId, "MODERATE_MEMBERS"),

@@ -1,6 +1,7 @@
 // Parts that the list and the dialogs of webhooks share.
 import { createSignal, type JSX, Show } from "solid-js";
 import { avatarUrl } from "../../core/api/cdn.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { ago } from "../../core/time/time.ts";
 import type { Id } from "../../core/api/types.ts";
 import { addressOf, isFollower, type Sender, type Webhook } from "../../core/webhooks/webhooks.ts";
@@ -31,7 +32,7 @@ function sourceOf({ source_guild: guild, source_channel: channel }: Webhook): st
 export function Summary(props: { webhook: Webhook; withChannel: boolean }): JSX.Element {
   const facts = () => {
     const { channel_id, application_id, user, last_used_at: used } = props.webhook;
-    const now = Date.now();
+    const now = serverNow();
     return [
       ...(isFollower(props.webhook) ? [[sourceOf(props.webhook)]] : []),
       ...(props.webhook.paused ? [[text.paused, !isFollower(props.webhook) && text.resume]] : []),

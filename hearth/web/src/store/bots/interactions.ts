@@ -3,6 +3,7 @@ import { createSignal } from "solid-js";
 import { createStore } from "solid-js/store";
 import type { Modal, Suggestion } from "../../core/bots/interactions.ts";
 import { type Id, type Message, MessageFlag } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { setInteracting } from "../messages/ephemeral.ts";
 import { addStore } from "../index.ts";
 import { myId } from "../users/session.ts";
@@ -48,7 +49,7 @@ export function begin(attempt: Attempt): void {
 }
 
 export function fail(key: string, why: string, final = false): void {
-  setAttempts((one) => one.key === key, { failed: why, failedAt: Date.now(), final });
+  setAttempts((one) => one.key === key, { failed: why, failedAt: serverNow(), final });
 }
 
 /** Time to read a failure, before the messages of other people replace it. */
@@ -56,7 +57,7 @@ const READ_MS = 30_000;
 
 /** Forget the failed commands that would stand below a new message. */
 function moveOn(message: Message): void {
-  const before = message.author.id === myId() ? Infinity : Date.now() - READ_MS;
+  const before = message.author.id === myId() ? Infinity : serverNow() - READ_MS;
   for (const one of commandsIn(message.channel_id)) if (one.failedAt && one.failedAt < before) dismiss(one.key);
 }
 

@@ -1,5 +1,6 @@
 // The proof with which an operator makes changes in the console, and the question for it.
 import { createSignal } from "solid-js";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { token } from "../users/session.ts";
 
 /** A proof is dropped this long before the server would refuse it. */
@@ -8,10 +9,10 @@ const EARLY_MS = 20_000;
 let given: { text: string; token: string | null; until: number } | undefined;
 
 /** Return the proof of this session, or "" if there is none. It lives in memory only. */
-export const consoleProof = (): string => (given && given.token === token() && Date.now() < given.until ? given.text : "");
+export const consoleProof = (): string => (given && given.token === token() && serverNow() < given.until ? given.text : "");
 
 export function consoleProofIs(text: string, seconds: number): void {
-  given = { text, token: token(), until: Date.now() + seconds * 1000 - EARLY_MS };
+  given = { text, token: token(), until: serverNow() + seconds * 1000 - EARLY_MS };
 }
 
 const [waiting, setWaiting] = createSignal<((proved: boolean) => void)[]>([]);

@@ -6,6 +6,7 @@ import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } 
 import { compare, newer } from "../../core/api/snowflake.ts";
 import { isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import type { Reducers } from "../events.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
@@ -96,7 +97,7 @@ export function worldOf(guildId: Id): World | null {
 }
 
 /** Return a person's permissions in a channel, or in the whole guild if `channel` is undefined. Unknown people have none. */
-export function permissionsIn(guildId: Id | undefined, channel: Channel | undefined, userId: Id, wallMs = Date.now()): bigint {
+export function permissionsIn(guildId: Id | undefined, channel: Channel | undefined, userId: Id, wallMs = serverNow()): bigint {
   if (channel && isPrivate(channel)) {
     if (channel.type === ChannelType.DM) return isDeleted(users[channel.recipient_ids?.[0] ?? ""]) ? P.VIEW_CHANNEL | P.READ_MESSAGE_HISTORY : PRIVATE;
     return channel.owner_id === userId ? GROUP_OWNER : GROUP;

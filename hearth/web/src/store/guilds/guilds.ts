@@ -3,6 +3,7 @@ import { createSignal } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import { compare } from "../../core/api/snowflake.ts";
 import type { Emoji, Guild, Id, Member, Role, Sound, Sticker, User } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
 import { nicknameOf } from "../users/relationships.ts";
 import { isDeleted, learn, userName, users } from "../users/users.ts";
@@ -36,7 +37,7 @@ function shown(d: Whole): Guild {
     system_channel_flags: d.system_channel_flags,
     member_count: d.member_count ?? 0,
     large: d.large ?? false,
-    joined_at: d.joined_at ?? new Date().toISOString(),
+    joined_at: d.joined_at ?? new Date(serverNow()).toISOString(),
     emojis: d.emojis ?? [],
     stickers: d.stickers ?? [],
     sounds: d.soundboard_sounds ?? [],

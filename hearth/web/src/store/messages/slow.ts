@@ -1,6 +1,7 @@
 // Slow mode: when the person can post again in a channel.
 import { createStore } from "solid-js/store";
 import type { Id, Message } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { channels, may } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { myId } from "../users/session.ts";
@@ -30,6 +31,6 @@ export const reducers: Reducers = {
     // The first answer to a slash command counts as a message of the person who ran it.
     const asked = d.type === COMMAND_ANSWER && !d.interaction_metadata?.original_response_message_id ? d.interaction_metadata : undefined;
     const seconds = (asked?.user ?? d.author).id === myId() ? (channels[d.channel_id]?.rate_limit_per_user ?? 0) : 0;
-    if (seconds) noteSlow(d.channel_id, Date.now() + seconds * 1000);
+    if (seconds) noteSlow(d.channel_id, serverNow() + seconds * 1000);
   },
 };

@@ -1,6 +1,7 @@
 // People who are typing, by channel. Each entry ends after ten seconds, or with a message.
 import { createStore, produce } from "solid-js/store";
 import type { Id, Member, Message } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
 import { noteMember } from "../guilds/guilds.ts";
 import { myId } from "../users/session.ts";
@@ -24,7 +25,7 @@ export const reducers: Reducers = {
   TYPING_START(d: { channel_id: Id; user_id: Id; guild_id?: Id; member?: Member }) {
     if (d.user_id === myId()) return;
     if (d.guild_id && d.member) noteMember(d.guild_id, d.member);
-    const now = Date.now();
+    const now = serverNow();
     if (!typists[d.channel_id]) setTypists(d.channel_id, {});
     setTypists(d.channel_id, d.user_id, now);
     setTimeout(() => {

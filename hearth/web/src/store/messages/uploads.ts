@@ -2,6 +2,7 @@
 import { createStore, produce } from "solid-js/store";
 import { makeNonce } from "../../core/api/snowflake.ts";
 import type { Id } from "../../core/api/types.ts";
+import { deviceNow } from "../../core/time/serverClock.ts";
 import { keep, read, readAll } from "../shell/kept.ts";
 
 export interface Upload {
@@ -63,7 +64,7 @@ const TAB = "hearth.tab";
 /** Return the name of this tab, which a reload keeps. */
 function nameTab(): string {
   try {
-    const name = sessionStorage.getItem(TAB) ?? makeNonce(Date.now(), Math.random);
+    const name = sessionStorage.getItem(TAB) ?? makeNonce(deviceNow(), Math.random);
     sessionStorage.setItem(TAB, name);
     return name;
   } catch {

@@ -1,5 +1,6 @@
 // The logged-in person, and the state of the connection.
 import { createStore } from "solid-js/store";
+import { serverNow } from "../../core/time/serverClock.ts";
 import type { State } from "../../gateway/machine.ts";
 import type { Id, OwnUser } from "../../core/api/types.ts";
 import { forgetKnown, remembered } from "../shell/kept.ts";
@@ -58,7 +59,7 @@ export function ended(reason: string): void {
 }
 
 export function connectionIs(state: State): void {
-  const lostAt = state === "ready" ? null : session.connection === "ready" ? Date.now() : session.lostAt;
+  const lostAt = state === "ready" ? null : session.connection === "ready" ? serverNow() : session.lostAt;
   setSession({ connection: state, lostAt });
 }
 

@@ -3,6 +3,7 @@ import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
 import { actOn, findGuildMembers, type Query } from "../../actions/moderation/desk.ts";
 import { type MembersAction, MOST_AT_ONCE } from "../../core/moderation/desk.ts";
 import type { Id } from "../../core/api/types.ts";
+import { serverNow } from "../../core/time/serverClock.ts";
 import { desk } from "../../i18n/desk.ts";
 import Act, { type Deed, reported } from "../../parts/moderation/members/Act.tsx";
 import { afterDryRun } from "../../parts/moderation/members/dryRun.tsx";
@@ -51,7 +52,7 @@ export default function Members(props: { guildId: Id }): JSX.Element {
     order: order(),
     flagged: flagged(),
     ...(role() && (role() === "none" ? { without_role: true } : { role_id: role() })),
-    ...(joined() && { [joined() > 0 ? "joined_after" : "joined_before"]: new Date(Date.now() - Math.abs(joined()) * 1000).toISOString() }),
+    ...(joined() && { [joined() > 0 ? "joined_after" : "joined_before"]: new Date(serverNow() - Math.abs(joined()) * 1000).toISOString() }),
     ...(active() && { [active() > 0 ? "active_days" : "inactive_days"]: Math.abs(active()) / DAY_S }),
   });
   const roster = createRoster(query, (asked) => findGuildMembers(props.guildId, asked));

@@ -1,12 +1,13 @@
 // Reads attachments, and renews their URLs on pages that stay open for days.
 import { request } from "../../../api/client.ts";
 import type { Attachment } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 
 export { type FileStatus, fileStatus, readStart } from "../../../api/attachments.ts";
 
 export function isExpired(file: Attachment): boolean {
   const expiry = /[?&]ex=([\da-f]+)/.exec(file.url)?.[1];
-  return expiry !== undefined && parseInt(expiry, 16) * 1000 < Date.now();
+  return expiry !== undefined && parseInt(expiry, 16) * 1000 < serverNow();
 }
 
 /** Return the files with new URLs, or unchanged if the server has none. */

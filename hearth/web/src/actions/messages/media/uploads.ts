@@ -5,6 +5,7 @@ import { type Place, put } from "../../../api/upload.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { makeNonce, nonceMs } from "../../../core/api/snowflake.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { deviceNow } from "../../../core/time/serverClock.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { media } from "../../../i18n/media.ts";
 import { dropFile, dropFiles, keepFile, keptFile } from "../../../store/messages/files.ts";
@@ -39,7 +40,7 @@ createRoot(() => {
     untrack(() => left.forEach(([channelId, key]) => void resume(channelId, key)));
   });
 });
-void dropFiles((key) => Date.now() - nonceMs(key) > KEPT_MS);
+void dropFiles((key) => deviceNow() - nonceMs(key) > KEPT_MS);
 
 async function resume(channelId: Id, key: string): Promise<void> {
   const abort = new AbortController();
@@ -63,7 +64,7 @@ export function attach(channelId: Id, files: Iterable<File>): number {
       left += 1;
       continue;
     }
-    const key = makeNonce(Date.now(), Math.random);
+    const key = makeNonce(deviceNow(), Math.random);
     running.set(key, { file, abort: new AbortController() });
     void keepFile(key, file);
     addUpload({

@@ -2,6 +2,7 @@
 import { request } from "../../../api/client.ts";
 import { requestOnce } from "../../../api/remotes.ts";
 import type { Id } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 
 export interface Remote {
   id: Id;
@@ -36,5 +37,5 @@ export async function startPairing(): Promise<Pairing> {
   ]);
   // The companion can't see the browser's certificates, so the link tells it which CA to trust.
   const link = authority ? `${created.url}&ca=${authority.fingerprint.replaceAll(":", "")}` : created.url;
-  return { id: created.id, code: created.code, link, qrCode: created.qr_code, expiresAt: Date.now() + created.expires_in * 1000, trustUrl: authority?.url };
+  return { id: created.id, code: created.code, link, qrCode: created.qr_code, expiresAt: serverNow() + created.expires_in * 1000, trustUrl: authority?.url };
 }

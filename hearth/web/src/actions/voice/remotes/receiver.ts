@@ -1,4 +1,5 @@
 // Applies the signals of paired remotes to this tab's call. Loaded with the first call.
+import { deviceNow } from "../../../core/time/serverClock.ts";
 import { claimToggle } from "../../../core/voice/remotes/duplicates.ts";
 import { DelayDetector, PRESS_MS, RemoteKeys, type RemoteSignal } from "../../../core/voice/remotes/signals.ts";
 import { addStore } from "../../../store/index.ts";
@@ -18,7 +19,7 @@ function receive({ remote_id, auth_session_id_hash, action, sent_at_ms }: Remote
   if (action === "report") return handleStatusRequest();
   const inCall = isInCall();
   // A stalled or resumed connection delivers old signals, which may only silence.
-  const isLive = !delays.isLate(sent_at_ms, Date.now()) && session.connection === "ready";
+  const isLive = !delays.isLate(sent_at_ms, deviceNow()) && session.connection === "ready";
   if (action === "press" || action === "release") {
     keys.update(remote_id, action === "press" && inCall && isLive, sent_at_ms, performance.now());
     updateHold();

@@ -1,6 +1,7 @@
 // Reports this tab's call status to the server while a remote polls it.
 import { createEffect, createMemo, createRoot, on } from "solid-js";
 import { request } from "../../../api/client.ts";
+import { deviceNow } from "../../../core/time/serverClock.ts";
 import type { RemoteStatus } from "../../../core/voice/remotes/signals.ts";
 import { own } from "../../../store/voice/voice.ts";
 
@@ -17,12 +18,12 @@ const status = (): RemoteStatus => ({ in_call: isInCall(), self_mute: own.selfMu
 const report = () => void request("PUT", "/voice/remote-status", { body: status(), limited: () => {} }).catch(() => {});
 
 export function handleStatusRequest(): void {
-  reportUntil = Date.now() + REPORT_FOR_MS;
+  reportUntil = deviceNow() + REPORT_FOR_MS;
   // Other tabs share this login, and must not contradict the one with the call.
   if (isInCall()) report();
 }
 
 createRoot(() => {
   const callState = createMemo(() => isInCall() && JSON.stringify(status()));
-  createEffect(on(callState, () => Date.now() < reportUntil && report(), { defer: true }));
+  createEffect(on(callState, () => deviceNow() < reportUntil && report(), { defer: true }));
 });

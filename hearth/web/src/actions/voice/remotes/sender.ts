@@ -1,5 +1,6 @@
 // This device as a voice remote: pairs it, and sends its signals.
 import { requestOnce } from "../../../api/remotes.ts";
+import { deviceNow } from "../../../core/time/serverClock.ts";
 import type { RemoteAction } from "../../../core/voice/remotes/signals.ts";
 
 const REPEAT_MS = 500;
@@ -33,12 +34,12 @@ export class RemoteSender {
   }
 
   async send(action: RemoteAction): Promise<void> {
-    this.lastSentAt = Math.max(this.lastSentAt + 1, Date.now() + this.offsetMs);
+    this.lastSentAt = Math.max(this.lastSentAt + 1, deviceNow() + this.offsetMs);
     try {
       const body = { token: this.token, action, sent_at_ms: this.lastSentAt };
       const receipt = await requestOnce<{ time_ms: number; on_time: boolean }>("/api/v10/voice/remote-signals", body);
       // A slow response is a poor sample, so only one that contradicts the estimate replaces it.
-      if (receipt.time_ms < body.sent_at_ms || receipt.time_ms > Date.now() + this.offsetMs) this.offsetMs = receipt.time_ms - Date.now();
+      if (receipt.time_ms < body.sent_at_ms || receipt.time_ms > deviceNow() + this.offsetMs) this.offsetMs = receipt.time_ms - deviceNow();
       if (!receipt.on_time) this.lastSentAt = 0;
       this.onResult(receipt.on_time || action === "ping");
     } catch {

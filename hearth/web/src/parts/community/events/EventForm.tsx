@@ -6,6 +6,7 @@ import { canStartOn, coverUrl, fieldTime, nthOf, type Planned, RHYTHMS, type Rhy
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { events } from "../../../i18n/events.ts";
 import { locale } from "../../../i18n/index.ts";
@@ -39,7 +40,7 @@ export function EventForm(props: { guildId: Id; event?: Planned; onSaved: () => 
     where: event?.entity_type ?? (places[0] as number),
     channel: event?.channel_id ?? "",
     location: event?.entity_metadata?.location ?? "",
-    start: fieldTime(event?.scheduled_start_time ?? new Date(Date.now() + 1.5 * HOUR_MS).setMinutes(0)),
+    start: fieldTime(event?.scheduled_start_time ?? new Date(serverNow() + 1.5 * HOUR_MS).setMinutes(0)),
     end: fieldTime(event?.scheduled_end_time),
     rhythm: rhythmOf(event?.recurrence_rule ?? null),
     until: fieldTime(event?.recurrence_rule?.end).slice(0, 10),

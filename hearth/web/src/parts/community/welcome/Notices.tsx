@@ -2,6 +2,7 @@
 import { createEffect, createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
 import { getProtection } from "../../../actions/moderation/raids.ts";
 import { listRequests } from "../../../actions/community/welcome.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { stampWithin } from "../../../core/time/time.ts";
 import type { Guild } from "../../../core/api/types.ts";
 import { Feature, Hold, stepsFor } from "../../../core/community/welcome.ts";
@@ -25,15 +26,15 @@ const [offered, setOffered] = remembered<string[]>("welcomed", []);
 export default function Notices(props: { guild: Guild }): JSX.Element {
   const guildId = props.guild.id;
   const me = () => memberOf(guildId, myId());
-  const [now, setNow] = createSignal(Date.now());
-  const timer = setInterval(() => props.guild.incidents_data && !document.hidden && setNow(Date.now()), EVERY_MS);
+  const [now, setNow] = createSignal(serverNow());
+  const timer = setInterval(() => props.guild.incidents_data && !document.hidden && setNow(serverNow()), EVERY_MS);
   onCleanup(() => clearInterval(timer));
 
   createEffect(() => {
     const member = me();
     if (!member || dialog()) return;
     const key = (step: string) => `${guildId} ${member.joined_at} ${step}`;
-    const step = stepsFor(props.guild, member, Date.now()).find((one) => !offered().includes(key(one)));
+    const step = stepsFor(props.guild, member, serverNow()).find((one) => !offered().includes(key(one)));
     if (!step) return;
     openDialog({ kind: "welcome", guildId, step, first: true });
     setOffered([...offered().slice(-50), key(step)]);

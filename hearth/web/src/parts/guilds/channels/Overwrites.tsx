@@ -5,6 +5,7 @@ import { GUILD_ONLY, P, type Permission } from "../../../core/guilds/permissions
 import { followers, sameRules } from "../../../core/guilds/channels/sync.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { why } from "../../../core/guilds/why.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { permissions } from "../../../i18n/permissions.ts";
 import { channelName, channels, may, worldOf } from "../../../store/guilds/channels.ts";
 import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
@@ -65,7 +66,7 @@ export default function Overwrites(props: { channelId: Id }): JSX.Element {
     const member = members[guildId()]?.[type() === 1 ? targetId() : (checked() ?? "")];
     const place = channel();
     if (!world || !member || !place) return null;
-    return why(world, member, place, permission, nameIn(guildId(), member.user.id), wordsOf(permission), Date.now());
+    return why(world, member, place, permission, nameIn(guildId(), member.user.id), wordsOf(permission), serverNow());
   };
   const disabled = () => !may(channel(), "MANAGE_ROLES");
   return (

@@ -1,6 +1,7 @@
 // In place of the composer if the person can't post: the reason, and the draft for copying.
 import { type JSX, Show } from "solid-js";
 import type { Channel } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { language } from "../../../i18n/index.ts";
 import { lost } from "../../../i18n/lost.ts";
@@ -22,7 +23,7 @@ export function Closed(props: { channel: Channel; label: string; text: string })
     const until = memberOf(props.channel.guild_id, myId())?.communication_disabled_until;
     const thread = props.channel.thread_metadata;
     if (thread?.locked) return threadLinks.locked;
-    if (!until || Date.parse(until) <= Date.now()) return thread ? threadLinks.closed : composer.closed.channel({ channel: props.label });
+    if (!until || Date.parse(until) <= serverNow()) return thread ? threadLinks.closed : composer.closed.channel({ channel: props.label });
     const time = new Intl.DateTimeFormat(language, { dateStyle: "medium", timeStyle: "short" }).format(new Date(until));
     return composer.closed.timedOut({ time });
   };

@@ -7,6 +7,7 @@ import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage, sched
 import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import { FIXED, pressed } from "../../../core/shell/keys.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { editor as labels } from "../../../i18n/editor.ts";
 import { gifs } from "../../../i18n/gifs.ts";
@@ -140,7 +141,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
 
   const input = (value: string) => {
     write(value);
-    const now = Date.now();
+    const now = serverNow();
     if (value.trim() && now - typed > TYPING_EVERY_MS) {
       typed = now;
       void actions.type(id);

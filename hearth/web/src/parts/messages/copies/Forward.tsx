@@ -6,6 +6,7 @@ import { MAX_MESSAGE_LENGTH, parseMessage } from "../../../core/messages/editor/
 import { reasonOf } from "../../../core/api/refusal.ts";
 import { makeNonce } from "../../../core/api/snowflake.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { copies } from "../../../i18n/copies.ts";
 import { language } from "../../../i18n/index.ts";
 import { channelName, channels, isPrivate } from "../../../store/guilds/channels.ts";
@@ -31,7 +32,7 @@ export default function Forward(props: { message: Message; onClose: () => void }
   const { message } = props;
   const [chosen, setChosen] = createSignal<Channel[]>([]);
   const [comment, setComment] = createSignal("");
-  const nonce = makeNonce(Date.now(), Math.random);
+  const nonce = makeNonce(serverNow(), Math.random);
   const ids = (): Id[] => chosen().map((one) => one.id);
   const without = (channel: Channel) => setChosen(chosen().filter((one) => one.id !== channel.id));
   const toggle = (channel: Channel) => (ids().includes(channel.id) ? without(channel) : chosen().length < MOST ? setChosen([...chosen(), channel]) : say(text.intro({ most: MOST }), true));

@@ -2,6 +2,7 @@
 import { withEmoji } from "../../../actions/messages/emojiNames.ts";
 import { brief } from "../../../core/messages/brief.ts";
 import { type Node, parse, plain } from "../../../core/messages/markup/markdown.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { styled } from "../../../core/time/time.ts";
 import type { Id, Message } from "../../../core/api/types.ts";
 import { ageGate } from "../../../i18n/ageGate.ts";
@@ -35,7 +36,7 @@ export function nameOf(node: Node, guildId: Id | undefined): string {
   if (node.type === "command") return `/${node.name}`;
   if (node.type === "everyone") return node.text;
   if (node.type === "page") return markup.pages[node.page];
-  return node.type === "time" ? styled(node.seconds, node.style, Date.now()) : "";
+  return node.type === "time" ? styled(node.seconds, node.style, serverNow()) : "";
 }
 
 function roleName(id: Id, guildId: Id | undefined): string {

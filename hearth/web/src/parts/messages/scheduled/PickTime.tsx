@@ -1,6 +1,7 @@
 // A dialog that chooses a time: one of the next good ones, or any other.
 import { createSignal, For, type JSX } from "solid-js";
 import { type Later, laterTimes } from "../../../core/messages/later.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { later } from "../../../i18n/later.ts";
@@ -19,7 +20,7 @@ export function PickTime(props: {
   set: (atMs: number) => Promise<boolean>;
   onClose: () => void;
 }): JSX.Element {
-  const now = Date.now();
+  const now = serverNow();
   const times = Object.entries(laterTimes(now)) as [Later, number][];
   const [own, setOwn] = createSignal("");
   const [wrong, setWrong] = createSignal("");
@@ -34,7 +35,7 @@ export function PickTime(props: {
   const submit = () => {
     // The field has local time without a zone.
     const at = new Date(own()).getTime();
-    if (!(at > Date.now())) setWrong(text.past);
+    if (!(at > serverNow())) setWrong(text.past);
     else void set(at);
   };
   return (

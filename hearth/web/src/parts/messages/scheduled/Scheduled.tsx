@@ -6,6 +6,7 @@ import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import { MAX_MESSAGE_LENGTH, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { later } from "../../../i18n/later.ts";
@@ -115,7 +116,7 @@ function Entry(props: { one: ScheduledMessage; onEdit: () => void; onRemove: () 
       </Show>
       <div class={styles.buttons}>
         <Button onClick={props.onEdit}>{words.edit}</Button>
-        <Button onClick={() => void attempt(() => reschedule(props.one, { atMs: Date.now() }))}>{text.now}</Button>
+        <Button onClick={() => void attempt(() => reschedule(props.one, { atMs: serverNow() }))}>{text.now}</Button>
         <Button kind="quiet" onClick={props.onRemove}>
           {dialogs.delete}
         </Button>
@@ -132,7 +133,7 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
   let editor!: EditorModel;
   const save = async () => {
     const atMs = new Date(time()).getTime();
-    if (!(atMs > Date.now())) return setWrong(later.remind.past);
+    if (!(atMs > serverNow())) return setWrong(later.remind.past);
     if (!editor.textarea().reportValidity() || !(await attempt(editor.loadMembers))) return;
     if (await attempt(() => reschedule(props.one, { content: scheduledContent(content(), emoticons()), atMs }))) props.onDone();
   };

@@ -2,6 +2,7 @@
 import { bestMatches } from "../../../core/messages/editor/completion.ts";
 import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../../core/messages/search.ts";
 import { isForum } from "../../../core/threads/threads.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { longDate } from "../../../core/time/time.ts";
 import { type Channel, ChannelType, type Id, isWebhook } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
@@ -94,7 +95,7 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "after": {
       const day = dayIn(typed);
       if (day) return [made(day, longDate(midday(day)), day)];
-      const now = Date.now();
+      const now = serverNow();
       return DAYS.map(([days, words]) => [dayAt(now - days * DAY_MS), words] as const)
         .filter(([at, words]) => at.startsWith(typed) || words.startsWith(typed))
         .map(([at, words]) => made(at, longDate(midday(at)), words));

@@ -5,6 +5,7 @@ import { GUILD_ONLY, P, type Permission } from "../../../core/guilds/permissions
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { type Reason, why } from "../../../core/guilds/why.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { permissions } from "../../../i18n/permissions.ts";
 import { sight } from "../../../i18n/sight.ts";
 import { channels, channelTree, isVoice, worldOf } from "../../../store/guilds/channels.ts";
@@ -46,7 +47,7 @@ export default function Access(props: { guildId: Id; userId: Id; onClose: () => 
   const reasons = (permission: Permission): Reason[] => {
     const [world, member] = [worldOf(guildId), memberOf(guildId, userId)];
     if (!world || !member) return [];
-    const found = why(world, member, channels[channelId()] ?? null, permission, name, wordsOf(permission), Date.now());
+    const found = why(world, member, channels[channelId()] ?? null, permission, name, wordsOf(permission), serverNow());
     if (!found.has || has(permission) || !member.user.bot) return found.reasons;
     // Only the server knows who added a bot.
     const verdict = permissions.why.no({ name, permission: wordsOf(permission) });

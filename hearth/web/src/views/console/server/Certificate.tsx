@@ -1,5 +1,6 @@
 // The certificate for HTTPS: its state, its last failure, and a renewal by hand.
 import { type JSX, Show } from "solid-js";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { consoleFrame } from "../../../i18n/console.ts";
 import { consoleServer } from "../../../i18n/consoleServer.ts";
 import { Facts, Loaded, Page, Part, Tag } from "../pieces.tsx";
@@ -16,7 +17,7 @@ function stateOf({ machine, alerts }: ServerState): keyof typeof TONES {
   const { source, origin, ends_at } = machine.certificate;
   if (source === "none") return origin.startsWith("https:") ? "proxy" : "plain";
   if (!ends_at) return "missing";
-  if (Date.parse(ends_at) < Date.now()) return "expired";
+  if (Date.parse(ends_at) < serverNow()) return "expired";
   return alerts.some((one) => one.key === "certificate") ? "soon" : "valid";
 }
 

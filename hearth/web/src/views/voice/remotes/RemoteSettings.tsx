@@ -1,6 +1,7 @@
 // The part of the voice settings that pairs the companion program or a phone.
 import { createEffect, createResource, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
 import { type Downloads, listDownloads, listRemotes, type Pairing, removeRemote, startPairing } from "../../../actions/voice/remotes/manage.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { remotes as text } from "../../../i18n/remotes.ts";
 import { mode } from "../../../store/voice/voiceDevice.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -29,7 +30,7 @@ export function RemoteSettings(): JSX.Element {
     if (added) return finish(text.paired({ name: added.name }));
     const timer = setInterval(() => {
       if (!found.loading) void refetch();
-      if (Date.now() > open.expiresAt) finish(text.expired);
+      if (serverNow() > open.expiresAt) finish(text.expired);
     }, POLL_MS);
     onCleanup(() => clearInterval(timer));
   });
