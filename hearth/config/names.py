@@ -27,7 +27,7 @@ _SYNONYMS = {
     "smtp_user": "mail.user",
     "smtp_password": "mail.password",
 }
-"""What other servers call these settings."""
+"""Names that other servers use for these settings."""
 
 
 def is_meant_as_setting(name: str, value: str) -> bool:

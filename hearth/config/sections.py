@@ -832,7 +832,7 @@ class ConfigSource(Struct, frozen=True):
     stored: frozenset[str] = frozenset()
     """The settings that the console sets."""
     warnings: tuple[str, ...] = ()
-    """What was ignored, or may not mean what the operator intended."""
+    """Messages about ignored or doubtful input."""
 
 
 class Config(Struct, frozen=True, kw_only=True):
