@@ -157,6 +157,13 @@ def test_weak_signs_of_spam_count_in_pairs() -> None:
     )
 
 
+@pytest.mark.parametrize("address", ["/@heretic", " info@hereford.example", " info@here.example"])
+def test_an_address_is_no_sign_of_spam(address: str) -> None:
+    new = first_id(NOW_MS - 1000)
+    assert not signs(SpamDetector(), post(f"https://a.test{address}", author=new))
+    assert signs(SpamDetector(), post(f"https://a.test{address} @here快来", author=new))
+
+
 def test_the_memory_of_recent_messages_is_limited() -> None:
     recent = SpamDetector()
     for text in ["hi"] * 4 + [str(number) for number in range(MAX_TRACKED_MESSAGES)]:

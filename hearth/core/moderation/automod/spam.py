@@ -37,6 +37,8 @@ RAID_AUTHORS, RAID_MENTIONS = 3, 20
 """A mention raid: at least this many new members, who mention this many users and roles."""
 
 _EVERYONE = frozenset(("everyone", "here"))
+_EVERYONE_WORD = re.compile(r"@(?:everyone|here)(?![\w-]|\.\w)", re.ASCII)
+"""Excludes handles and email addresses that only begin like the mention."""
 _INVITE = re.compile(r"(?:/invite|discord\.gg)/([A-Za-z0-9-]{2,40})", re.IGNORECASE)
 
 
@@ -66,6 +68,10 @@ def _find_mentions(post: AutomodPost) -> set[str]:
     return {target for part in post.submission.parts for target in mention_targets(part.text)}
 
 
+def _addresses_everyone(text: str) -> bool:
+    return bool(_EVERYONE_WORD.search(text) and _EVERYONE & mention_targets(text))
+
+
 def spam_score(signals: Iterable[str]) -> int:
     """Return the total score of these signals."""
     return sum(SIGNAL_SCORES.get(signal, 0) for signal in signals)
@@ -92,7 +98,7 @@ class SpamDetector:
             "many_channels": len(folded) > SHORT_TEXT_LENGTH and len(set(channels)) >= 3,
             "new_link": linked and post.wall_ms - created_ms(post.author_id) < NEW_ACCOUNT_AGE_MS,
             "invite": post.invites_elsewhere,
-            "everyone": not _EVERYONE.isdisjoint(_find_mentions(post)),
+            "everyone": any(_addresses_everyone(part.text) for part in post.submission.parts),
         }
         signal_names = tuple(name for name, present in signals.items() if present)
         return signal_names if spam_score(signal_names) >= SPAM_THRESHOLD else ()
