@@ -133,7 +133,8 @@ async def pair_voice_remote(scope: PublicScope, body: RemotePairForm) -> RemoteT
     """Exchange a pairing code for a remote's token."""
     runtime = scope.runtime
     pending = await runtime.metadata.voice_remote(_hash_code(runtime, body.code))
-    if pending is None or (pending.expires_at_ms or 0) <= runtime.wall_ms():
+    # The distance counts, so that a code from a clock that ran ahead doesn't last for days.
+    if pending is None or abs(runtime.wall_ms() - pending.created_at_ms) >= CODE_TTL_S * 1000:
         raise ApiError(INVALID_PAIRING_CODE)
     # Leaders share no lock, so this marker decides between concurrent uses of a code.
     marker = await require_unspent(runtime, pending.hash.hex(), CODE_TTL_S)

@@ -159,6 +159,7 @@ def carry_deletions(newer: str, older: Path, key: bytes) -> int | None:
             if ids:
                 _replace_owners(new, old)
             _extend_objections(old, key)
+            _drop_revoked_remotes(new, old)
     except sqlite3.DatabaseError as error:
         _tolerate_corruption(error, "list of deleted accounts")
         return None
@@ -178,6 +179,13 @@ def postpone_retention(restored: Path) -> None:
 def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:
     deleted = {*_select(new, "accounts", _DELETED)} - {*_select(old, "accounts", _DELETED)}
     return sorted(id for (id,) in deleted.intersection(_select(old, "users", "id FROM users")))
+
+
+def _drop_revoked_remotes(new: sqlite3.Connection, old: sqlite3.Connection) -> None:
+    """Keep remotes revoked, because a lost phone could otherwise open the microphone again."""
+    query = "voice_remotes", "hash FROM voice_remotes"
+    for row in {*_select(old, *query)} - {*_select(new, *query)}:
+        old.execute("DELETE FROM voice_remotes WHERE hash = ?", row)
 
 
 def _replace_owners(new: sqlite3.Connection, old: sqlite3.Connection) -> None:

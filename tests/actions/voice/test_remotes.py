@@ -61,6 +61,14 @@ async def test_a_code_works_once_and_briefly(app: AppHarness) -> None:
     assert won["token"] not in repr(stored)
 
 
+async def test_a_code_ends_when_a_fast_clock_is_corrected(app: AppHarness) -> None:
+    login = await register(app, "dan")
+    app.clock.seconds += 86_400
+    code = await new_code(app, login)
+    app.clock.seconds -= 86_400
+    await expect_error(app, INVALID_PAIRING_CODE, None, "pair_voice_remote", code)
+
+
 async def test_remotes_guesses_and_signals_are_limited(app: AppHarness) -> None:
     dan = await register(app, "dan")
     first, second, *_ = [await pair(app, dan) for _ in range(10)]
