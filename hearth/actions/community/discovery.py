@@ -150,7 +150,7 @@ async def find_live_stages(
         participant_counts = Counter(state.channel_id for state in snapshot.voice_states.values())
         for stage in snapshot.stages.values():
             channel = snapshot.channels.get(stage.channel_id)
-            if channel is None or (channel.nsfw and member is None):
+            if channel is None or channel.nsfw:
                 continue
             if member is None:
                 is_visible = stage.privacy_level == PUBLIC_PRIVACY_LEVEL and is_open_to_everyone(

@@ -91,6 +91,9 @@ async def test_outsiders_find_public_stages_only(app: AppHarness) -> None:
     assert (await topics(BOB), await topics(DAN)) == (["open", "inner", "locked"], [])
     await listed(app)
     assert await topics(DAN) == ["open"]
+    (live,) = await app.call("list_live_stages", DAN)
+    await app.call("update_channel", ANN, {"nsfw": True}, channel_id=int(live["channel"]["id"]))
+    assert await topics(DAN) == []
 
 
 async def test_the_widget_shows_open_channels_and_its_own_invite(app: AppHarness) -> None:

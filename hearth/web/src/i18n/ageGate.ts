@@ -6,5 +6,7 @@ export const ageGate = texts("ageGate", {
   question: "This channel may contain adult content. Continue only if you're 18 or older.",
   confirm: "Continue",
   back: "Go back",
+  reveal: "I'm 18 or older",
+  thread: "Age-restricted thread",
   hidden: "Message in an age-restricted channel",
 });

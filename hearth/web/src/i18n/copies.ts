@@ -32,7 +32,7 @@ export const copies = texts("copies", {
     intro: "These communities receive every message published here.",
     none: "No communities follow this channel.",
     by: "Set up by {name}",
-    paused: "Paused: this person no longer has access",
+    paused: "Paused: this person no longer has access, or only this channel is age-restricted",
     remove: "Remove",
     ask: "Remove {name} as a follower?",
     text: "The community will stop receiving announcements but keep past ones. Anyone who can see this channel can follow it again.",
@@ -40,7 +40,7 @@ export const copies = texts("copies", {
   following: {
     intro: "This message was published in an announcement channel that this channel follows.",
     source: "Follows {channel} in {community}",
-    paused: "Paused: the followed channel is gone or private",
+    paused: "Paused: the followed channel is gone, private or age-restricted",
     stopped: "This channel no longer follows it.",
     stop: "Unfollow",
     ask: "Unfollow {name}?",

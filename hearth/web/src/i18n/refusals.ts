@@ -61,6 +61,7 @@ export const refusals = texts("refusals", {
     "raid queue": "You can't send messages until a moderator lets you in.",
     "profile blocked": "This community doesn't allow your name. Change it first.",
     "blocked by you": "You blocked them. Unblock them first.",
+    "restricted by you": "Your privacy settings don't allow DMs from them. Change that in Settings → Privacy, or add them as a friend.",
     "account deleted": "This account was deleted.",
     "read-only member": "You can message them once you can post in a community you share.",
     "disk full": "The server's disk is full. Tell the server operator.",
@@ -68,6 +69,7 @@ export const refusals = texts("refusals", {
     "user quota": "You have used up your file storage. Delete some of your files first.",
   },
   field: {
+    AGE_RESTRICTED_SOURCE: "This comes from an age-restricted channel. Choose an age-restricted destination.",
     INVALID_LOGIN: "Wrong username or password.",
     PASSWORD_DOES_NOT_MATCH: "Wrong password.",
     BASE_TYPE_REQUIRED: "This field is required.",

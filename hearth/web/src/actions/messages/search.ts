@@ -5,7 +5,7 @@ import { asksAnything, queryOf } from "../../core/messages/search.ts";
 import type { Channel, Message } from "../../core/api/types.ts";
 import { noteThreads } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
-import { isAgeConfirmed } from "../../store/moderation/ageGate.ts";
+import { isAgeConfirmed } from "../../store/moderation/ageConfirmation.ts";
 import { type Search, search, setSearch } from "../../store/messages/search.ts";
 import { learn } from "../../store/users/users.ts";
 

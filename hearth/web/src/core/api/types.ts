@@ -318,7 +318,7 @@ export interface Message {
   pinned: boolean;
   flags: number;
   nonce?: string | number;
-  message_reference?: { channel_id: Id; message_id: Id };
+  message_reference?: { guild_id?: Id; channel_id: Id; message_id: Id };
   referenced_message?: Message | null;
   /** The thread that started from the message, as it was when the message was loaded. */
   thread?: Channel;

@@ -1,5 +1,5 @@
 // Reports by members, and appeals against bans.
-import type { Id, User } from "../api/types.ts";
+import type { Attachment, Id, User } from "../api/types.ts";
 
 export const CATEGORIES = ["spam", "harassment", "hate", "sexual", "danger", "other"] as const;
 export type Category = (typeof CATEGORIES)[number];
@@ -22,6 +22,8 @@ export interface Quote {
   author_name: string;
   content: string;
   files: string[];
+  attachments?: Attachment[];
+  age_restricted?: boolean;
 }
 
 export interface Report extends Case {

@@ -21,6 +21,7 @@ import styles from "./Cards.module.css";
 import { AppMark, AuthorFace, PrivateFace } from "../users/Face.tsx";
 import { MessagePreview } from "./markup/Markdown.tsx";
 import { plainText } from "./markup/plainText.ts";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
   return (
@@ -154,7 +155,7 @@ function ChannelCard(props: { channel: Channel }): JSX.Element {
         </Show>
       }
       title={channelName(props.channel)}
-      text={[homeOf(props.channel), props.channel.topic && plainText(props.channel.topic, props.channel.guild_id)].filter(Boolean).join(" · ")}
+      text={[homeOf(props.channel), props.channel.topic && !isAgeGated(props.channel.id) && plainText(props.channel.topic, props.channel.guild_id)].filter(Boolean).join(" · ")}
       action={
         <Jump to={placeOf(props.channel)} label={words.openChannel({ channel: nameOf(props.channel) })}>
           {words.open}

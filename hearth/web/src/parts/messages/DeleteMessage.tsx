@@ -1,7 +1,6 @@
 // The question before a message is deleted.
 import type { JSX } from "solid-js";
 import { remove } from "../../actions/messages/messages.ts";
-import { brief } from "../../core/messages/brief.ts";
 import type { Message } from "../../core/api/types.ts";
 import { dialogs as text } from "../../i18n/dialogs.ts";
 import { channels } from "../../store/guilds/channels.ts";
@@ -10,6 +9,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import { Markdown } from "./markup/Markdown.tsx";
+import { previewSource } from "./markup/plainText.ts";
 
 export default function DeleteMessage(props: { message: Message; onClose: () => void }): JSX.Element {
   return (
@@ -31,7 +31,7 @@ export default function DeleteMessage(props: { message: Message; onClose: () => 
         </>
       }
     >
-      <Markdown text={brief(props.message)} guildId={channels[props.message.channel_id]?.guild_id} />
+      <Markdown text={previewSource(props.message)} guildId={channels[props.message.channel_id]?.guild_id} />
     </Dialog>
   );
 }

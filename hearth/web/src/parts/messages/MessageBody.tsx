@@ -22,6 +22,9 @@ import { Reactions } from "./reactions/Reactions.tsx";
 import { Stickers } from "./media/Stickers.tsx";
 import { SystemText } from "../users/SystemText.tsx";
 import { isLeaving, keepMessage } from "./undo.ts";
+import { meetThread } from "../../actions/threads/meeting.ts";
+import { isCopy, sourceGate } from "../../store/moderation/ageGate.ts";
+import { GatedQuote } from "../moderation/GatedQuote.tsx";
 
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
@@ -60,7 +63,7 @@ export function MessageBody(props: Place): JSX.Element {
   const shown = (what: Form): JSX.Element => {
     switch (what) {
       case "text":
-        return untrack(() => props.message.message_snapshots) ? <Forward {...props} /> : <Text {...props} />;
+        return untrack(() => isCopy(props.message)) ? <Copy {...props} /> : <Text {...props} />;
       case "leaving":
         return (
           <p class={styles.leaving} role="status">
@@ -105,6 +108,12 @@ export function MessageBody(props: Place): JSX.Element {
       {threaded() ? <Threaded {...props} /> : null}
     </div>
   );
+}
+
+function Copy(props: Place): JSX.Element {
+  const gate = createMemo(() => sourceGate(props.message));
+  meetThread(() => gate() && props.message.message_reference?.channel_id);
+  return <GatedQuote guildId={gate()}>{props.message.message_snapshots ? <Forward {...props} /> : <Text {...props} />}</GatedQuote>;
 }
 
 function Forward(props: Place): JSX.Element {

@@ -4,11 +4,12 @@ import { isThread } from "../../core/threads/threads.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { ageGate as text } from "../../i18n/ageGate.ts";
 import { channels, isVoice, isWritten } from "../../store/guilds/channels.ts";
-import { confirmAge, isAgeGated } from "../../store/moderation/ageGate.ts";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { navigate } from "../../ui/router.ts";
 import styles from "./AgeGate.module.css";
+import { confirmAge } from "../../store/moderation/ageConfirmation.ts";
 
 /** The last channel that was shown without a gate. */
 let lastOpenChannel: Channel | undefined;

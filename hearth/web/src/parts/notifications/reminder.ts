@@ -6,13 +6,16 @@ import { plannedIn } from "../../store/community/planned.ts";
 import type { SavedMessage } from "../../store/messages/saved.ts";
 import { say } from "../../ui/toast.tsx";
 import { firstLine } from "../messages/markup/plainText.ts";
+import { channels } from "../../store/guilds/channels.ts";
 
 const text = later.remind;
 
 /** Show a due reminder in the window, and return its notification. */
 export function remindOf({ message, save_data: data }: SavedMessage): Pushed["notification"] {
   const title = message ? text.from({ name: data.author_summary }) : text.title;
-  const body = message ? firstLine(message, data.guild_id ?? undefined) : text.lost;
+  // Only the server knows whether a thread that isn't loaded is age-restricted.
+  const line = message && channels[message.channel_id] ? firstLine(message, data.guild_id ?? undefined) : data.message_summary;
+  const body = message ? line : text.lost;
   say(message ? text.due({ text: body || title }) : text.lost);
   return {
     title,

@@ -28,6 +28,7 @@ import { TitleWithTopic } from "../messages/markup/Topic.tsx";
 import { openSwitcher } from "./keyboard/switcher.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { closeThread } from "../threads/navigation.ts";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
 
 const text = shell.header;
 
@@ -62,7 +63,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={personal()} fallback={<Icon name={props.icon ?? (props.channel ? titleIcon(props.channel) : "people")} class={styles.icon} />}>
         {(channel) => <PrivateFace channel={channel()} size={24} />}
       </Show>
-      <Show when={!isForum(props.channel) && props.channel?.topic} fallback={<h1 class={`cut ${styles.title}`}>{props.title}</h1>}>
+      <Show when={props.channel && !isForum(props.channel) && !isAgeGated(props.channel.id) && props.channel.topic} fallback={<h1 class={`cut ${styles.title}`}>{props.title}</h1>}>
         {(topic) => <TitleWithTopic title={props.title} topic={topic()} guildId={props.channel?.guild_id} />}
       </Show>
       <span class="grow" />

@@ -11,7 +11,7 @@ import { common } from "../../i18n/common.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { authorName } from "../../store/guilds/guilds.ts";
 import { setPanel } from "../../store/shell/place.ts";
-import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { isMessageGated, sourceGate } from "../../store/moderation/ageGate.ts";
 import { today } from "../../store/time/clock.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon, type IconName } from "../../ui/Icon.tsx";
@@ -85,6 +85,7 @@ export function MessageCard(
 ): JSX.Element {
   const [own, rest] = splitProps(props, ["message", "where", "marker", "children", "class"]);
   meetThread(() => own.message.channel_id);
+  meetThread(() => sourceGate(own.message) && own.message.message_reference?.channel_id);
   const shown = () => ({ ...own.message, ...own.message.message_snapshots?.[0]?.message });
   const author = () => own.message.author;
   const guildId = () => channels[own.message.channel_id]?.guild_id;
@@ -100,7 +101,7 @@ export function MessageCard(
         <AppMark author={author()} />
         <time class="soft small">{stamp(createdMs(own.message.id), today())}</time>
       </p>
-      <Show when={!isAgeGated(own.message.channel_id)} fallback={<p class="soft">{ageGate.hidden}</p>}>
+      <Show when={!isMessageGated(own.message)} fallback={<p class="soft">{channels[own.message.channel_id] ? ageGate.hidden : "…"}</p>}>
         <Show when={textOf(shown()) || !(shown().attachments.length || shown().embeds.length || shown().sticker_items?.length)}>
           <Markdown text={brief(own.message)} guildId={guildId()} marker={own.marker} />
         </Show>

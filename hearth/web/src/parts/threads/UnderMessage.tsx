@@ -1,7 +1,6 @@
 // The link to a thread below its message in the channel, and that message at the beginning of the thread.
 import { type JSX, Show } from "solid-js";
 import { meetThread } from "../../actions/threads/meeting.ts";
-import { brief } from "../../core/messages/brief.ts";
 import { isArchived } from "../../core/threads/threads.ts";
 import { type Channel, isWebhook, type Message, MessageType } from "../../core/api/types.ts";
 import { threads as text } from "../../i18n/threads.ts";
@@ -21,6 +20,8 @@ import { lastActive } from "./lastActive.ts";
 import { followThread } from "./navigation.ts";
 import { isLocked, parentOf, pathOf } from "./rights.ts";
 import styles from "./threads.module.css";
+import { previewSource } from "../messages/markup/plainText.ts";
+import { isMessageGated } from "../../store/moderation/ageGate.ts";
 
 interface Props {
   message: Message;
@@ -71,9 +72,9 @@ function Starter(props: Props): JSX.Element {
           </p>
           <Show when={!isBlocked(first().author.id)} fallback={<p class="soft small">{words.blocked}</p>}>
             <Show when={first().content || !first().attachments.length}>
-              <Markdown text={brief(first())} guildId={guildId()} />
+              <Markdown text={previewSource(first())} guildId={guildId()} />
             </Show>
-            <Attachments list={first().attachments} />
+            <Attachments list={isMessageGated(first()) ? [] : first().attachments} />
           </Show>
         </div>
       )}

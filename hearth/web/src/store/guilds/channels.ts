@@ -16,6 +16,8 @@ import { isFuture } from "../time/clock.ts";
 import { isDeleted, users } from "../users/users.ts";
 import { unmet } from "../moderation/verification.ts";
 import { keptWhileViewing } from "../moderation/viewAs.ts";
+import { ageGate } from "../../i18n/ageGate.ts";
+import { isAgeConfirmed } from "../moderation/ageConfirmation.ts";
 
 type Told = Channel & { recipients?: User[] };
 
@@ -80,11 +82,15 @@ export function privateList(): Channel[] {
 
 /** Return the name of a channel. DMs and unnamed groups are named after their members. */
 export function channelName(channel: Channel): string {
+  if (isThread(channel) && isAgeRestricted(channel) && !isAgeConfirmed(channel.guild_id ?? "")) return ageGate.thread;
   if (channel.name) return channel.name;
   if (!isPrivate(channel)) return "";
   const others = (channel.recipient_ids ?? []).map((id) => nameIn(undefined, id));
   return others.join(", ") || shell.direct.onlyYou;
 }
+
+/** Return whether a channel is age-restricted. Threads inherit this from their parent. */
+export const isAgeRestricted = (channel: Channel | undefined): boolean => Boolean((isThread(channel) ? channels[channel?.parent_id ?? ""] : channel)?.nsfw);
 
 /** Return the name of a channel as it stands in a sentence: "#general", but no sign for threads and conversations. */
 export const signedName = (channel: Channel): string => `${isPrivate(channel) || isThread(channel) ? "" : "#"}${channelName(channel)}`;

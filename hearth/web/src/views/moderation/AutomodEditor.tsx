@@ -19,6 +19,8 @@ import { SelectField, Switch, TextArea, TextField } from "../../ui/Field.tsx";
 import { below, Menu, type Spot } from "../../ui/Menu.tsx";
 import { say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
+import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { GatedQuote } from "../../parts/moderation/GatedQuote.tsx";
 
 const text = automod.editor;
 const TIMEOUTS = [60, 300, 600, 3600, 86_400, 604_800];
@@ -242,7 +244,9 @@ function Catches(props: { guildId: Id; run: DryRun }): JSX.Element {
                 <p>
                   <b>{nameIn(props.guildId, one.user.id)}</b> <span class="soft small">{facts.filter(Boolean).join(" · ")}</span>
                 </p>
-                <Caught guildId={props.guildId} text={one.content} match={one.matched_content} keyword={one.matched_keyword} folded={one.folded} signs={one.signs} />
+                <GatedQuote guildId={one.channel_id && isAgeGated(one.channel_id, props.guildId) ? props.guildId : undefined}>
+                  <Caught guildId={props.guildId} text={one.content} match={one.matched_content} keyword={one.matched_keyword} folded={one.folded} signs={one.signs} />
+                </GatedQuote>
               </li>
             );
           }}

@@ -10,6 +10,9 @@ import { Measures } from "../../parts/moderation/reports/Measures.tsx";
 import { withNames } from "../../parts/moderation/reports/quoted.ts";
 import { PersonName } from "../../parts/moderation/members/PersonName.tsx";
 import { Decision, Outcome, Queue, State, timeOf } from "./Queue.tsx";
+import { Attachments } from "../../parts/messages/media/Attachments.tsx";
+import { channels, isAgeRestricted } from "../../store/guilds/channels.ts";
+import { GatedQuote } from "../../parts/moderation/GatedQuote.tsx";
 
 const text = cases.reports;
 
@@ -50,6 +53,7 @@ function Reported(props: { one: Report }): JSX.Element {
 /** The messages or the profile of a report. */
 export function Context(props: { one: Report }): JSX.Element {
   const { one } = props;
+  const isRestricted = () => one.context.some((quote) => quote.age_restricted) || isAgeRestricted(channels[one.channel_id ?? ""]);
   const profile = (
     <li aria-current="true">
       <b>{one.names.join(" · ")}</b>
@@ -57,22 +61,25 @@ export function Context(props: { one: Report }): JSX.Element {
     </li>
   );
   return (
-    <ol class={styles.context} aria-label={text.context}>
-      <For each={one.context} fallback={profile}>
-        {(quote) => (
-          <li aria-current={quote.id === one.message_id ? "true" : undefined}>
-            <b>
-              <bdi>{quote.author_name}</bdi>
-            </b>{" "}
-            <span class="soft small">{clockTime(createdMs(quote.id))}</span>
-            <p dir="auto">{withNames(quote.content, one.guild_id, [{ id: one.channel_id, name: one.channel_name }])}</p>
-            <Show when={quote.files.length}>
-              <p class="soft small">{text.files({ names: quote.files.join(", ") })}</p>
-            </Show>
-          </li>
-        )}
-      </For>
-    </ol>
+    <GatedQuote guildId={isRestricted() ? one.guild_id : undefined}>
+      <ol class={styles.context} aria-label={text.context}>
+        <For each={one.context} fallback={profile}>
+          {(quote) => (
+            <li aria-current={quote.id === one.message_id ? "true" : undefined}>
+              <b>
+                <bdi>{quote.author_name}</bdi>
+              </b>{" "}
+              <span class="soft small">{clockTime(createdMs(quote.id))}</span>
+              <p dir="auto">{withNames(quote.content, one.guild_id, [{ id: one.channel_id, name: one.channel_name }])}</p>
+              <Attachments list={quote.attachments} />
+              <Show when={quote.files.length}>
+                <p class="soft small">{text.files({ names: quote.files.join(", ") })}</p>
+              </Show>
+            </li>
+          )}
+        </For>
+      </ol>
+    </GatedQuote>
   );
 }
 

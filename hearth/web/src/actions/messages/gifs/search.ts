@@ -5,6 +5,7 @@ import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel, Message } from "../../../core/api/types.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
+import { sourceGate } from "../../../store/moderation/ageGate.ts";
 
 export function searchGifs(q: string, page: number, signal: AbortSignal): Promise<{ gifs: Gif[]; has_more: boolean }> {
   return request("GET", "/gifs", { query: { q, page }, signal });
@@ -19,5 +20,5 @@ export async function sharedGifs(channel: Channel): Promise<Gif[]> {
   const indexed = (await Promise.all(searches)).flatMap((result) => result?.messages?.flat() ?? []);
   const loaded = stretches[channel.id]?.ids.flatMap((id) => messages[id] ?? []) ?? [];
   const newestFirst = [...indexed, ...loaded].sort((a, b) => compare(b.id, a.id));
-  return uniqueGifs(newestFirst.filter((message) => !isBlocked(message.author.id)).flatMap(gifsIn));
+  return uniqueGifs(newestFirst.filter((message) => !isBlocked(message.author.id) && !sourceGate(message)).flatMap(gifsIn));
 }

@@ -15,6 +15,8 @@ export interface Gif {
   video: boolean;
   /** Bytes of an upload. */
   size?: number | null;
+  /** Whether it was saved from an age-restricted channel. */
+  age_restricted?: boolean;
 }
 
 export interface GifLibrary {

@@ -29,6 +29,7 @@ import { muteItem } from "../../notifications/muting.ts";
 import { readChannels } from "../../notifications/reading.ts";
 import { UnreadPill } from "./UnreadPill.tsx";
 import { Voices } from "../../voice/Voices.tsx";
+import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 
 const Joined = lazy(() => import("../../threads/Joined.tsx"));
 const EventsEntry = lazy(() => import("../../community/events/EventsEntry.tsx"));
@@ -178,7 +179,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
       </Show>
       <Show when={stages[props.channel.id]}>
         {(stage) => (
-          <span class={styles.live} title={stage().topic}>
+          <span class={styles.live} title={isAgeGated(props.channel.id) ? undefined : stage().topic}>
             {text.live}
           </span>
         )}

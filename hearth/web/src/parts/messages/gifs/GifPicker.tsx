@@ -14,6 +14,7 @@ import { PickerSearch } from "../pickers/PickerSearch.tsx";
 import { GifGrid } from "./GifGrid.tsx";
 import styles from "./GifPicker.module.css";
 import { createProviderSearch } from "./providerSearch.ts";
+import { isAgeRestricted } from "../../../store/guilds/channels.ts";
 
 const SECTIONS = ["favorites", "recent", "trending", "shared"] as const;
 type Section = (typeof SECTIONS)[number];
@@ -52,9 +53,10 @@ export function GifPicker(props: Props): JSX.Element {
   const loading = () => !section() || search.loading() || (usesShared() && !shared());
   const error = () => libraryError() || search.error();
 
+  const isAllowed = (gif: Gif) => !gif.age_restricted || isAgeRestricted(props.channel);
   const gifs = createMemo(() => {
     if (usesProvider()) return search.gifs();
-    const lists = { favorites: library.favorites, recent: library.recent, shared: shared() ?? [], trending: [] };
+    const lists = { favorites: library.favorites.filter(isAllowed), recent: library.recent.filter(isAllowed), shared: shared() ?? [], trending: [] };
     if (!query()) return [...lists[section() ?? "favorites"]];
     return uniqueGifs([...lists.favorites, ...lists.recent, ...lists.shared].filter((gif) => matches(gif, query())));
   });

@@ -10,7 +10,7 @@ import { markup } from "../../../i18n/markup.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { channelName, channels, mayIn } from "../../../store/guilds/channels.ts";
 import { nameIn, roles } from "../../../store/guilds/guilds.ts";
-import { isAgeGated } from "../../../store/moderation/ageGate.ts";
+import { isMessageGated } from "../../../store/moderation/ageGate.ts";
 
 /** Return a text without its marks. Every place that shows plain text uses this function. */
 export function plainText(text: string, guildId: Id | undefined): string {
@@ -19,7 +19,7 @@ export function plainText(text: string, guildId: Id | undefined): string {
 
 /** Return the text that previews of a message show. */
 export function previewSource(message: Message): string {
-  return isAgeGated(message.channel_id) ? ageGate.hidden : brief(message);
+  return isMessageGated(message) ? ageGate.hidden : brief(message);
 }
 
 /** Return a message in one line: its first line that has text, or words for what it has instead. */

@@ -2,13 +2,12 @@
 import { createMemo, type JSX } from "solid-js";
 import { compare, createdMs } from "../../../core/api/snowflake.ts";
 import { clockTime } from "../../../core/time/time.ts";
-import { brief } from "../../../core/messages/brief.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { authorName } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
-import { plainText } from "../markup/plainText.ts";
+import { plainText, previewSource } from "../markup/plainText.ts";
 
 export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
   // `id` is the newest message so far: null until the channel is loaded, "" if it is empty.
@@ -23,7 +22,7 @@ export function Announcer(props: { channelId: Id; guildId?: Id }): JSX.Element {
       const old = before.id === null || (id !== "" && compare(id, before.id || "0") < 0);
       if (!message || old || message.author.id === myId()) return { id, said: "" };
       const name = authorName(props.guildId, message.author);
-      const said = words.timeline.said({ name, time: clockTime(createdMs(message.id)), text: plainText(brief(message), props.guildId) });
+      const said = words.timeline.said({ name, time: clockTime(createdMs(message.id)), text: plainText(previewSource(message), props.guildId) });
       return { id, said };
     },
     { id: null, said: "" },

@@ -11,6 +11,8 @@ import { Measures } from "../reports/Measures.tsx";
 import { PersonName } from "../members/PersonName.tsx";
 import { span } from "../../shell/durations.ts";
 import { Caught } from "./Caught.tsx";
+import { sourceGate } from "../../../store/moderation/ageGate.ts";
+import { GatedQuote } from "../GatedQuote.tsx";
 
 export default function Alert(props: { message: Message; guildId: Id }): JSX.Element {
   const facts = alertFacts(props.message);
@@ -32,9 +34,11 @@ export default function Alert(props: { message: Message; guildId: Id }): JSX.Ele
         <p>{sentence({ name: <PersonName guildId={props.guildId} id={props.message.author.id} /> })}</p>
         <p class="soft small">{details().join(" · ")}</p>
       </div>
-      <Show when={facts.text} fallback={<p class="soft small">{text.hidden}</p>}>
-        {(caught) => <Caught guildId={props.guildId} text={caught()} match={facts.keyword_matched_content} keyword={facts.keyword} folded={Boolean(facts.folded)} signs={facts.signs?.split(" ") ?? []} />}
-      </Show>
+      <GatedQuote guildId={sourceGate(props.message)}>
+        <Show when={facts.text} fallback={<p class="soft small">{text.hidden}</p>}>
+          {(caught) => <Caught guildId={props.guildId} text={caught()} match={facts.keyword_matched_content} keyword={facts.keyword} folded={Boolean(facts.folded)} signs={facts.signs?.split(" ") ?? []} />}
+        </Show>
+      </GatedQuote>
       <Measures guildId={props.guildId} userId={props.message.author.id} channelId={facts.channel_id} messageId={facts.flagged_message_id} rename={profile} />
     </div>
   );

@@ -2,7 +2,6 @@
 import { For, type JSX, type Resource, Show } from "solid-js";
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import { addNote, deleteNote } from "../../../actions/moderation/desk.ts";
-import { brief } from "../../../core/messages/brief.ts";
 import type { Note } from "../../../core/moderation/desk.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import { createdMs } from "../../../core/api/snowflake.ts";
@@ -25,6 +24,7 @@ import { draftOf } from "../../shell/drafts.ts";
 import { jumpTo } from "../../messages/jump.ts";
 import styles from "./desk.module.css";
 import { PersonName } from "./PersonName.tsx";
+import { previewSource } from "../../messages/markup/plainText.ts";
 
 const text = desk.person;
 
@@ -51,7 +51,7 @@ export function Messages(props: { found: Resource<Message[] | null>; onJump: () 
             <li>
               <div class="grow">
                 <p class="soft small">{[channel() && `#${channelName(channel()!)}`, when(message.id)].filter(Boolean).join(" · ")}</p>
-                <p class={styles.written}>{withNames(brief(message), channel()?.guild_id)}</p>
+                <p class={styles.written}>{withNames(previewSource(message), channel()?.guild_id)}</p>
               </div>
               <IconButton icon="back" class={styles.onward} label={text.jump} onClick={() => jump(message)} />
             </li>

@@ -14,6 +14,7 @@ import { sending } from "../../../ui/sending.ts";
 import { say } from "../../../ui/toast.tsx";
 import { plainText } from "../../messages/markup/plainText.ts";
 import styles from "./cases.module.css";
+import { isMessageGated } from "../../../store/moderation/ageGate.ts";
 
 const text = cases.report;
 
@@ -43,7 +44,7 @@ export default function ReportDialog(props: { guildId?: Id; userId: Id; message?
         </Button>
       }
     >
-      <Show when={props.message && plainText(textOf(props.message), props.guildId)}>
+      <Show when={props.message && !isMessageGated(props.message) && plainText(textOf(props.message), props.guildId)}>
         {(said) => (
           <p class={`${styles.quoted} cut`} data-line dir="auto">
             {said()}
