@@ -1,8 +1,7 @@
 // Authorizing applications, and the bots of a community.
 import { request } from "../../api/client.ts";
 import type { Answer, Asked, Authorization, GuildBot } from "../../core/oauth/oauth.ts";
-import type { Id, User } from "../../core/api/types.ts";
-import { users } from "../../store/users/users.ts";
+import type { Id } from "../../core/api/types.ts";
 
 /** `search` is the query of the link, with its "?". */
 export const lookUpRequest = (search: string) => request<Asked>("GET", `/oauth2/authorize${search}`);
@@ -20,15 +19,3 @@ export const botIn = (guildId: Id, botId: Id) => request<GuildBot>("GET", `/guil
 export const capBots = (guildId: Id, capped: boolean) => request("PATCH", `/guilds/${guildId}/bots`, { body: { capped } });
 export const takeOverBot = (guildId: Id, botId: Id) => request("PUT", `/guilds/${guildId}/bots/${botId}/sponsor`);
 export const removeBot = (guildId: Id, id: Id) => request("DELETE", `/guilds/${guildId}/integrations/${id}`);
-
-const known = new Map<Id, Promise<boolean>>();
-let last: Promise<unknown> = Promise.resolve();
-
-/** Return whether this server has the application. One request runs at a time: a message can hold many links. */
-export async function isApplication(id: Id): Promise<boolean> {
-  if (users[id]) return users[id].bot ?? false;
-  const ask = () => request<User>("GET", `/users/${id}`, { limited: () => {} }).then((user) => user.bot ?? false, () => false);
-  const found = known.get(id) ?? last.then(ask);
-  if (!known.has(id)) known.set(id, (last = found));
-  return found;
-}

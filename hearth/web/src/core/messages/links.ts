@@ -34,15 +34,15 @@ export type LinkedInvite = { invite: string };
 
 /** Maximum cards below a message. */
 const MOST_CARDS = 5;
-const HERE = /\/(?:channels\/|invite\/|trust#)/;
+const HERE = /\/(?:channels\/|invite\/|trust#|(?:www\.)?discord\.gg\/)/;
 
 /** Return the invites and places of this server that a message links to, without links in <angle brackets>. */
-export function linkedHere(text: string, origin: string): (LinkedInvite | LinkedPlace)[] {
+export function linkedHere(text: string, origin: string, localPath?: (url: string) => string | undefined): (LinkedInvite | LinkedPlace)[] {
   // Most messages have no such link.
   if (!HERE.test(text)) return [];
   const found = new Map<string, LinkedInvite | LinkedPlace>();
   for (const { url, hidden } of links(parse(text))) {
-    const { origin: from, hostname, pathname, hash } = new URL(url);
+    const { origin: from, hostname, pathname, hash } = new URL(localPath?.(url) ?? url, origin);
     // In a home network, invites lead through the help page, which has plain HTTP and another port.
     const helps = pathname === "/trust" && hostname === new URL(origin).hostname;
     const code = helps ? /^#invite=([\w-]+)$/.exec(hash) : from === origin && /^\/invite\/([\w-]+)\/?$/.exec(pathname);

@@ -1,5 +1,7 @@
 // The place of embeds, and of cards for links to this server. Their code loads with the first of them.
-import { createMemo, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createEffect, createMemo, type JSX, lazy, Show, Suspense } from "solid-js";
+import { localTarget } from "../../actions/messages/markup/localLinks.ts";
+import { watchSharedUrls } from "../../actions/messages/media/fileUrls.ts";
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { linkedHere } from "../../core/messages/links.ts";
 import { type Message, MessageFlag } from "../../core/api/types.ts";
@@ -13,9 +15,10 @@ const Embeds = lazy(async () => ({ default: (await import("./embeds/Embeds.tsx")
 const CARD_PX = 72;
 
 export function Linked(props: { message: Message; guildId?: string }): JSX.Element {
+  createEffect(() => watchSharedUrls(props.message));
   const links = createMemo(() => {
     if (props.message.flags & MessageFlag.SUPPRESS_EMBEDS) return [];
-    return linkedHere(props.message.content, location.origin).filter((to) => {
+    return linkedHere(props.message.content, location.origin, (url) => localTarget(url)?.path).filter((to) => {
       if ("invite" in to) return true;
       const channel = channels[to.channel ?? ""];
       if (!channel && guilds[to.guild]) meetThread(() => to.channel);

@@ -1,5 +1,6 @@
 // Pictures and files of components. Pictures of other servers are links: those servers would learn who reads.
-import { createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { currentUrl, withCurrentUrls } from "../../../actions/messages/media/fileUrls.ts";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import type * as Kind from "../../../core/bots/components.ts";
 import { IS_SPOILER, isPicture } from "../../../core/messages/media/files.ts";
@@ -19,10 +20,10 @@ import styles from "./Components.module.css";
 /** Assumed for this server's pictures that are no files of the message, such as avatars. */
 const SQUARE = { content_type: "image/*", width: 256, height: 256 };
 
-const isHere = (item: Kind.MediaItem) => hereUrl(item.media.url).startsWith("/");
+const isHere = (item: Kind.MediaItem) => hereUrl(currentUrl(item.media.url)).startsWith("/");
 
 function asFile({ media, description, spoiler }: Kind.MediaItem, index = 0): Attachment {
-  const { url, proxy_url, content_type, width, height } = media;
+  const { url, proxy_url, content_type, width, height } = withCurrentUrls(media);
   const name = hereUrl(url).split("?")[0]?.split("/").at(-1) ?? "";
   return {
     id: String(index),
@@ -33,7 +34,7 @@ function asFile({ media, description, spoiler }: Kind.MediaItem, index = 0): Att
     proxy_url,
     description: description ?? undefined,
     flags: spoiler ? IS_SPOILER : 0,
-    ...(media.attachment_id ? { content_type: content_type ?? undefined, width, height } : SQUARE),
+    ...(media.attachment_id ? { content_type: content_type ?? undefined, width, height } : /\.(mp4|mov|webm)$/i.test(name) ? { content_type: "video/*" } : SQUARE),
   };
 }
 
@@ -51,9 +52,11 @@ function Elsewhere(props: { item: Kind.MediaItem }): JSX.Element {
 }
 
 export function Gallery(props: { items: Kind.MediaItem[] }): JSX.Element {
+  // Drawing equal files anew would restart their videos.
+  const files = createMemo(() => props.items.filter(isHere).map(asFile), undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   return (
     <div class={styles.media}>
-      <Attachments list={props.items.filter(isHere).map(asFile)} />
+      <Attachments list={files()} />
       <For each={props.items.filter((one) => !isHere(one))}>{(item) => <Elsewhere item={item} />}</For>
     </div>
   );

@@ -1,5 +1,5 @@
 // An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
-import { type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
 import { embedGif } from "../../../core/messages/gifs/gif.ts";
@@ -30,27 +30,32 @@ export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefine
   const url = hostedUrl(image.url) ?? hostedUrl(image.proxy_url) ?? "";
   const name = fileNameIn(url);
   const small = isSmall(embed, image);
+  // The file may be deleted. Without a signature, this reader has no access to it.
+  const [failed, setFailed] = createSignal(/\/attachments\/[^?]*$/.test(image.proxy_url ?? url));
   const open = (event: MouseEvent) => {
     if (event.ctrlKey || event.metaKey || event.shiftKey) return;
     event.preventDefault();
     setViewing({ pictures: [{ ...image, url, name }], at: 0 });
   };
   return (
-    <div class={small ? styles.thumbnail : styles.image}>
-      <GifFrame gif={small ? undefined : embedGif(embed, image)}>
-        {(paused) => (
-          <a href={url} onClick={open}>
-            <img
-              loading="lazy"
-              decoding="async"
-              src={embedImageUrl(embed, image, small ? isAnimated(image) && !autoplaysGifs() : paused())}
-              alt={image.description ?? embed.title ?? name}
-              {...displaySize(embed, image)}
-            />
-          </a>
-        )}
-      </GifFrame>
-    </div>
+    <Show when={!failed()} fallback={<ExternalImage url={image.url} />}>
+      <div class={small ? styles.thumbnail : styles.image}>
+        <GifFrame gif={small ? undefined : embedGif(embed, image)}>
+          {(paused) => (
+            <a href={url} onClick={open}>
+              <img
+                loading="lazy"
+                decoding="async"
+                onError={() => setFailed(true)}
+                src={embedImageUrl(embed, image, small ? isAnimated(image) && !autoplaysGifs() : paused())}
+                alt={image.description ?? embed.title ?? name}
+                {...displaySize(embed, image)}
+              />
+            </a>
+          )}
+        </GifFrame>
+      </div>
+    </Show>
   );
 }
 

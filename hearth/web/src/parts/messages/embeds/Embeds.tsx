@@ -1,5 +1,6 @@
 // Embeds: the cards that bots and links add to a message.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { withCurrentUrls } from "../../../actions/messages/media/fileUrls.ts";
 import { embedIconUrl, ICON_SIZE } from "../../../core/messages/embeds/images.ts";
 import { isBareMedia } from "../../../core/messages/gifs/gif.ts";
 import { spoilerLinks } from "../../../core/messages/links.ts";
@@ -16,11 +17,20 @@ import { plainText } from "../markup/plainText.ts";
 
 const hasCard = (embed: Embed) => !isBareMedia(embed) && (embed.type !== "video" || Boolean(embed.title ?? embed.description));
 
+const withCurrentMedia = (embed: Embed): Embed => ({
+  ...embed,
+  image: withCurrentUrls(embed.image),
+  thumbnail: withCurrentUrls(embed.thumbnail),
+  video: withCurrentUrls(embed.video),
+  author: withCurrentUrls(embed.author),
+  footer: withCurrentUrls(embed.footer),
+});
+
 /** Show embeds. `text` is the message's: previews of links within a spoiler wait for a click. */
 export function Embeds(props: { list: Embed[] | undefined; guildId?: string; text?: string }): JSX.Element {
   const hidden = createMemo(() => (props.list?.length && props.text?.includes("||") ? spoilerLinks(props.text) : []));
   // A reload of the channel brings equal embeds as new objects. Drawing them anew would restart their videos.
-  const list = createMemo(() => props.list, undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
+  const list = createMemo(() => props.list?.map(withCurrentMedia), undefined, { equals: (a, b) => JSON.stringify(a) === JSON.stringify(b) });
   return (
     <For each={list()}>
       {(embed) => (
@@ -135,9 +145,10 @@ function Linked(props: { url?: string; children: JSX.Element }): JSX.Element {
 }
 
 function SmallIcon(props: { url?: string }): JSX.Element {
+  const [failed, setFailed] = createSignal(false);
   return (
-    <Show when={props.url}>
-      {(url) => <img class={styles.icon} loading="lazy" src={url()} alt="" {...ICON_SIZE} />}
+    <Show when={!failed() && props.url}>
+      {(url) => <img class={styles.icon} loading="lazy" src={url()} alt="" onError={() => setFailed(true)} {...ICON_SIZE} />}
     </Show>
   );
 }

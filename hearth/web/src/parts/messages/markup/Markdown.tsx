@@ -1,8 +1,10 @@
 // Markdown as elements. Text that people write becomes elements only here, and never HTML.
 import { createMemo, createSignal, For, type JSX, Show, untrack } from "solid-js";
+import { localTarget } from "../../../actions/messages/markup/localLinks.ts";
+import { currentUrl } from "../../../actions/messages/media/fileUrls.ts";
 import { withEmoji } from "../../../actions/messages/emojiNames.ts";
 import { emojiUrl } from "../../../core/api/cdn.ts";
-import { linkedApplication, linkedPlace, shorten } from "../../../core/messages/links.ts";
+import { linkedPlace, shorten } from "../../../core/messages/links.ts";
 import { isBlock, type Node, onlyEmoji, parse, parseInline, safeUrl } from "../../../core/messages/markup/markdown.ts";
 import { flatten, parseEmoji } from "../../../core/messages/markup/inline.ts";
 import { classifyLink, type LinkNode, needsConfirmation } from "../../../core/messages/markup/linkSafety.ts";
@@ -18,7 +20,8 @@ import { now } from "../../../store/time/clock.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { CodeBlock } from "./CodeBlock.tsx";
 import styles from "./Markdown.module.css";
-import { followInternalLink } from "./leaveDialog.ts";
+import { showProfile } from "../../users/profile.ts";
+import { followInternalLink, leaveDialog } from "./leaveDialog.ts";
 import { Mention } from "./Mention.tsx";
 import { previewSource } from "./plainText.ts";
 
@@ -191,6 +194,8 @@ function items(list: Extract<Node, { type: "list" }>, how: How): JSX.Element {
 
 /** Return the path of a link to a place that this account knows here; undefined for all other links. */
 function pathHere(url: string): string | undefined {
+  const event = /^https?:\/\/[^/]+(\/events\/(\d+)\/\d+)/.exec(url);
+  if (event) return guilds[event[2] ?? ""] && event[1];
   // A community keeps its IDs when it moves, so links with its former address lead here too.
   const to = URL.canParse(url) && linkedPlace(url, new URL(url).origin);
   if (!to) return undefined;
@@ -204,10 +209,12 @@ function pathHere(url: string): string | undefined {
  * Other sites need a confirmation, unless the link is `bare`: its text is its URL.
  */
 export function Link(props: { url: string; bare?: boolean; class?: string; children: JSX.Element }): JSX.Element {
-  const [known, setKnown] = createSignal("");
-  const wanted = linkedApplication(props.url);
-  if (wanted) void import("../../../actions/oauth/oauth.ts").then(async ({ isApplication }) => (await isApplication(wanted.id)) && setKnown(wanted.path));
-  const href = () => (linkedApplication(props.url)?.path === known() ? known() : props.url);
+  const target = createMemo(() => localTarget(props.url));
+  const href = createMemo(() => target()?.path ?? currentUrl(props.url));
+  const openProfile = ({ currentTarget }: { currentTarget: Element }) => {
+    showProfile(target()?.id ?? "", undefined, currentTarget);
+    leaveDialog(currentTarget);
+  };
   const confirm = (event: MouseEvent) => {
     const url = new URL(href(), location.origin);
     const opens = event.button === 0 || event.button === 1;
@@ -220,9 +227,11 @@ export function Link(props: { url: string; bare?: boolean; class?: string; child
     <Show
       when={pathHere(props.url)}
       fallback={
-        <a class={props.class ?? styles.link} href={href()} target="_blank" rel="noreferrer noopener" title={href()} dir={props.bare ? "ltr" : undefined} onClick={confirm} onAuxClick={confirm}>
-          {props.children}
-        </a>
+        <Show when={target()?.kind !== "user"} fallback={<button type="button" class={props.class ?? styles.link} onClick={openProfile}>{props.children}</button>}>
+          <a class={props.class ?? styles.link} href={href()} target="_blank" rel="noreferrer noopener" title={href()} dir={props.bare ? "ltr" : undefined} onClick={confirm} onAuxClick={confirm}>
+            {props.children}
+          </a>
+        </Show>
       }
     >
       {(path) => (
