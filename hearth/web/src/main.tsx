@@ -20,6 +20,7 @@ import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
 import { showTips } from "./ui/tips.ts";
 import { say, Toasts } from "./ui/toast.tsx";
+import { unlockEffectsOnGesture } from "./voice/playback/effects.ts";
 import "./ui/tokens.css";
 import "./ui/base.css";
 import "./ui/keyboard.ts";
@@ -146,6 +147,7 @@ createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").the
 // Without a service worker, no page opens while the server is away.
 if (navigator.serviceWorker) createRoot(() => whenSettled(() => import("./actions/shell/offline.ts").then((offline) => offline.prepare())));
 guardImeKeys();
+unlockEffectsOnGesture();
 showTips();
 resume();
 keepStatus();

@@ -5,14 +5,16 @@ from collections.abc import Callable
 from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
-from tests.support.e2e.calls import PEAKS, PLAYERS, SCREEN_HZ, SOUNDING_SCREEN, Speaker, hears_level
+from tests.support.e2e.calls import (
+    IPHONE,
+    PEAKS,
+    PLAYERS,
+    SCREEN_HZ,
+    SOUNDING_SCREEN,
+    Speaker,
+    hears_level,
+)
 from tests.support.harness import Client, Server
-
-IPHONE = """() => {
-  Object.defineProperty(document, 'fullscreenEnabled', { value: false });
-  Object.defineProperty(HTMLMediaElement.prototype, 'volume', { get: () => 1, set() {} });
-}"""
-"""Removes full screen and the volume of media elements."""
 
 UNPLUG = """label => {
   const devices = navigator.mediaDevices;

@@ -10,7 +10,7 @@ from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import TIMEOUT_MS
-from tests.support.e2e.calls import WAIT_S, Speaker, shared_code
+from tests.support.e2e.calls import IPHONE, WAIT_S, Speaker, shared_code
 from tests.support.e2e.calls import rooms as rooms
 from tests.support.harness import POLL_INTERVAL_S, Server
 
@@ -253,13 +253,13 @@ async def test_blocked_routes_are_avoided_or_explained(
     tree = bob.page.get_by_role("navigation", name="Channels")
     await tree.get_by_role("link", name="Kitchen, voice").click()
     room = bob.page.get_by_role("region", name="Call in Kitchen")
-    await expect(room.get_by_text("Voice is blocked by your network.")).to_be_visible()
+    await expect(room.get_by_text("needs Safari or iOS 26")).to_be_visible()
     await expect(room.get_by_role("link", name="Test connection")).to_be_visible()
     await expect(bob.page.locator("[data-voice]")).to_have_text("Voice disconnected")
     await eye.look(bob.page, "no way")
     # The message also appears on other pages.
     await tree.get_by_role("link", name="general", exact=True).click()
-    await expect(panel.get_by_text("Voice is blocked by your network.")).to_be_visible()
+    await expect(panel.get_by_text("needs Safari or iOS 26")).to_be_visible()
     await bob.page.evaluate("shut = ''")
     await panel.get_by_role("button", name="Try again").click()
     await bob.is_in()
@@ -267,17 +267,11 @@ async def test_blocked_routes_are_avoided_or_explained(
     assert ann.faults == bob.faults == eye.faults == []
 
 
-VOLUME_IS_FIXED = """() => {
-  Object.defineProperty(HTMLMediaElement.prototype, 'volume', { get: () => 1, set() {} });
-}"""
-"""Simulates a device on which pages cannot set the volume, such as an iPhone."""
-
-
 async def test_users_without_https_can_only_listen(
     server: Server, browser: Browser, rooms: tuple[str, str]
 ) -> None:
     ann = await Speaker.come(browser, server, "ann", 440)
-    bob = await Speaker.come(browser, server, "bob", 880, VOLUME_IS_FIXED, host="hearth.test")
+    bob = await Speaker.come(browser, server, "bob", 880, IPHONE, host="hearth.test")
     assert not await bob.page.evaluate("isSecureContext")
     await ann.join("Kitchen")
     await bob.join("Kitchen")

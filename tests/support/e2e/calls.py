@@ -100,6 +100,18 @@ MEDIA = """hertz => {
 tones in Hz. Calls stay on WebRTC unless the test calls `allowFallback()`.
 """
 
+IPHONE = """() => {
+  Object.defineProperty(document, 'fullscreenEnabled', { value: false });
+  Object.defineProperties(navigator, {
+    platform: { value: 'iPhone' }, maxTouchPoints: { value: 5 },
+  });
+  Object.defineProperty(HTMLMediaElement.prototype, 'volume', {
+    get() { return this.requested ?? 1; },
+    set(value) { this.requested = value; setTimeout(() => delete this.requested); },
+  });
+}"""
+"""Removes full screen, and restores the volume of media elements a moment after each change."""
+
 MOVING = """async () => {
   let many = 0;
   for (const one of (await connections.at(-1).getStats()).values())

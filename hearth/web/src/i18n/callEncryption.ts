@@ -29,7 +29,7 @@ export const callEncryption = texts("callEncryption", {
   },
   required: {
     text: "This channel requires end-to-end encryption, which your browser couldn't start.",
-    way: "Reload the page, or use a current version of Chrome, Edge or Firefox.",
+    way: "Reload the page, or use Safari 17.4 or a current version of Chrome, Edge or Firefox.",
   },
   setting: {
     label: "End-to-end encryption",

@@ -25,6 +25,7 @@ export const voice = texts("voice", {
   disconnect: "Disconnect",
   close: "Close",
   leave: "Leave voice",
+  unplayable: "Couldn't play this sound. Check your connection. Safari and iOS need version 18.4 for Ogg files.",
   notes: {
     again: "Try again",
     check: "Test connection",
@@ -45,6 +46,10 @@ export const voice = texts("voice", {
     tooMuch: { text: "Too many requests.", way: "Wait a minute, then join again." },
     callEnded: { text: "The call has ended.", way: "You can start a new one at any time." },
     noAnswer: { text: "Can't reach the voice server.", way: "Try again. If that doesn't help, tell the server operator." },
+    noFallback: {
+      text: "This browser can't connect to calls here.",
+      way: "The server's media port isn't reachable. Calling without it needs Safari or iOS 26, Firefox 130 on a computer, or a current Chrome or Edge.",
+    },
     noRoute: { text: "Voice is blocked by your network.", way: "Try another network, or turn off your VPN." },
   },
   feature: {
@@ -62,7 +67,7 @@ export const voice = texts("voice", {
       record: "Recording doesn't work in this browser: {feature} is missing or turned off.",
       camera: "The camera doesn't work in this browser: {feature} is missing or turned off.",
       screen: "Screen sharing doesn't work in this browser: {feature} is missing or turned off.",
-      way: "Update your browser, or try another one.",
+      way: "Use Safari or iOS 17.4 or later without Lockdown Mode, or a current Chrome, Edge or Firefox.",
       wayScreen: "Use a desktop browser.",
     },
   },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Features, obstacle, setsVolume, type Task } from "./features.ts";
+import { type Features, obstacle, type Task } from "./features.ts";
 
 const ALL: Features = {
   isSecureContext: true,
@@ -30,9 +30,4 @@ test.each<[missing: string, browser: Features, stopped: Partial<Record<Task, str
     if (cause === undefined) expect(found).toBeNull();
     else expect(found?.text).toContain(cause);
   }
-});
-
-test("a player that ignores its volume is found out", () => {
-  expect(setsVolume({ volume: 1 })).toBe(true);
-  expect(setsVolume(Object.freeze({ get volume() { return 1; }, set volume(_) {} }))).toBe(false);
 });

@@ -1,6 +1,7 @@
 // Records the microphone for a voice message, with its length and waveform.
 import { waveformOf } from "../core/messages/media/waveform.ts";
 import { need, openMicrophone, type Treatment } from "./devices.ts";
+import { keepPlaying, resumeAudio } from "./playback/resume.ts";
 import { makeSuppressor, microphoneContext } from "./suppressor.ts";
 
 export interface Recorded {
@@ -9,11 +10,11 @@ export interface Recorded {
   waveform: string;
 }
 
-/** Formats that browsers record. The most widely supported one comes first. */
+/** Formats that browsers record. The most widely supported one comes first: Safari plays Ogg only since 18.4. */
 const FORMS: [type: string, name: string][] = [
-  ["audio/ogg;codecs=opus", "voice-message.ogg"],
   ["audio/webm;codecs=opus", "voice-message.webm"],
   ["audio/mp4", "voice-message.m4a"],
+  ["audio/ogg;codecs=opus", "voice-message.ogg"],
 ];
 const BITS = 48_000;
 const LOOK_MS = 50;
@@ -23,6 +24,7 @@ export class Recorder {
   private readonly media: MediaStream;
   private readonly recorder: MediaRecorder;
   private readonly context: AudioContext;
+  private readonly releaseContext: () => void;
   private readonly name: string;
   private readonly chunks: Blob[] = [];
   private readonly levels: number[] = [];
@@ -32,6 +34,9 @@ export class Recorder {
   private constructor(context: AudioContext, suppressor: AudioNode | null, media: MediaStream, told: (seconds: number, levels: number[]) => void) {
     this.context = context;
     this.media = media;
+    // The gesture may have expired during the permission prompt, but an open microphone lets the context start.
+    this.releaseContext = keepPlaying(context);
+    resumeAudio();
     let sound = context.createMediaStreamSource(media) as AudioNode;
     if (suppressor) sound = sound.connect(suppressor);
     const [type, name] = FORMS.find(([one]) => MediaRecorder.isTypeSupported(one)) ?? ["", "voice-message.webm"];
@@ -81,6 +86,7 @@ export class Recorder {
     clearInterval(this.timer);
     if (this.recorder.state !== "inactive") this.recorder.stop();
     this.media.getTracks().forEach((track) => track.stop());
+    this.releaseContext();
     void this.context.close().catch(() => {});
   }
 

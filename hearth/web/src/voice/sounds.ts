@@ -1,4 +1,5 @@
 // Short synthetic sounds for joining, leaving, muting, calls and messages.
+import { wakeEffects } from "./playback/effects.ts";
 
 type Note = [hertz: number, atS: number, lastsS: number];
 
@@ -17,18 +18,13 @@ const NOTES: Record<Sound, Note[]> = {
 
 export type Sound = "join" | "leave" | "mute" | "unmute" | "encrypted" | "unencrypted" | "message" | "mention" | "ring";
 
-let context: (AudioContext & { setSinkId?(id: string): Promise<void> }) | null = null;
-
 /** Loudness of a note at full volume. */
 const PEAK = 0.09;
 
 /** Play a sound at a volume from 0 to 2. It is silent if the browser needs a click first. */
-export function play(sound: Sound, speaker: string, volume = 1): void {
-  if (volume <= 0) return;
-  context ??= new AudioContext();
-  // If the speaker is gone, or the browser cannot choose one, the default plays.
-  void context.setSinkId?.(speaker).catch(() => {});
-  if (context.state !== "running") void context.resume().catch(() => {});
+export async function play(sound: Sound, speaker: string, volume = 1): Promise<void> {
+  const context = volume > 0 && (await wakeEffects(speaker));
+  if (!context) return;
   const begin = context.currentTime + 0.02;
   for (const [hertz, atS, lastsS] of NOTES[sound]) {
     const tone = new OscillatorNode(context, { type: "sine", frequency: hertz });

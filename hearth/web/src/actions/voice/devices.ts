@@ -1,5 +1,6 @@
 // Which microphones, speakers and cameras there are, and trying one that is not used yet.
 import * as store from "../../store/voice/voiceDevice.ts";
+import { Output } from "../../voice/playback/output.ts";
 
 const loadDevices = () => import("../../voice/devices.ts");
 
@@ -14,15 +15,14 @@ export async function tryMicrophone(level: (db: number) => void, play: boolean):
     mic.close();
     throw error;
   }
-  const element = new Audio();
-  if (play) {
+  const output = play ? new Output(new MediaStream([mic.track])) : null;
+  if (output) {
     mic.obey({ gate: store.threshold() <= -80 ? "open" : "auto", thresholdDb: store.threshold() });
-    element.srcObject = new MediaStream([mic.track]);
-    if (store.speaker() && "setSinkId" in element) await element.setSinkId(store.speaker()).catch(() => {});
-    void element.play().catch(() => {});
+    output.setDevice(store.speaker());
+    output.element.muted = false;
   }
   return () => {
-    element.srcObject = null;
+    output?.close();
     mic.close();
   };
 }

@@ -11,7 +11,7 @@ import * as device from "../../store/voice/voiceDevice.ts";
 import * as room from "../../store/voice/voiceRoom.ts";
 import { preloadWorker } from "../../voice/dave/loader.ts";
 import { NO_ANSWER, NO_ROUTE } from "../../voice/failures.ts";
-import { obstacle } from "../../voice/features.ts";
+import { obstacle, supportsFallback } from "../../voice/features.ts";
 import type { Failure } from "../../voice/machine.ts";
 import type { TalkListener } from "../../voice/talk.ts";
 import { command, connection } from "../users/session.ts";
@@ -56,7 +56,8 @@ function fail(failure: Failure): void {
   hide();
   room.setPopped(null);
   ask(null, store.own.guildId);
-  store.ownIs({ phase: "failed", failure });
+  const needsFallback = failure === NO_ROUTE && !store.own.again && !supportsFallback();
+  store.ownIs({ phase: "failed", failure: needsFallback ? { ...failure, ...text.failure.noFallback } : failure });
 }
 
 /** Wait for the channel that a moderator moved the person to. Without one, they were disconnected. */

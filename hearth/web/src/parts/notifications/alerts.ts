@@ -9,7 +9,7 @@ import { compare } from "../../core/api/snowflake.ts";
 import { type Channel, ChannelType, type Id, type Message } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
-import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
+import { callSound, messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
 import { alertOf, isHeldBack, preferences } from "../../store/notifications/alerts.ts";
 import { channelName, channels, isPrivate } from "../../store/guilds/channels.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
@@ -20,9 +20,10 @@ import type { SavedMessage } from "../../store/messages/saved.ts";
 import { isOnScreen } from "../../store/shell/place.ts";
 import { isBeingRead, lastRead, totalMentions } from "../../store/notifications/reads.ts";
 import { myId, session, token } from "../../store/users/session.ts";
-import { users } from "../../store/users/users.ts";
+import { statusOf, users } from "../../store/users/users.ts";
 import { ringing, voicesIn } from "../../store/voice/voice.ts";
 import { navigate, path } from "../../ui/router.ts";
+import { canPlayEffects } from "../../voice/playback/effects.ts";
 import { firstLine } from "../messages/markup/plainText.ts";
 import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";
@@ -101,7 +102,7 @@ function hear(message: Message): void {
   const tag = burst ? BURST : tagOf(channel.id);
   const loud = now - (soundAt.get(tag) ?? -SOUND_MS) >= SOUND_MS;
   // Browsers keep a page silent until the first click. The notification then makes the sound of the system.
-  const mute = navigator.userActivation?.hasBeenActive === false;
+  const mute = !canPlayEffects();
   if (loud) soundAt.set(tag, now);
   if (loud && !mute) playAlert(kind);
   void show({
@@ -226,7 +227,7 @@ function called(id: Id): void {
   const named = preferences.show_text;
   const icon = named ? avatarUrl(users[caller]) : undefined;
   const title = named ? text.call({ name: channelName(channel) }) : text.hidden.call;
-  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, silent: true });
+  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, silent: canPlayEffects() || !callSound() || statusOf(myId()) === "dnd" });
 }
 
 /** Follow a click on a notification. */

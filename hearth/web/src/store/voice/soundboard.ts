@@ -1,11 +1,14 @@
 // Plays the sounds of the soundboard that arrive in the person's voice channel. The voice panel loads this file.
 import { createSignal } from "solid-js";
 import type { Id, Sound } from "../../core/api/types.ts";
+import { voice } from "../../i18n/voice.ts";
+import { playClip } from "../../voice/playback/clip.ts";
 import { addStore } from "../index.ts";
 import { remembered } from "../shell/kept.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myVoice, own } from "./voice.ts";
 import { speaker, volumeOf } from "./voiceDevice.ts";
+import { setNotice } from "./voiceRoom.ts";
 
 /** Maximum length of a sound. A file can be longer than its header says. */
 export const LONGEST_MS = 5200;
@@ -20,26 +23,18 @@ const [lastPlayed, setLastPlayed] = createSignal<{ userId: Id; soundId: Id }>();
 export { lastPlayed };
 
 /** The sound that each person plays. Their next sound ends it. "" is the preview. */
-const playing = new Map<string, HTMLAudioElement>();
+const playing = new Map<string, AbortController>();
 
 export const soundUrl = (soundId: Id): string => `/cdn/soundboard-sounds/${soundId}`;
 
 /** Play a file on this device, at a volume from 0 to 1. */
-export function playFile(url: string, volume: number, by = ""): void {
-  playing.get(by)?.pause();
+export async function playFile(source: string | Blob, volume: number, by = ""): Promise<void> {
+  playing.get(by)?.abort();
   const loudness = Math.min(1, (volume * boardVolume()) / 100);
-  // Where a page cannot set the volume, it can still be silent.
   if (loudness <= 0) return;
-  const audio = new Audio(url);
-  audio.volume = loudness;
-  playing.set(by, audio);
-  const stop = () => {
-    audio.pause();
-    if (playing.get(by) === audio) playing.delete(by);
-  };
-  // If the speaker is gone, the default plays.
-  if (speaker() && "setSinkId" in audio) void audio.setSinkId(speaker()).catch(() => {});
-  void audio.play().then(() => setTimeout(stop, LONGEST_MS), stop);
+  const controller = new AbortController();
+  playing.set(by, controller);
+  await playClip({ source, volume: loudness, speaker: speaker(), maxMs: LONGEST_MS, signal: controller.signal });
 }
 
 addStore({
@@ -49,7 +44,7 @@ addStore({
       const played = setLastPlayed({ userId: d.user_id, soundId: d.sound_id });
       setTimeout(() => lastPlayed() === played && setLastPlayed(), NAMED_MS);
       if (own.selfDeaf || myVoice()?.deaf || isBlocked(d.user_id)) return;
-      playFile(soundUrl(d.sound_id), (d.sound_volume * volumeOf(d.user_id)) / 100, d.user_id);
+      playFile(soundUrl(d.sound_id), (d.sound_volume * volumeOf(d.user_id)) / 100, d.user_id).catch(() => setNotice(voice.unplayable));
     },
   },
 });

@@ -1,5 +1,5 @@
 // The sounds of a community's soundboard: the list, and the form for a new or changed one.
-import { createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createResource, createSignal, type JSX, Show } from "solid-js";
 import { changeSound, createSound, deleteSound, listSounds } from "../../actions/voice/soundboard.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
 import type { Emoji, Id, Sound } from "../../core/api/types.ts";
@@ -9,10 +9,11 @@ import { confirm } from "../../parts/shell/dialogs.ts";
 import { EmojiButton } from "../../parts/messages/polls/EmojiButton.tsx";
 import lines from "../../parts/messages/polls/polls.module.css";
 import { emojiOf, SoundEmoji } from "../../parts/voice/soundboard/SoundEmoji.tsx";
+import { previewSound } from "../../parts/voice/soundboard/preview.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
-import { playFile, soundUrl } from "../../store/voice/soundboard.ts";
+import { soundUrl } from "../../store/voice/soundboard.ts";
 import { userName } from "../../store/users/users.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -67,7 +68,7 @@ export default function Sounds(props: { guildId: Id }): JSX.Element {
               <b class="cut">{one.name}</b>
               <span class="soft small cut">{one.user && text.by({ name: userName(one.user) })}</span>
             </span>
-            <IconButton icon="play" size={18} label={soundboard.preview({ name: one.name })} onClick={() => playFile(soundUrl(one.sound_id), one.volume)} />
+            <IconButton icon="play" size={18} label={soundboard.preview({ name: one.name })} onClick={() => previewSound(soundUrl(one.sound_id), one.volume)} />
             <Show when={can(one)}>
               <IconButton icon="pencil" size={18} label={text.editOne({ name: one.name })} onClick={() => setEdited({ ...one })} />
               <IconButton icon="trash" size={18} label={text.deleteOne({ name: one.name })} onClick={() => remove(one)} />
@@ -86,8 +87,6 @@ export default function Sounds(props: { guildId: Id }): JSX.Element {
 function SoundForm(props: { guildId: Id; what: Sound | File; onClose: () => void }): JSX.Element {
   const { what, guildId } = props;
   const isNew = what instanceof File;
-  const url = isNew ? URL.createObjectURL(what) : soundUrl(what.sound_id);
-  onCleanup(() => isNew && URL.revokeObjectURL(url));
   const [name, setName] = createSignal(isNew ? what.name.replace(/\.\w+$/, "").replace(/[_\s-]+/g, " ").trim().slice(0, 32) : what.name);
   const [emoji, setEmoji] = createSignal<Emoji | null>(isNew ? null : emojiOf(what));
   const [percent, setPercent] = createSignal(isNew ? 100 : Math.round(what.volume * 100));
@@ -104,7 +103,7 @@ function SoundForm(props: { guildId: Id; what: Sound | File; onClose: () => void
       onSubmit={() => void form.send()}
       actions={
         <>
-          <Button icon="play" onClick={() => playFile(url, percent() / 100)}>
+          <Button icon="play" onClick={() => previewSound(isNew ? what : soundUrl(what.sound_id), percent() / 100)}>
             {text.preview}
           </Button>
           <span class="grow" />

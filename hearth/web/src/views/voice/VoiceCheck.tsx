@@ -4,6 +4,7 @@ import { tryMicrophone } from "../../actions/voice/devices.ts";
 import { obstacle, supportsFallback, tryVoice, type Way, type Ways } from "../../actions/voice/voiceCheck.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { common } from "../../i18n/common.ts";
+import { voice } from "../../i18n/voice.ts";
 import { voiceCheck as text } from "../../i18n/voiceSettings.ts";
 import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -80,8 +81,8 @@ export default function VoiceCheck(): JSX.Element {
     if (open()) return { state: "warn", ...text.tcp };
     if (relayed() !== null) return { state: "warn", ...text.relay };
     if (supportsFallback()) return { state: "warn", ...text.websocket };
-    if (!found.udp.ports.length && !found.tcp.ports.length) return { state: "bad", ...text.noAddress };
-    return { state: "bad", text: text.blocked.text, way: text.blocked.way({ ports: found.udp.shut.join(", ") }) };
+    if (!found.udp.ports.length && !found.tcp.ports.length) return { state: "bad", text: text.noAddress.text, way: `${voice.failure.noFallback.way} ${text.noAddress.way}` };
+    return { state: "bad", text: text.blocked.text, way: `${voice.failure.noFallback.way} ${text.blocked.way({ ports: found.udp.shut.join(", ") })}` };
   };
   const relayText = (): string => {
     const bad = (ways()?.relays ?? []).flatMap(({ url, why }) => (why ? [text.relays[why]({ url })] : []));

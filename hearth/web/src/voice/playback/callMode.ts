@@ -1,8 +1,16 @@
 // Tells the device that a call is in progress: a phone that locks its screen may cut off the microphone.
 
-function setAudioSession(type: "play-and-record" | "auto"): void {
+type SessionType = "play-and-record" | "playback" | "auto";
+
+function setAudioSession(type: SessionType, onlyFrom?: SessionType): void {
   const { audioSession } = navigator as { audioSession?: { type: string } };
-  if (audioSession) audioSession.type = type;
+  if (audioSession && (!onlyFrom || audioSession.type === onlyFrom)) audioSession.type = type;
+}
+
+/** Play despite an iPhone's silent switch, which mutes Web Audio outside calls, until the returned function is called. */
+export function overrideSilentSwitch(): () => void {
+  setAudioSession("playback", "auto");
+  return () => setAudioSession("auto", "playback");
 }
 
 /** Keep the screen on and route audio as a call, until the returned function is called. */

@@ -3,8 +3,10 @@ import { createSignal, For, type JSX, onCleanup } from "solid-js";
 import { countdown } from "../../../core/time/duration.ts";
 import { barsOf } from "../../../core/messages/media/waveform.ts";
 import { files } from "../../../i18n/files.ts";
+import { voice } from "../../../i18n/voice.ts";
 import { speaker } from "../../../store/voice/voiceDevice.ts";
 import { IconButton } from "../../../ui/Button.tsx";
+import { say } from "../../../ui/toast.tsx";
 import styles from "./VoiceMessage.module.css";
 
 const BARS = 48;
@@ -63,7 +65,14 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
       made.currentTime = 0;
       setAt(0);
     };
-    made.onerror = () => setBroken(true);
+    made.onerror = () => {
+      // The next press tries again with a new element.
+      audio = null;
+      setPlaying(false);
+      setBroken(true);
+      say(voice.unplayable, true);
+    };
+    setBroken(false);
     if (speaker() && "setSinkId" in made) void made.setSinkId(speaker()).catch(() => {});
     audio = made;
     return made;
@@ -85,7 +94,7 @@ export function VoiceMessage(props: { url: string; seconds: number; waveform: st
   });
   return (
     <div class={styles.message} data-playing={playing() || undefined} role="group" aria-label={words.label({ time: minutes(props.seconds) })}>
-      <IconButton icon={playing() ? "pause" : "play"} label={playing() ? words.pause : words.play} tip="above" class={styles.play} disabled={broken()} onClick={toggle} />
+      <IconButton icon={playing() ? "pause" : "play"} label={playing() ? words.pause : words.play} tip="above" class={styles.play} onClick={toggle} />
       <div class={styles.line}>
         <Bars bars={barsOf(props.waveform, BARS)} played={part()} />
         <input

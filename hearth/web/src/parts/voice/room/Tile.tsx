@@ -1,5 +1,5 @@
 // One tile of a room: an avatar, a camera or a screen.
-import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { createEffect, createSignal, type JSX, Match, onCleanup, Show, Switch } from "solid-js";
 import { watch } from "../../../actions/voice/voiceVideo.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { room as words } from "../../../i18n/room.ts";
@@ -11,6 +11,7 @@ import { hueOf } from "../../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { below, Menu, type Spot } from "../../../ui/Menu.tsx";
+import { keepPlaying } from "../../../voice/playback/resume.ts";
 import { PopOutButton } from "../PopOutButton.tsx";
 import { StreamVolume } from "../StreamVolume.tsx";
 import { Face } from "../../users/Face.tsx";
@@ -110,6 +111,7 @@ export function Picture(props: { media: MediaStream; mirrored: boolean; whole: b
   createEffect(() => {
     video.srcObject = props.media;
     void video.play().catch(() => {});
+    onCleanup(keepPlaying(video));
   });
   return <video ref={video} class={styles.picture} data-mirrored={props.mirrored || undefined} data-whole={props.whole || undefined} autoplay playsinline muted />;
 }

@@ -5,7 +5,7 @@ import type { Sound } from "../../../core/api/types.ts";
 import { soundboard as text } from "../../../i18n/soundboard.ts";
 import { may, mayIn } from "../../../store/guilds/channels.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
-import { boardVolume, defaultSounds, playFile, setBoardVolume, soundUrl } from "../../../store/voice/soundboard.ts";
+import { boardVolume, defaultSounds, setBoardVolume, soundUrl } from "../../../store/voice/soundboard.ts";
 import { myChannel, myVoice, own } from "../../../store/voice/voice.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
@@ -14,6 +14,7 @@ import { navigate } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { SoundEmoji } from "./SoundEmoji.tsx";
+import { previewSound } from "./preview.ts";
 import styles from "./soundboard.module.css";
 
 export default function Soundboard(props: { onClose: () => void }): JSX.Element {
@@ -45,7 +46,7 @@ export default function Soundboard(props: { onClose: () => void }): JSX.Element 
                   <SoundEmoji sound={sound} />
                   <bdi class="cut">{sound.name}</bdi>
                 </button>
-                <IconButton icon="ears" size={16} tip="above" label={text.preview({ name: sound.name })} onClick={() => playFile(soundUrl(sound.sound_id), sound.volume)} />
+                <IconButton icon="ears" size={16} tip="above" label={text.preview({ name: sound.name })} onClick={() => previewSound(soundUrl(sound.sound_id), sound.volume)} />
               </li>
             )}
           </For>
