@@ -47,7 +47,7 @@ from hearth.server.scheduler import Job, JobScope, start_job
 from hearth.store.transfer.file_state import (
     get_active_transfer,
 )
-from hearth.util.memory import collect_and_freeze, freeze_if_growing, load_malloc_trim, tune_gc
+from hearth.util.memory import MemoryReclaimer, collect_and_freeze, freeze_if_growing, tune_gc
 
 logger = logging.getLogger(__name__)
 
@@ -206,11 +206,11 @@ def start_sweeps(
 
     `evict` unloads idle aggregates.
     """
-    trim = load_malloc_trim()
+    reclaimer = MemoryReclaimer()
 
     def release_memory() -> None:
         evict()
-        trim()
+        reclaimer.run()
 
     tune_gc()
     collect_and_freeze()
@@ -220,4 +220,3 @@ def start_sweeps(
     start(run_periodically(60.0, release_memory, sleep), name="tidy")
     start(run_periodically(GC_INTERVAL_S, collect_and_freeze, sleep), name="settle")
     start(run_periodically(YOUNG_GC_INTERVAL_S, freeze_if_growing), name="settle-early")
-    start(run_periodically(DAY_S, lambda: collect_and_freeze(full=True)), name="settle-all")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import weakref
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
@@ -111,6 +112,12 @@ class Room:
         self._assign_handle: asyncio.Handle | None = None
         self._estimated_at = 0.0
 
+    def remove(self, peer: Peer) -> None:
+        """Forget a peer that has left."""
+        self.peers.remove(peer)
+        if not self.peers:
+            self._audible.clear()
+
     def invalidate_routes(self) -> None:
         """Invalidate all receiver lists now, and schedule a slot reassignment."""
         for peer in self.peers:
@@ -161,6 +168,9 @@ class Room:
         for slot in list(track.slots):
             self.connect(slot, None)
         track.active = False
+        # A reference cycle would keep the layers' packet history until a full collection.
+        for layer in track.layers if isinstance(track, VideoTrack) else ():
+            layer.track = weakref.proxy(track)
 
     def tick(self, now: float) -> None:
         """Run due timers. Called about every 50 ms."""
@@ -415,10 +425,13 @@ class Peer:
         self.microphone.reset_receivers()
         if self.connection is not None:
             self.connection.close()
-        self.room.peers.remove(self)
+        self.room.remove(self)
         for other in self.room.peers:
             if other.bot is not None:
                 other.bot.forget(self)
         if self.bot is not None:
             self.bot.close()
+        # Break the reference cycles, so that the peer is freed without a full collection.
+        self.bot = self.webrtc = self.websocket = None
+        self.microphone.publisher = weakref.proxy(self)
         self.sfu.on_peer_left(self.room)

@@ -24,7 +24,7 @@ from hearth.sfu.room import Peer
 from hearth.sfu.sfu import Sfu
 from hearth.util import logs
 from hearth.util.loop import run_loop
-from hearth.util.memory import collect_and_freeze, load_malloc_trim, tune_gc
+from hearth.util.memory import MemoryReclaimer, collect_and_freeze, tune_gc
 from hearth.util.parent_process import exit_with_parent
 
 logger = logging.getLogger(__name__)
@@ -233,7 +233,7 @@ async def serve(
 
 
 async def _heartbeat_loop(worker: MediaWorker) -> None:
-    trim, count = load_malloc_trim(), 0
+    reclaimer, count = MemoryReclaimer(), 0
     while True:
         worker.send_stats()
         await asyncio.sleep(HEARTBEAT_INTERVAL_S)
@@ -241,7 +241,7 @@ async def _heartbeat_loop(worker: MediaWorker) -> None:
         if count % HEARTBEATS_PER_GC == 0:
             collect_and_freeze()
         if count % HEARTBEATS_PER_TRIM == 0:
-            trim()
+            reclaimer.run()
 
 
 def main() -> None:

@@ -4,6 +4,7 @@ import ctypes
 import gc
 import os
 import sys
+import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from importlib import import_module
@@ -13,6 +14,11 @@ GEN0_THRESHOLD, DISABLED_THRESHOLD = 12_000, 1_000_000
 
 EARLY_FREEZE_PASSES = 2
 """Collect after this many automatic passes, to keep the pause at a few milliseconds."""
+
+MAX_HEAP_CHANGE, MAX_IDLE_CPU = 0.125, 0.1
+"""A full collection is due once the heap has changed by this share and the CPU is this idle."""
+
+MAX_FULL_INTERVAL_S = 86_400.0
 
 _IS_INCREMENTAL = (3, 14) <= sys.version_info < (3, 14, 5)
 """These versions skip most automatic passes and count none, so `freeze_if_growing` does them."""
@@ -76,6 +82,28 @@ def freeze_if_growing() -> None:
     if passes + new_objects // GEN0_THRESHOLD >= EARLY_FREEZE_PASSES:
         gc.collect(0)
         gc.freeze()
+
+
+class MemoryReclaimer:
+    """Returns memory to the system, including the reference cycles among frozen objects."""
+
+    def __init__(self) -> None:
+        self._trim = load_malloc_trim()
+        self._blocks = sys.getallocatedblocks()
+        self._collected_at = self._checked_at = time.monotonic()
+        self._cpu_s = time.process_time()
+
+    def run(self) -> None:
+        """Trim the heap, after a full collection if one is due. Call it about once a minute."""
+        now, cpu_s = time.monotonic(), time.process_time()
+        is_idle = cpu_s - self._cpu_s < MAX_IDLE_CPU * (now - self._checked_at)
+        self._checked_at, self._cpu_s = now, cpu_s
+        # Shrinking counts too: whatever has ended may have left cycles behind.
+        has_changed = abs(sys.getallocatedblocks() - self._blocks) > MAX_HEAP_CHANGE * self._blocks
+        if (is_idle and has_changed) or now - self._collected_at >= MAX_FULL_INTERVAL_S:
+            collect_and_freeze(full=True)
+            self._blocks, self._collected_at = sys.getallocatedblocks(), now
+        self._trim()
 
 
 def load_malloc_trim() -> Callable[[], object]:

@@ -175,7 +175,17 @@ class HttpApp:
         """Handle one request. This is aiohttp's entry point."""
         now = self.runtime.clock.now
         start = now()
-        response, name = await self._route(request)
+        try:
+            response, name = await self._route(request)
+        except ConnectionError as error:
+            if request.transport is not None and not request.transport.is_closing():
+                raise
+            error.__traceback__ = None
+            return web.Response(status=400)  # Nobody is left to read it.
+        finally:
+            # The body keeps its error, whose frames would keep the body and its buffers alive.
+            if (body_error := request.content.exception()) is not None:
+                body_error.__traceback__ = None
         if isinstance(response, ApiResponse):
             response.closes_connection |= self.draining
             response = response.to_aiohttp(request)

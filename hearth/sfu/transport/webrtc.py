@@ -533,7 +533,7 @@ class WebRtcTransport:
         self.slots.clear()
         self.sources.clear()
         self.rx = self.tx = None
-        self._dtls = None
+        self._dtls = self._agent = self._previous_agent = None
 
 
 def _report_block(source: RtpSource, now: float) -> rtcp.ReportBlock:

@@ -310,3 +310,5 @@ class WebSocketTransport(FrameViewer):
         self.publish(())
         for slot in self.slots.values():
             self._peer.room.connect(slot, None)
+        self.slots.clear()
+        self._video_slots.clear()

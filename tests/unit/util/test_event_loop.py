@@ -10,6 +10,7 @@ import ssl
 import struct
 import sys
 import weakref
+from types import SimpleNamespace
 
 import pytest
 
@@ -139,6 +140,36 @@ def test_long_lived_objects_are_skipped_until_the_next_full_collection():
     assert died() is not None
     memory.collect_and_freeze(full=True)
     assert died() is None
+    gc.unfreeze()
+
+
+@pytest.mark.parametrize(
+    ("blocks", "elapsed_s", "cpu_s", "is_freed"),
+    [
+        (1100, 60, 1, False),
+        (1200, 60, 30, False),
+        (1200, 60, 1, True),
+        (800, 60, 1, True),
+        (1000, 86_400, 80_000, True),
+    ],
+)
+def test_frozen_cycles_are_freed_once_the_heap_has_changed_and_the_cpu_is_idle(
+    monkeypatch, blocks, elapsed_s, cpu_s, is_freed
+):
+    def set_usage(blocks, now, cpu_s):
+        clocks = SimpleNamespace(monotonic=lambda: now, process_time=lambda: cpu_s)
+        monkeypatch.setattr(memory, "time", clocks)
+        monkeypatch.setattr(memory, "sys", SimpleNamespace(getallocatedblocks=lambda: blocks))
+
+    set_usage(1000, 0, 0)
+    reclaimer = memory.MemoryReclaimer()
+    cycle = type("Cycle", (), {})
+    alive = weakref.ref(cycle)
+    gc.freeze()
+    del cycle
+    set_usage(blocks, elapsed_s, cpu_s)
+    reclaimer.run()
+    assert (alive() is None) == is_freed
     gc.unfreeze()
 
 

@@ -93,6 +93,7 @@ class RoomEncryption:
             self._group.leave(participant.user_id, self._now())
         if not self.participants:
             self._schedule(inf)
+            self._group = None  # Its callbacks form a reference cycle.
         else:
             self._schedule(min(LEAVE_DELAY_S, self._advance_at - self._now()))
 
