@@ -13,6 +13,7 @@ from msgspec import Meta, Struct, field
 from hearth.config.values import (
     AcmeDirectoryUrl,
     AgePublicKey,
+    ApiKey,
     BackupUrl,
     Boolean,
     BucketEndpoint,
@@ -625,11 +626,16 @@ class GifsConfig(Struct, frozen=True, kw_only=True):
     it."""
 
     provider: Literal["klipy", "giphy"] = "klipy"
-    """The service that issued `api_key`."""
+    """The service that issued your key."""
+
+    client_key: ApiKey | None = None
+    """Your API key, which turns on search and trending GIFs in direct mode: members' browsers get
+    the key, and contact the provider once the member has agreed. Link previews must be on too.
+    """
 
     api_key: Password | None = None
-    """Your API key, which turns on search and trending GIFs. Link previews must be on too. The
-    environment variable keeps the key out of the config file.
+    """A key for proxy mode, which needs the provider's approval: the server searches and stores
+    GIFs, and the key never reaches browsers. It is unused while `client_key` is set.
     """
 
     rating: Literal["g", "pg", "pg-13", "r"] = "pg-13"

@@ -24,7 +24,7 @@ DESTINATION_SETTINGS = _qualify(
     "place public_keys s3_endpoint s3_region s3_key_id s3_secret sftp_password sftp_host_keys",
 )
 TURN_SETTINGS = _qualify("voice", "turn turn_secret")
-GIF_SETTINGS = _qualify("gifs", "provider api_key")
+GIF_SETTINGS = _qualify("gifs", "provider client_key api_key")
 
 RESTART_REQUIRED = (
     *_qualify("voice", "addresses stun p2p viewer_kbps upload_kbps"),

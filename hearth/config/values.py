@@ -72,6 +72,14 @@ SmtpUser = Annotated[
         examples=["hearth@example.org"],
     ),
 ]
+ApiKey = Annotated[
+    str,
+    Meta(
+        pattern=r"^[!-~]{1,256}\Z",
+        description="up to 256 ASCII characters without spaces",
+        examples=["YOUR_KEY"],
+    ),
+]
 Password = Annotated[
     str,
     Meta(

@@ -743,7 +743,7 @@ GIF_SEARCH_DISABLED = ErrorSpec(
     990201,
     403,
     "GIF search is not set up on this server",
-    "Ask the operator to set `gifs.api_key`, and to turn on link previews.",
+    "Ask the operator to set `gifs.client_key`, and to turn on link previews.",
 )
 GIF_KEY_REJECTED = ErrorSpec(
     990202,
@@ -769,6 +769,12 @@ UNKNOWN_GIF = ErrorSpec(
 )
 TOO_MANY_FAVORITE_GIFS = ErrorSpec(
     990207, 400, "Maximum number of favorite GIFs reached", "Remove a favorite first."
+)
+GIF_SEARCH_IS_DIRECT = ErrorSpec(
+    990208,
+    403,
+    "This server does not relay GIF searches",
+    "Call the provider yourself, with `direct_gifs` from `GET /users/@me/server-config`.",
 )
 
 ERRORS: dict[str, ErrorSpec] = {

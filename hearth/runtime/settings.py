@@ -6,6 +6,7 @@ from pathlib import Path
 from msgspec import Struct, field
 
 from hearth.core.messages.files.attachments import MediaLimits
+from hearth.core.messages.gifs.direct import DirectGifsObject
 
 
 class RuntimeSettings(Struct, kw_only=True):
@@ -43,6 +44,10 @@ class RuntimeSettings(Struct, kw_only=True):
     """The disk budget of a lazy search index."""
     media: MediaLimits = field(default_factory=MediaLimits)
     """Limits for uploaded files."""
+    gif_provider: str | None = None
+    """The name of the GIF provider, if search is on."""
+    direct_gifs: DirectGifsObject | None = None
+    """Set if browsers contact the GIF provider."""
     push_contact: str | None = None
     """The operator's contact for push services: a `mailto:` or `https:` URL."""
     answer_s: int = 3

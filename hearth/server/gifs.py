@@ -29,7 +29,7 @@ def configure_gifs(config: Config, runtime: Runtime) -> None:
         return
     runtime.messages.gif_proxy = CachingGifProxy(runtime, create_page_reader(config, runtime))
     gifs = config.gifs
-    if gifs.api_key:
+    if gifs.api_key and not gifs.client_key:
         web = HttpWebClient(
             OutboundPolicy(config.outside.allowed_hosts, proxy=config.outside.proxy)
         )

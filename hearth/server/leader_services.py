@@ -52,6 +52,7 @@ class LeaderServices:
         runtime.auth.sso_providers.update(create_sso_providers(config, runtime.clock))
         gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
         self._settings.hooks.append(lambda before, after: gateway.rescale(after.limits.scale))
+        self._settings.hooks.append(lambda before, after: gateway.hub.publish_server_config())
         self.rate_limiter = GlobalRateLimiter(runtime)
         self.collect_metrics: Callable[[], Awaitable[str]] = make_async(metrics.render)
         """Returns the metrics of this machine. A leader with workers replaces it."""

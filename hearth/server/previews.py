@@ -13,7 +13,7 @@ def start_previews(live: LiveSettings, runtime: Runtime) -> None:
     """Apply the preview settings, now and whenever they change."""
 
     def on_change(before: Config, after: Config) -> None:
-        if before.previews != after.previews:
+        if (before.previews, before.gifs) != (after.previews, after.gifs):
             configure_previews(after, runtime)
 
     configure_previews(live.config, runtime)
@@ -37,9 +37,11 @@ def configure_previews(config: Config, runtime: Runtime) -> None:
 
 def create_page_reader(config: Config, runtime: Runtime) -> PreviewFetcher:
     """Return a reader of the pages that these settings allow."""
+    blocked = config.previews.refused_domains
+    if config.gifs.client_key:
+        # This also covers redirects, other pages' images, webhook avatars and old proxy URLs.
+        blocked = (*blocked, f"{config.gifs.provider}.com")
     outbound = OutboundPolicy(
-        config.outside.allowed_hosts,
-        blocked=config.previews.refused_domains,
-        proxy=config.outside.proxy,
+        config.outside.allowed_hosts, blocked=blocked, proxy=config.outside.proxy
     )
     return PreviewFetcher(runtime, HttpWebClient(outbound))

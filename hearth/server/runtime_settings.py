@@ -1,7 +1,11 @@
 """Derives the runtime's settings from the configuration."""
 
+from msgspec.structs import replace
+from yarl import URL
+
 from hearth.config import Config
 from hearth.core.messages.files.attachments import MediaLimits
+from hearth.core.messages.gifs.direct import PROVIDER_SITES, DirectGifsObject
 from hearth.runtime.settings import RuntimeSettings
 from hearth.server.notifications.push import get_push_contact
 
@@ -24,6 +28,8 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         search_bytes=config.storage.search_bytes,
         origin=_origin(config),
         media=_media_limits(config),
+        gif_provider=_gif_provider(config),
+        direct_gifs=_direct_gifs(config),
         push_contact=get_push_contact(config),
         keep_deleted_s=config.moderation.keep_deleted_hours * 3600,
         answer_s=config.interactions.answer_seconds,
@@ -49,6 +55,26 @@ def _media_limits(config: Config) -> MediaLimits:
         allowed=media.allowed_types,
         denied=media.denied_types,
     )
+
+
+def _gif_provider(config: Config) -> str | None:
+    gifs = config.gifs
+    is_on = _direct_gifs(config) if gifs.client_key else gifs.api_key and config.previews.enabled
+    return PROVIDER_SITES[gifs.provider].name if is_on else None
+
+
+def _direct_gifs(config: Config) -> DirectGifsObject | None:
+    gifs, site = config.gifs, PROVIDER_SITES[config.gifs.provider]
+    if not (gifs.client_key and config.previews.enabled):
+        return None
+    if gifs.api_url:
+        origin = str(URL(gifs.api_url).origin())  # Without a password.
+        site = replace(site, api_origin=origin, media_origins=(origin, *site.media_origins))
+    refused = tuple(f".{domain.lower()}" for domain in config.previews.refused_domains)
+    origins = tuple(url for url in site.media_origins if not f".{URL(url).host}".endswith(refused))
+    if not origins:
+        return None
+    return replace(site, key=gifs.client_key, rating=gifs.rating, media_origins=origins)
 
 
 def _discord_login(config: Config) -> tuple[str, str] | None:

@@ -13,6 +13,7 @@ from hearth.commands.doctor.server import check_alerts, check_operators, check_s
 from hearth.commands.doctor.services import (
     check_bucket,
     check_cassandra,
+    check_gifs,
     check_mail,
     check_nodes,
     check_postgres,
@@ -37,6 +38,7 @@ CHECKS: tuple[tuple[str, Check], ...] = (
     ("memory", check_memory),
     ("mail", check_mail),
     ("push", check_push),
+    ("gifs", check_gifs),
     ("voice", check_voice),
     ("database", check_postgres),
     ("messages", check_cassandra),
@@ -55,7 +57,7 @@ changes nothing, sends no email or notification, and reveals no secret. Every fi
 "ok" has a remedy.
 """
 
-_USES_STORED_SETTINGS = {"operators", "mail", "push", "voice", "backups", "versions"}
+_USES_STORED_SETTINGS = {"operators", "mail", "push", "gifs", "voice", "backups", "versions"}
 """The checks that need the console settings."""
 
 

@@ -1,4 +1,4 @@
-"""Doctor checks for email, push and the configured storage servers."""
+"""Doctor checks for email, push, GIF search and the configured storage servers."""
 
 import asyncio
 
@@ -34,6 +34,24 @@ def check_push(config: Config) -> list[Finding]:
 
     contact = push.check_contact(get_push_contact(config))
     return [*contact, *push.check_account(config)]
+
+
+def check_gifs(config: Config) -> list[Finding]:
+    """Check the GIF settings, without contacting the provider."""
+    if not (config.gifs.client_key or config.gifs.api_key):
+        return []
+    from hearth.server.runtime_settings import build_runtime_settings
+
+    name = build_runtime_settings(config, b"").gif_provider
+    if name is None:
+        text = "GIF search has a key, but is off because the provider's links get no previews."
+        remedy = "Check previews.enabled and previews.refused_domains."
+        return [Finding("gifs", "warning", text, remedy)]
+    if config.gifs.client_key:
+        return [Finding("gifs", "ok", f"Browsers contact {name} once the member has agreed.")]
+    text = f"This server proxies searches and stores GIFs, which needs {name}'s approval."
+    remedy = "Unless you have it, set gifs.client_key instead of gifs.api_key."
+    return [Finding("gifs", "warning", text, remedy)]
 
 
 def check_postgres(config: Config) -> list[Finding]:

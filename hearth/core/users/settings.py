@@ -390,6 +390,8 @@ class UserSettingsPatch(Form, kw_only=True, omit_defaults=True):
     friend_discovery_flags: Bits | UnsetType = UNSET
     friend_source_flags: FriendSources | UnsetType | None = UNSET
     gif_auto_play: bool | UnsetType = UNSET
+    gif_consent: Literal["", "KLIPY", "GIPHY"] | UnsetType = UNSET
+    """The GIF provider that the user's clients may contact. Discord has no such setting."""
     guild_checklists: Ids | UnsetType = UNSET
     """New guilds in which Hearth's client shows its checklist. Discord has no such setting."""
     guild_folders: Annotated[list[GuildFolder], Meta(max_length=200)] | UnsetType = UNSET
@@ -441,6 +443,7 @@ DEFAULT_USER_SETTINGS: dict[str, Any] = {
     "friend_discovery_flags": 0,
     "friend_source_flags": {"all": True, "mutual_friends": True, "mutual_guilds": True},
     "gif_auto_play": True,
+    "gif_consent": "",
     "guild_checklists": [],
     "guild_folders": [],
     "guild_positions": [],

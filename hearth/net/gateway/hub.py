@@ -15,6 +15,7 @@ import secrets
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
 
+from hearth.actions.users.server_config import server_config_object
 from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit
@@ -99,6 +100,7 @@ class Hub:
         self.on_end: Callable[[Session], None] = lambda session: None
         self._revoke = revoke
         self._invalidate = invalidate
+        self._server_config = server_config_object(runtime.settings)
         self._past_events = 0
         """Total events of all ended sessions."""
         runtime.receivers.append(self.receive)
@@ -177,6 +179,16 @@ class Hub:
             pending.has_gap = True
         for session in self.by_user.get(user_id, ()):
             self._invalidate(session)
+
+    def publish_server_config(self) -> None:
+        """Send the operator's settings to all users' sessions, if they have changed."""
+        config = server_config_object(self.runtime.settings)
+        if config == self._server_config:
+            return
+        self._server_config, event = config, ready.build_server_config_update(config)
+        for session in [*self.sessions.values()]:
+            if session.is_user:
+                self.send(session, event)
 
     def _leave_guild(self, session: Session, guild_id: int) -> None:
         self.subscriptions.unsubscribe(session, guild_id)

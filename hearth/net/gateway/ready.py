@@ -9,6 +9,7 @@ from msgspec import Struct
 
 from hearth.actions.users.auth.sessions import session_id_hash
 from hearth.actions.users.gateway import MemberRequestResult, RequestGuildMembers, sanitize_nonce
+from hearth.actions.users.server_config import ServerConfigObject, server_config_object
 from hearth.core.bots.models import PRIVILEGED_INTENT_FLAGS
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Intent
@@ -96,6 +97,7 @@ def build_ready(
         if application is not None:
             d["application"] = {"id": str(application.id), "flags": application.flags}
         else:
+            d["server_config"] = server_config_object(runtime.settings)
             extra = ready_user.fill_ready(
                 d, runtime, session, aggregates, user_data, dms, identify.capabilities
             )
@@ -106,6 +108,11 @@ def build_ready(
     if application is None and prioritized:
         return [LazyPayload(build), ready_user.supplemental(supplemental)]
     return [LazyPayload(build)]
+
+
+def build_server_config_update(config: ServerConfigObject) -> Payload:
+    """Return SERVER_CONFIG_UPDATE."""
+    return Payload.from_json("SERVER_CONFIG_UPDATE", _encode(config))
 
 
 def build_guild_create(

@@ -4,7 +4,7 @@ import logging
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, Literal
+from typing import Any
 from urllib.parse import quote, urlencode
 
 import msgspec
@@ -18,6 +18,7 @@ from hearth.core.errors import (
     ErrorSpec,
 )
 from hearth.core.messages.embeds import LINK_SCHEMES, url_problem
+from hearth.core.messages.gifs.direct import PROVIDER_SITES, Rating
 from hearth.core.messages.gifs.models import MAX_TITLE_LENGTH, MAX_URL_LENGTH, Gif, GifPage, Pixels
 from hearth.core.messages.gifs.proxy_urls import gif_key
 from hearth.core.messages.previews.embeds import MAX_IMAGE_BYTES
@@ -30,8 +31,6 @@ MAX_RESPONSE_BYTES = 2 << 20
 CACHE_TTL_S = 600
 MAX_CACHED_PAGES = 200
 
-Rating = Literal["g", "pg", "pg-13", "r"]
-
 _MALFORMED = (LookupError, TypeError, ValueError, AttributeError, msgspec.MsgspecError)
 _STATUS_ERRORS = {
     401: GIF_KEY_REJECTED,
@@ -39,6 +38,7 @@ _STATUS_ERRORS = {
     404: GIF_KEY_REJECTED,  # KLIPY's key is part of the path.
     429: GIF_QUOTA_EXCEEDED,
 }
+_NO_FIELDS: dict[str, Any] = {}
 _KLIPY_FILTERS = {"g": "high", "pg": "medium", "pg-13": "low", "r": "off"}
 
 
@@ -101,8 +101,7 @@ class GifProvider(ABC):
                     if len(body) > MAX_RESPONSE_BYTES:
                         raise self._failure(GIF_BAD_RESPONSE)
         except FetchStatusError as error:
-            fallback = GIF_PROVIDER_DOWN if error.status >= 500 else GIF_BAD_RESPONSE
-            raise self._failure(_STATUS_ERRORS.get(error.status, fallback)) from None
+            raise self._status_failure(error.status) from None
         except FetchError:
             raise self._failure(GIF_PROVIDER_DOWN) from None
         if response.is_truncated():
@@ -113,8 +112,9 @@ class GifProvider(ABC):
         gifs: list[Gif] = []
         try:
             items, has_more = self._items(msgspec.json.decode(body))
+            items = [item for item in items if not item or item.get("type") != "ad"]
             for item in items[:PAGE_SIZE]:
-                with suppress(*_MALFORMED):  # Ads and damaged items.
+                with suppress(*_MALFORMED):
                     gifs.append(self._gif(item))
         except _MALFORMED:
             raise self._failure(GIF_BAD_RESPONSE) from None
@@ -143,6 +143,10 @@ class GifProvider(ABC):
                     return rendition
         raise ValueError("no usable rendition")
 
+    def _status_failure(self, status: int) -> ApiError:
+        fallback = GIF_PROVIDER_DOWN if status >= 500 else GIF_BAD_RESPONSE
+        return self._failure(_STATUS_ERRORS.get(status, fallback))
+
     def _failure(self, error: ErrorSpec) -> ApiError:
         logger.warning("GIF search failed provider=%s reason=%s", self.name, error.text)
         return ApiError(error)
@@ -152,7 +156,7 @@ class Klipy(GifProvider):
     """Version 1 of KLIPY's GIF API."""
 
     name = "KLIPY"
-    default_origin = "https://api.klipy.com"
+    default_origin = PROVIDER_SITES["klipy"].api_origin
 
     def _path(self, query: str, page: int) -> str:
         params: dict[str, str | int] = {"q": query} if query else {}
@@ -168,7 +172,11 @@ class Klipy(GifProvider):
     def _renditions(self, item: Any) -> tuple[list[Any], list[Any]]:
         def in_sizes(*sizes: str) -> list[Any]:
             files = item["file"]
-            return [files.get(size, {}).get(kind) for size in sizes for kind in ("webp", "gif")]
+            return [
+                (files.get(size) or _NO_FIELDS).get(kind)
+                for size in sizes
+                for kind in ("webp", "gif")
+            ]
 
         return in_sizes("md", "hd", "sm"), in_sizes("sm", "xs", "md", "hd")
 
@@ -177,7 +185,7 @@ class Giphy(GifProvider):
     """Version 1 of GIPHY's API."""
 
     name = "GIPHY"
-    default_origin = "https://api.giphy.com"
+    default_origin = PROVIDER_SITES["giphy"].api_origin
 
     def _path(self, query: str, page: int) -> str:
         params: dict[str, str | int] = {"q": query} if query else {}
@@ -186,14 +194,21 @@ class Giphy(GifProvider):
         return f"/v1/gifs/{'search' if query else 'trending'}?{urlencode(params)}"
 
     def _items(self, body: Any) -> tuple[list[Any], bool]:
-        items, paging = body["data"], body.get("pagination", {})
-        return items, paging.get("offset", 0) + len(items) < paging.get("total_count", 0)
+        meta, paging = body.get("meta") or _NO_FIELDS, body.get("pagination") or _NO_FIELDS
+        if meta.get("status", 200) != 200:
+            raise self._status_failure(meta["status"])
+        if meta.get("response_id") == "":  # During an outage, GIPHY's CDN answers with 200.
+            raise self._failure(GIF_PROVIDER_DOWN)
+        items, total = body["data"], paging.get("total_count")
+        if total is None:  # Not every endpoint reports it.
+            return items, len(items) >= PAGE_SIZE
+        return items, bool(items) and paging.get("offset", 0) + len(items) < total
 
     def _renditions(self, item: Any) -> tuple[list[Any], list[Any]]:
         def in_sizes(*sizes: str) -> list[Any]:
             renditions: list[Any] = []
             for size in sizes:
-                gif = item["images"].get(size, {})
+                gif = item["images"].get(size) or _NO_FIELDS
                 renditions += [gif | {"url": gif.get("webp"), "size": gif.get("webp_size", 0)}, gif]
             return renditions
 

@@ -40,6 +40,7 @@ class SlackFileHost:
         override_url: str | None = None,
         *,
         proxy: str | None = None,
+        skip_giphy: bool = False,
         pauses_s: Iterable[float] = RETRY_DELAYS_S,
     ) -> None:
         self._override_url = override_url
@@ -49,7 +50,7 @@ class SlackFileHost:
         )
         self._delays_s = tuple(pauses_s)
         self._session: ClientSession | None = None
-        self._giphy_down = False
+        self._skip_giphy = skip_giphy
 
     def can_fetch(self, url: str) -> bool:
         """Return whether a URL belongs to Slack's or Giphy's file hosts."""
@@ -65,7 +66,7 @@ class SlackFileHost:
 
         Raises `FileUnavailableError`, or `ImportSourceError` if retrying could help.
         """
-        if self._giphy_down and is_giphy(url):
+        if self._skip_giphy and is_giphy(url):
             raise FileUnavailableError("download_failed")
         received, rate_limited = 0, False
         for pause_s in (*self._delays_s, None):
@@ -102,7 +103,7 @@ class SlackFileHost:
         """Return the error for an outage. Only a Slack outage stops the import."""
         if not is_giphy(url):
             return ImportSourceError("slack_unreachable")
-        self._giphy_down = True
+        self._skip_giphy = True
         return FileUnavailableError("download_failed")
 
     async def _follow_redirects(self, url: str) -> ClientResponse:

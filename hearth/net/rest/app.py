@@ -275,7 +275,8 @@ class HttpApp:
         if path.startswith(qr.PREFIX):
             return qr.respond(path, self.runtime.settings.origin, self.trust)
         page = self.trust.respond(path)
-        return self._static.respond(path, request.headers) if page is None else page
+        gifs = self.runtime.settings.direct_gifs
+        return self._static.respond(path, request.headers, gifs) if page is None else page
 
     def client_ip(self, request: Request) -> str:
         """Return the address of the client, or "" for a Unix socket."""

@@ -6,12 +6,14 @@ import re
 from base64 import b64encode
 from collections.abc import Mapping
 from contextlib import suppress
+from copy import copy
 from hashlib import sha256
 from html import escape
 from pathlib import Path
 
 from aiohttp import web
 
+from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.net.rest.cached_documents import accepted_encodings
 
 DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
@@ -120,11 +122,8 @@ class StaticFile:
             if compressed.exists():
                 self.bodies[encoding] = compressed.read_bytes()
         if path.suffix == ".html" and bucket is not None:
-            # Open pages compare this with their own value to detect an outdated policy.
-            mark = f'<meta name="bucket" content="{escape(bucket)}"></head>'.encode()
-            page = self.bodies[""].replace(b"</head>", mark, 1)
-            self.bodies = {"": page, "gzip": gzip.compress(page, mtime=0)}
-        self.etag = f'W/"{sha256(self.bodies[""]).hexdigest()[:16]}"'
+            self._add_meta("bucket", bucket)
+        self.etag = self._make_etag()
         self.headers = {
             **_PAGE_HEADERS,
             "ETag": self.etag,
@@ -139,6 +138,26 @@ class StaticFile:
             self.headers["Cache-Control"] = "public, max-age=31536000, immutable"
             if "gzip" in self.bodies:
                 del self.bodies[""]  # This saves 2 MB, and every browser accepts gzip.
+
+    def _add_meta(self, name: str, origins: str) -> None:
+        """Name allowed origins in the page, so that it can detect an outdated policy."""
+        mark = f'<meta name="{name}" content="{escape(origins)}"></head>'.encode()
+        page = self.bodies[""].replace(b"</head>", mark, 1)
+        self.bodies = {"": page, "gzip": gzip.compress(page, mtime=0)}
+
+    def _make_etag(self) -> str:
+        return f'W/"{sha256(self.bodies[""]).hexdigest()[:16]}"'
+
+    def allowing(self, gifs: DirectGifsObject) -> "StaticFile":
+        """Return a copy of a page that may call a GIF provider's API and show its files."""
+        page, media = copy(self), " ".join(gifs.media_origins)
+        page._add_meta("gifs", f"{gifs.api_origin} {media}")
+        page.etag = page._make_etag()
+        policy = self.headers["Content-Security-Policy"]
+        for kind, origins in {"connect": gifs.api_origin, "img": media, "media": media}.items():
+            policy = policy.replace(f"{kind}-src 'self'", f"{kind}-src 'self' {origins}")
+        page.headers = {**self.headers, "ETag": page.etag, "Content-Security-Policy": policy}
+        return page
 
     def respond(self, headers: Mapping[str, str]) -> web.Response:
         """Return the smallest encoding that the client accepts, or 304 if the client has it."""
@@ -188,6 +207,7 @@ class StaticRoutes:
         paths = {} if dist is None else _paths(dist)
         self._files: dict[str, StaticFile] = {}
         self._unread: dict[str, str] = {}
+        self._gif_page: dict[DirectGifsObject, StaticFile] = {}
         for name, path in paths.items():
             if not name.startswith("/assets/"):
                 self._files[name] = StaticFile(Path(path), name, bucket)
@@ -196,7 +216,9 @@ class StaticRoutes:
             else:
                 self._unread[name] = path
 
-    def respond(self, path: str, headers: Mapping[str, str]) -> web.Response | None:
+    def respond(
+        self, path: str, headers: Mapping[str, str], gifs: DirectGifsObject | None = None
+    ) -> web.Response | None:
         """Return the file at a path, or None if the client has none there."""
         name = "/index.html" if CLIENT_ROUTES.match(path) else path
         if name in self._unread:
@@ -205,6 +227,10 @@ class StaticRoutes:
                 del self._unread[name]
         file = self._files.get(name)
         if file is not None:
+            if gifs is not None and name == "/index.html":
+                if gifs not in self._gif_page:
+                    self._gif_page = {gifs: file.allowing(gifs)}
+                file = self._gif_page[gifs]
             response = file.respond(headers)
             if path.startswith("/oauth2/"):
                 # A dashboard that opens this page in a popup must still reach that window later.

@@ -56,6 +56,7 @@ class ReaderOptions(Struct, frozen=True, kw_only=True):
     slack_files_url: str | None = None
     slack_files: bool = False
     proxy: str | None = None
+    skip_giphy: bool = False
 
 
 def create_source(archive: ImportArchive, options: ReaderOptions) -> ImportSource:
@@ -68,7 +69,9 @@ def create_source(archive: ImportArchive, options: ReaderOptions) -> ImportSourc
         from hearth.net.outbound.slack_files import SlackFileHost
         from hearth.store.imports.slack.source import SlackSource
 
-        host = SlackFileHost(options.slack_files_url, proxy=options.proxy)
+        host = SlackFileHost(
+            options.slack_files_url, proxy=options.proxy, skip_giphy=options.skip_giphy
+        )
         return SlackSource(archive, host if options.slack_files else None)
     from hearth.store.imports.hearth_export import HearthExportSource
 

@@ -32,6 +32,7 @@ async def open_source(
     from hearth.server.imports.reader_process import ReaderOptions, open_export
 
     archive, kind = await files.open(request.path)
+    direct = runtime.settings.direct_gifs
     options = ReaderOptions(
         path=archive.path,
         kind=kind,
@@ -39,5 +40,6 @@ async def open_source(
         slack_files_url=config.imports.slack_files_url,
         slack_files=config.imports.slack_files,
         proxy=config.outside.proxy,
+        skip_giphy=direct is not None and direct.name == "GIPHY",
     )
     return await open_export(archive, options, runtime.load.yield_if_due)

@@ -143,6 +143,7 @@ class WorkerServices:
         gateway = self.gateway = Gateway(runtime, scale=config.limits.scale)
         live = get_live_settings(runtime)
         live.hooks.append(lambda before, now: gateway.rescale(now.limits.scale))
+        live.hooks.append(lambda before, now: gateway.hub.publish_server_config())
         # The leader enforces all rate limits.
         server_hooks = ServerHooks(
             lambda caller: None, leader.unready_reason, leader.collect_metrics

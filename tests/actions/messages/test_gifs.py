@@ -6,17 +6,19 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages.gifs import picker
+from hearth.commands.doctor.services import check_gifs
 from hearth.config.sections import Config, GifsConfig, OutboundConfig
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.messages.files.attachments import IS_ANIMATED, SIGNED_URL_TTL_S
 from hearth.core.permissions import P
+from hearth.net.outbound.policy import OutboundPolicy
 from hearth.server.gifs import start_gifs
 from hearth.server.operator.stored_settings import LiveSettings
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import post, uploaded_file
 from tests.support.actions.gifs import configure, delete, served_type
-from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
+from tests.support.fakes.gif_site import API_KEY, GIPHY_OUTAGE, GifSite, gif_site
 from tests.support.samples.images import animation
 
 SIZE = {"width": 24, "height": 16}
@@ -166,7 +168,20 @@ async def test_a_key_from_the_console_applies_at_once(app: AppHarness, site: Gif
     assert API_KEY not in str(live.show())
     with pytest.raises(ApiError):  # The key must not go to another provider.
         await live.change({"gifs.provider": "giphy"})
+    assert await app.call("get_server_config", BOB) == {
+        "gif_provider": "KLIPY",
+        "direct_gifs": None,
+    }
+    assert "approval" in check_gifs(live.config)[0].text
+
+    await live.change({"gifs.client_key": "public"})
+    shared = await app.call("get_server_config", BOB)
+    assert (shared["direct_gifs"]["key"], check_gifs(live.config)[0].state) == ("public", "ok")
+    assert API_KEY not in str(shared)
     await live.change({"previews.enabled": False})
+    assert (await app.call("get_server_config", BOB))["direct_gifs"] is None
+    assert "no previews" in check_gifs(live.config)[0].text
+    await live.change({"gifs.client_key": None})
     assert (await app.call("list_my_gifs", BOB))["provider"] is None
 
 
@@ -192,3 +207,54 @@ async def test_provider_errors_are_named(app: AppHarness, caplog: pytest.LogCapt
     await fails_with(errors.GIF_PROVIDER_DOWN)
     assert "rejected" in caplog.text
     assert API_KEY not in caplog.text
+
+
+async def test_errors_with_status_200_are_not_cached(app: AppHarness, site: GifSite) -> None:
+    configure(app, site, provider="giphy", api_key=API_KEY)
+    site.failure = GIPHY_OUTAGE
+    await app.expect_error(errors.GIF_PROVIDER_DOWN, "search_gifs", BOB, query={"q": "cat"})
+    site.failure = 200, '{"data": [], "meta": {"status": 429}}'
+    await app.expect_error(errors.GIF_QUOTA_EXCEEDED, "search_gifs", BOB, query={"q": "cat"})
+    site.failure = None
+    assert (await app.call("search_gifs", BOB, query={"q": "cat"}))["gifs"]
+
+
+@pytest.mark.parametrize("provider", ["klipy", "giphy"])
+async def test_direct_mode_never_contacts_the_provider(
+    app: AppHarness, site: GifSite, provider: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lookups: list[str] = []
+
+    async def record_lookup(policy: OutboundPolicy, host: str, port: int) -> list[str]:
+        lookups.append(host)
+        raise OSError
+
+    monkeypatch.setattr(OutboundPolicy, "resolve", record_lookup)
+    configure(app, site, provider=provider, api_key=API_KEY)
+    proxied = (await app.call("search_gifs", BOB, query={}))["gifs"][0]
+    await app.call("add_favorite_gif", BOB, proxied)
+    site.requests.clear()
+    app.take_events()
+
+    chat = configure(app, site, provider=provider, api_key=API_KEY, client_key="public")
+    await app.expect_error(errors.GIF_SEARCH_IS_DIRECT, "search_gifs", BOB, query={})
+    assert await served_type(app, proxied["src"]) is None
+    small, full = f"{site.url}/small.gif?cid=1", f"{site.url}/full.gif?cid=1&ct=g"
+    await app.call("add_favorite_gif", BOB, {"src": small, "url": full, **SIZE})
+    assert [gif["src"] for gif in await favorites(app)] == [small, f"{site.url}/media/0/small.gif"]
+    video, page = f"{site.url}/a.webm", f"https://{provider}.com/gifs/happy-cat-a1B2"
+    message = await chat.post(f"{full} {video} {page} <{small}>")
+    credit = {"provider": {"name": provider.upper()}}
+    assert message["embeds"] == [
+        {"type": "image", "url": full, "thumbnail": {"url": full}, **credit},
+        {"type": "gifv", "url": video, "video": {"url": video}, **credit},
+        {"type": "image", "url": page, **credit},
+    ]
+    assert (await chat.edit(message, content="no link"))["embeds"] == []
+    assert site.requests == []
+
+    # Other sites can lead to the provider.
+    chat = configure(app, site, provider=provider, client_key="public", api_url=None)
+    file = f"https://cdn.{provider}.com/a.gif"
+    await chat.post(f"{site.url}/redirect?to={file} {site.url}/p?image={file} {file}")
+    assert ({request.path for request in site.requests}, lookups) == ({"/redirect", "/p"}, [])

@@ -10,7 +10,7 @@ from playwright.async_api import Browser, expect
 
 from tests.support.e2e.accessibility import AXE, violations
 from tests.support.e2e.browser import WebUser
-from tests.support.fakes.gif_site import API_KEY, GifSite, gif_site
+from tests.support.fakes.gif_site import API_KEY, GIPHY_OUTAGE, GifSite, gif_site
 from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.images import animation
 
@@ -35,8 +35,9 @@ async def searching_server(
         HEARTH_PREVIEWS_ENABLED="true",
         HEARTH_OUTSIDE_ALLOWED_HOSTS=site.host,
         HEARTH_GIFS_API_URL=site.url,
-        HEARTH_GIFS_API_KEY=API_KEY,
+        HEARTH_OUTSIDE_PROXY=site.url,  # Links to other hosts end at the fake too.
     ).start()
+    running.admin_call("change_server_settings", {"values": {"gifs.api_key": API_KEY}})
     yield running
     assert running.stop() == 0
     assert not re.search(f"Traceback|{API_KEY}", running.log.read_text())
@@ -87,6 +88,65 @@ async def test_search_star_and_send_without_third_parties(
     await expect(composer).to_be_focused()
     assert "/media/1/full.gif" in [request.path for request in site.requests]
     assert [url for url in requests if not url.startswith((searching_server.url, "data:"))] == []
+
+
+async def test_direct_mode_waits_for_consent(
+    searching_server: Server, browser: Browser, site: GifSite
+) -> None:
+    def use(provider: str) -> None:
+        values = {"gifs.provider": provider, "gifs.client_key": API_KEY, "gifs.api_key": None}
+        searching_server.admin_call("change_server_settings", {"values": values})
+
+    use("klipy")
+    reader = await WebUser.open(browser, searching_server, "ann")
+    page = reader.page
+    last, composer = page.locator("article").last, page.locator("[data-composer]")
+    picker = page.get_by_role("dialog", name="GIFs")
+    await reader.go("Den")
+    await reader.say("https://klipy.com/gifs/happy-cat")
+    await expect(last).to_contain_text("GIF via KLIPY")
+    await composer.press("Control+g")
+    await picker.get_by_role("button", name="Shared here").click()
+    await expect(picker.locator("[data-tile]")).to_have_count(1)
+    await picker.get_by_label("Search KLIPY").fill("dog")
+    assert await violations(page, AXE.read_text()) == []
+    assert site.requests == []
+    await picker.get_by_role("button", name="Allow GIFs from KLIPY").click()
+    await expect(last.locator("canvas")).to_have_js_property("width", 240)
+    await expect(picker.locator("[data-tile]")).to_have_count(6)
+    await picker.get_by_role("button", name="dog 1").click()
+    await expect(last.locator("img[src$='1/full.gif']")).to_have_js_property("naturalWidth", 240)
+    await last.get_by_role("button", name="Add to favorites").press("Enter")
+    await expect(last.get_by_role("button", name="Remove from favorites")).to_be_attached()
+
+    # Another provider needs new consent, and a page with its policy.
+    use("giphy")
+    await last.get_by_role("button", name="Allow GIFs from GIPHY").wait_for()
+    async with page.expect_response("**/@me/settings"):
+        await last.get_by_role("button", name="Allow GIFs from GIPHY").click()
+    await last.get_by_role("button", name="Reload").click()
+    await expect(last.locator("canvas")).to_be_visible()
+    await composer.press("Control+g")
+    site.failure = GIPHY_OUTAGE
+    await picker.get_by_label("Search GIPHY").fill("cat")
+    await expect(picker.get_by_role("status")).to_contain_text("Can't reach")
+    site.failure = None
+    await picker.get_by_role("button", name="Try again").click()
+    await expect(picker.locator("[data-tile]")).to_have_count(6)
+    await expect(picker).to_contain_text("Powered by GIPHY")
+    assert reader.faults == []
+    await page.keyboard.press("Escape")
+    await reader.say(f"{site.url}/removed.gif")
+    await expect(last).to_contain_text("Preview unavailable")
+
+    other = await page.context.new_page()
+    await other.goto(f"{searching_server.url}/settings/privacy")
+    await other.get_by_text("Allow GIFs from GIPHY").click()
+    await expect(last.get_by_role("button", name="Allow GIFs from GIPHY")).to_be_visible()
+    await expect(page.locator(f"[src^='{site.url}']")).to_have_count(0)
+    for request in site.requests:
+        assert "Hearthbot" not in request.headers["User-Agent"]
+        assert not {"Referer", "Authorization"} & {*request.headers}
 
 
 async def test_gifs_on_a_phone_without_a_provider(

@@ -10,6 +10,7 @@ from hearth.core.errors import ApiError
 from hearth.net.rest.files import FileRoutes
 from hearth.server.gifs import configure_gifs
 from hearth.server.previews import create_page_reader
+from hearth.server.runtime_settings import build_runtime_settings
 from tests.support.actions.app import ANN, TEXT, AppHarness
 from tests.support.actions.previews import PreviewEnv
 from tests.support.fakes.gif_site import GifSite
@@ -17,8 +18,9 @@ from tests.support.fakes.gif_site import GifSite
 
 def configure(app: AppHarness, site: GifSite, **settings: Any) -> PreviewEnv:
     outside = OutboundConfig(allowed_hosts=(site.host,))
-    config = Config(outside=outside, gifs=GifsConfig(api_url=site.url, **settings))
+    config = Config(outside=outside, gifs=GifsConfig(**{"api_url": site.url, **settings}))
     for leader in app.leaders:
+        leader.settings.direct_gifs = build_runtime_settings(config, b"").direct_gifs
         configure_gifs(config, leader)
     previews = LinkUnfurler(app.leader, create_page_reader(config, app.leader))
     app.leader.messages.preview_links = previews.enqueue

@@ -12,6 +12,7 @@ from aiohttp import web
 from tests.support.samples.images import animation, decode_image, still
 
 API_KEY = "test-key-of-the-operator"
+GIPHY_OUTAGE = 200, '{"data": [], "meta": {"status": 200, "msg": "OK", "response_id": ""}}'
 
 
 @cache
@@ -41,7 +42,13 @@ class GifSite:
         self.requests.append(request)
         path = request.path
         if "/v1/" in path:
-            return self._search(request)
+            reply = self._search(request)
+            reply.headers["Access-Control-Allow-Origin"] = "*"
+            return reply
+        if path == "/redirect":
+            raise web.HTTPFound(request.query["to"])
+        if "/removed" in path:
+            raise web.HTTPNotFound
         if path == "/truncated.webm":
             response = web.StreamResponse(headers={"Content-Type": "video/webm"})
             response.content_length = len(webm())
@@ -65,7 +72,9 @@ class GifSite:
         if self.failure is not None:
             return web.Response(status=self.failure[0], text=self.failure[1])
         if API_KEY not in request.path_qs:
-            return web.Response(status=401)
+            if "api_key" in request.query:
+                return web.json_response({"data": [], "meta": {"status": 401}}, status=401)
+            return web.json_response({"result": False, "errors": {}}, status=404)
         query = request.query
         is_first = query.get("page") == "1" or query.get("offset") == "0"
         numbers = range(4) if is_first else range(3, 6)  # Real pages overlap too.
@@ -75,13 +84,29 @@ class GifSite:
             full = {"url": f"{self.url}/media/{number}/full.gif", "width": "240", "height": "160"}
             small = full | {"url": f"{self.url}/media/{number}/small.gif"}
             huge = full | {"url": f"{self.url}/huge.gif", "size": 50 << 20}
-            klipy = {"file": {"md": {"webp": huge, "gif": full}, "sm": {"gif": small}}}
-            giphy = {"images": {"original": huge, "downsized": full, "fixed_width": small}}
-            items.append({"title": title} | (giphy if "api_key" in query else klipy))
+            # Not every GIF has every rendition. Only GIPHY sends numbers as strings.
+            sizes = {"width": 240, "height": 160}
+            klipy = {
+                "hd": [],
+                "md": {"webp": huge, "gif": full | sizes},
+                "sm": {"gif": small | sizes},
+                "xs": None,
+            }
+            giphy = {
+                "original": huge,
+                "downsized": full | {"webp": ""},
+                "fixed_width": {} if number == 2 else small,
+            }
+            files = {"images": giphy} if "api_key" in query else {"file": klipy}
+            items.append({"type": "gif", "title": title} | files)
         if "api_key" in query:
-            paging = {"offset": int(query["offset"]), "total_count": 27}
-            return web.json_response({"data": items, "pagination": paging})
-        return web.json_response({"data": {"data": [*items, {"type": "ad"}], "has_next": is_first}})
+            paging = {"offset": int(query["offset"])} | ({"total_count": 4999} if is_first else {})
+            meta = {"status": 200, "msg": "OK", "response_id": "a1"}
+            return web.json_response(
+                {"data": [*items, {"images": {}}], "pagination": paging, "meta": meta}
+            )
+        items.insert(1, {"type": "ad", "content": "<html></html>", "width": 300, "height": 250})
+        return web.json_response({"result": True, "data": {"data": items, "has_next": is_first}})
 
 
 @asynccontextmanager

@@ -857,6 +857,7 @@ REST: dict[str, Row] = {
     "deprecated_delete_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "list_recent_mentions": Row(people(200)),
     "delete_recent_mention": Row(people(10008), prepare=a_message),
+    "get_server_config": Row(people(200)),
     "search_gifs": Row(people(990201)),
     "list_my_gifs": Row(people(200)),
     "add_favorite_gif": Row(people(204), body=GIF),

@@ -24,6 +24,7 @@ UNTRIED = {
     r"|ACTIVE_PER_GUILD)": "It truncates an import, which no single request runs.",
     r".* MAX_(HOURLY_PER_\w+|GUESSES|RESETS_PER_EMAIL|KNOWN_DEVICES)"
     r"|messages.previews.fetch \w+ MAX_((PAGE|VIDEO|IMAGE)_BYTES|IMAGE_SIDE)"
+    r"|.* _provider_thumbnail MAX_URL_LENGTH"
     r"|.* (search_gifs MAX_PAGES|MAX_RESIZED_BYTES|ingest_referenced_uploads MAX_ATTACHMENTS)": (
         "It needs another service: mail, Discord, a website or a bucket."
     ),

@@ -1,6 +1,7 @@
 """The routes that Hearth has and Discord lacks."""
 
 BEYOND = {
+    "get_server_config": "the operator's settings for clients",
     "search_gifs": "the GIF picker",
     "list_my_gifs": "the GIF picker",
     "add_favorite_gif": "the GIF picker",

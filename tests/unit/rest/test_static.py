@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.messages.gifs.direct import PROVIDER_SITES
 from hearth.net.rest.static import CSP, StaticRoutes, csp_for
 
 
@@ -118,3 +119,18 @@ def test_an_asset_is_read_at_its_first_request(static: StaticRoutes, tmp_path: P
         assert response is not None
         assert response.body == b"let b"
         asset.unlink(missing_ok=True)
+
+
+def test_the_policy_allows_only_the_current_gif_provider(tmp_path: Path) -> None:
+    (tmp_path / "index.html").write_text("<head></head>")
+    static = StaticRoutes(tmp_path)
+    sites = PROVIDER_SITES["giphy"], PROVIDER_SITES["klipy"], None
+    giphy, klipy, plain = (static.respond("/", {}, site).headers for site in sites)
+    media = "https://static.klipy.com https://static1.klipy.com https://static2.klipy.com"
+    assert {*klipy["Content-Security-Policy"].split("; ")} - {*CSP.split("; ")} == {
+        "connect-src 'self' https://api.klipy.com",
+        f"img-src 'self' {media} data: blob:",
+        f"media-src 'self' {media} blob:",
+    }
+    assert plain["Content-Security-Policy"] == CSP
+    assert len({giphy["ETag"], klipy["ETag"], plain["ETag"]}) == 3

@@ -121,6 +121,7 @@ TEXTS = {
     "enabled": "False",
     "refused_domains": "example.org,example.net",
     "provider": "giphy",
+    "client_key": "public-horse",
     "api_key": "correct-horse",
     "rating": "g",
     "api_url": "https://gifs.example.org",

@@ -62,6 +62,7 @@ OPAQUE = [
     ("actions/users/ownData.ts", "GET {}"),
     ("api/attachments.ts", "GET {}&quality=preview"),
     ("api/attachments.ts", "HEAD {}"),
+    ("api/gifProvider.ts", "GET {}"),
     ("api/picture.ts", "GET {}"),
     ("api/upload.ts", UNKNOWN),
     # The client's own files, and requests that the service worker passes on.

@@ -7,7 +7,13 @@ import msgspec
 from msgspec.structs import replace
 
 from hearth.actions.messages.files.attachments import can_view_file, receive_upload, visible_file
-from hearth.core.errors import GIF_SEARCH_DISABLED, TOO_MANY_FAVORITE_GIFS, UNKNOWN_GIF, ApiError
+from hearth.core.errors import (
+    GIF_SEARCH_DISABLED,
+    GIF_SEARCH_IS_DIRECT,
+    TOO_MANY_FAVORITE_GIFS,
+    UNKNOWN_GIF,
+    ApiError,
+)
 from hearth.core.messages.files.attachments import PendingUpload, StoredFile, sign_attachment_path
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.files.media_headers import media_fields
@@ -17,6 +23,7 @@ from hearth.core.messages.gifs.models import (
     MAX_PAGES,
     MAX_RECENT,
     MAX_TITLE_LENGTH,
+    MAX_URL_LENGTH,
     Gif,
     GifLibrary,
     GifLibraryObject,
@@ -42,6 +49,8 @@ _RATE = Rate(60, per=60)
 @operation("GET", "/gifs", rate=Rate(30, per=60))
 async def search_gifs(scope: HumanScope, query: GifSearchQuery) -> GifPageObject:
     """Search the server's GIF provider. An empty query returns trending GIFs."""
+    if scope.runtime.settings.direct_gifs is not None:
+        raise ApiError(GIF_SEARCH_IS_DIRECT)
     if scope.runtime.messages.gif_search is None:
         raise ApiError(GIF_SEARCH_DISABLED)
     page = await scope.runtime.messages.gif_search.search(
@@ -162,14 +171,21 @@ async def _resolve(scope: HumanScope, body: GifSave) -> Gif:
         if file is None:
             raise ApiError(UNKNOWN_GIF)
         return replace(gif, key=gif_key(file.blob))
-    target = proxy_target(scope.runtime.settings.key, body.src.rpartition("/")[2])
     return replace(
         gif,
         key=gif_key(body.url.encode()),
         url=body.url,
         title=body.title[:MAX_TITLE_LENGTH],
-        thumbnail_url=target.url if target and target.user_id is None else None,
+        thumbnail_url=_provider_thumbnail(scope, body.src),
     )
+
+
+def _provider_thumbnail(scope: Scope, src: str) -> str | None:
+    settings = scope.runtime.settings
+    if settings.direct_gifs and settings.direct_gifs.is_media(src) and len(src) <= MAX_URL_LENGTH:
+        return src
+    target = proxy_target(settings.key, src.rpartition("/")[2])
+    return target.url if target and target.user_id is None else None
 
 
 async def _render_visible(scope: HumanScope, gifs: Sequence[Gif]) -> list[GifObject]:
@@ -188,11 +204,13 @@ async def _render_visible(scope: HumanScope, gifs: Sequence[Gif]) -> list[GifObj
     return objects
 
 
-def _gif_object(scope: HumanScope, gif: Gif, file: StoredFile | None) -> GifObject | None:
+def _source_url(scope: HumanScope, gif: Gif, file: StoredFile | None) -> str | None:
     settings, wall_s = scope.runtime.settings, int(scope.runtime.clock.wall())
     legacy = scope.runtime.has_legacy_readers()
     if file is not None:
         path = sign_attachment_path(settings.key, wall_s, file.channel_id, file.id, file.filename)
+    elif settings.direct_gifs and settings.direct_gifs.is_gif(gif.thumbnail_url or gif.url or ""):
+        return gif.thumbnail_url or gif.url
     elif gif.thumbnail_url is not None:
         path = "gifs/" + proxy_token(settings.key, wall_s, gif.thumbnail_url, None, legacy=legacy)
     elif gif.url is not None:
@@ -200,10 +218,16 @@ def _gif_object(scope: HumanScope, gif: Gif, file: StoredFile | None) -> GifObje
         path = "gifs/" + proxy_token(settings.key, wall_s, gif.url, user_id, legacy=legacy)
     else:
         return None
+    return f"{settings.origin}/media/{path}"
+
+
+def _gif_object(scope: HumanScope, gif: Gif, file: StoredFile | None) -> GifObject | None:
+    if (src := _source_url(scope, gif, file)) is None:
+        return None
     upload = file if gif.url is None else None
     return GifObject(
         key=gif.key,
-        src=f"{settings.origin}/media/{path}",
+        src=src,
         url=gif.url,
         title=(upload.title or upload.filename) if upload else gif.title,
         width=gif.width,

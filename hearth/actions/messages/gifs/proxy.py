@@ -24,6 +24,8 @@ class CachingGifProxy:
 
     async def fetch(self, url: str, user_id: int | None) -> Attachment | None:
         runtime, now = self._runtime, self._runtime.clock.now()
+        if (direct := runtime.settings.direct_gifs) and direct.is_gif(url):
+            return None  # The URL was signed in proxy mode.
         expires, download = self._downloads.get(url, (0.0, None))
         if download is None or now >= expires:
             if user_id and await runtime.counters.use(

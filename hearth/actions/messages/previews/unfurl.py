@@ -218,6 +218,8 @@ class LinkUnfurler:
             return None  # The text only looks like a link.
         if await names_local_object(self._runtime, url):
             return None  # Discord must not learn an invite code or a signature.
+        if (direct := self._runtime.settings.direct_gifs) and direct.is_gif(url):
+            return LinkPreview(direct.embed(link))
         preview = await self._fetch_cached(url, author_id)
         return preview and replace(preview, embed=replace(preview.embed, url=link))
 

@@ -71,7 +71,10 @@ class GifSave(GifSource, kw_only=True):
 
 
 class GifObject(Struct, kw_only=True):
-    """A GIF with a freshly signed `src` on this server. Only uploads have a `size`, in bytes."""
+    """A GIF with a freshly signed `src` on this server, or in direct mode the provider's URL.
+
+    Only uploads have a `size`, in bytes.
+    """
 
     key: str
     src: str
@@ -85,7 +88,7 @@ class GifObject(Struct, kw_only=True):
 
 
 class GifLibraryObject(Struct, kw_only=True):
-    """A user's GIFs, and the name of the search provider if the server has one."""
+    """A user's GIFs, and the name of the provider if `search_gifs` is available."""
 
     favorites: list[GifObject]
     recent: list[GifObject]

@@ -65,6 +65,7 @@ export const consoleServer = texts("consoleServer", {
     counters: { title: "Check Valkey", text: "Make sure that Valkey or Redis is running and reachable at the URL in “storage.counters” in the config file. The command `hearth doctor counters` shows each step." },
     cluster: { title: "Check the nodes", text: "Make sure that each node is running, has the same “cluster.key” in its config file, and can reach the others. The command `hearth doctor cluster` shows each step." },
     files: { title: "Check the bucket", text: "Make sure that the bucket exists, and that its key can read, write and delete. Both are in the [storage] section of the config file. The command `hearth doctor files` shows each step." },
+    gifs: { title: "Check GIF search", text: "GIF search needs link previews. Use a proxy key only with the provider's approval. Otherwise, enter an API key in the settings." },
     sso: { title: "Check single sign-on", text: "Compare “issuer”, “client_id” and “client_secret” in the config file with the provider's page for this client. The provider must also allow Hearth's redirect URL, which begins with “http.public_url”. Restart Hearth after a change." },
   },
   nodes: {

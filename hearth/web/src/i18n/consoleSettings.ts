@@ -13,6 +13,7 @@ export const consoleSettings = texts("consoleSettings", {
   negative: "The number can't be negative.",
   noUploads: { title: "Turn off uploads?", text: "With this limit at 0, no one can send files. To allow more, enter a large number.", action: "Turn off uploads" },
   intro: "Changes apply immediately. Separate list items with commas.",
+  gifProxy: "This server proxies searches and stores GIFs, which needs the provider's approval. Without approval, enter an API key instead of the proxy key (“gifs.client_key” in the config file).",
   parts: { general: "General", files: "Files", bots: "Bots and limits", previews: "Link previews", gifs: "GIF search" },
   mail: {
     intro: "With a mail server, people can reset their passwords, and you get alerts by email.",
@@ -39,7 +40,8 @@ export const consoleSettings = texts("consoleSettings", {
     "media.denied_types": { label: "Blocked file types", hint: "For example: .exe, .scr" },
     "media.sticker_packs": { label: "Sticker packs for everyone", hint: "IDs of communities whose stickers everyone can send." },
     "gifs.provider": { label: "GIF provider", options: { klipy: "KLIPY", giphy: "GIPHY" } },
-    "gifs.api_key": { label: "API key", hint: "Turns on GIF search, which also needs link previews. The provider sees search terms, but not who searched." },
+    "gifs.client_key": { label: "API key", hint: "Turns on GIF search, which also needs link previews. Members' browsers get this key, and contact the provider once the member agrees." },
+    "gifs.api_key": { label: "Proxy key (needs approval)", hint: "With this key instead, the server searches and stores GIFs for members. Both providers forbid that without their approval." },
     "gifs.rating": { label: "Content rating", options: { g: "G: all ages", pg: "PG: mild", "pg-13": "PG-13: teens", r: "R: adults" } },
     "previews.enabled": { label: "Show link previews", hint: "Hearth requests the pages that people link to." },
     "previews.refused_domains": { label: "Domains without previews", hint: "For example: example.org, example.com" },

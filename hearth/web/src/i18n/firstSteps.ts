@@ -9,6 +9,7 @@ export const firstSteps = texts("firstSteps", {
   message: "Say hello",
   invite: "Invite your friends",
   rules: "Set the rules",
+  gifs: "Optional: turn on GIF search for this server",
   dismiss: "Dismiss checklist",
   finished: "{community} is all set.",
 });

@@ -10,6 +10,7 @@ export const gifPicker = texts("gifPicker", {
   loading: "Loading…",
   retry: "Try again",
   unavailable: "Preview unavailable",
+  unreachable: "Can't reach the GIF provider. Check your connection and any content blocker.",
   noResults: "No GIFs match your search.",
   localOnly: "This searches favorite, recent and shared GIFs. The server's operator can turn on web search.",
   sections: { favorites: "Favorites", recent: "Recent", trending: "Trending", shared: "Shared here" },

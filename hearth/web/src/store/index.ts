@@ -24,11 +24,12 @@ import * as typing from "./messages/typing.ts";
 import * as unknown from "./guilds/unknown.ts";
 import * as users from "./users/users.ts";
 import * as voice from "./voice/voice.ts";
+import * as serverConfig from "./shell/serverConfig.ts";
 
 /** The stores in the order of their handlers: stores that others read come first. */
 const STORES: { reducers: Reducers }[] = [
   session, users, settings, guilds, channels, notify, relationships, notes, messages, reads, typing, outbox, slow, lists, search,
-  audit, planned, voice, serverAlerts, retention, ephemeral, unknown,
+  audit, planned, voice, serverAlerts, serverConfig, retention, ephemeral, unknown,
 ];
 
 /** Add a store that is loaded later. Its handlers run after all others. */

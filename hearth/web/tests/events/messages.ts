@@ -191,6 +191,7 @@ export const messageRows: Table = {
   },
   "store/messages/gifs/library.ts": {
     READY: ({ invalidates }) => invalidates(ready(), libraryVersion),
+    SERVER_CONFIG_UPDATE: ({ invalidates }) => invalidates({}, libraryVersion),
     USER_GIFS_UPDATE: ({ invalidates }) => invalidates({}, libraryVersion),
   },
 };

@@ -10,6 +10,7 @@ import { settings } from "../../src/store/users/settings.ts";
 import { customStatusOf, statusOf, users } from "../../src/store/users/users.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, M1, member, message, NEW, OTHER_GUILD, ready, receive, user } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
+import { serverConfig } from "../../src/store/shell/serverConfig.ts";
 
 const robert = user(bob.id, "robert");
 const idle = { user: { id: bob.id }, status: "idle", activities: [{ type: 4, name: "Custom Status", state: "Baking" }] };
@@ -39,6 +40,13 @@ export const userRows: Table = {
       keeps({}, () => session.authSessionHash);
     },
   },
+  "store/shell/serverConfig.ts": {
+    READY({ sets }) {
+      sets(ready({ server_config: { gif_provider: "KLIPY" } }), () => serverConfig().gif_provider, "KLIPY");
+      sets(ready(), () => serverConfig().gif_provider, null);
+    },
+    SERVER_CONFIG_UPDATE: ({ sets }) => sets({ gif_provider: "GIPHY" }, () => serverConfig().gif_provider, "GIPHY"),
+  },
   "store/users/settings.ts": {
     READY({ sets }) {
       sets(ready({ user_settings: { status: "dnd" } }), () => settings.status, "dnd");
@@ -46,7 +54,7 @@ export const userRows: Table = {
     },
     USER_SETTINGS_UPDATE({ sets, keeps }) {
       const all = {
-        status: "idle", locale: "en-GB", guild_checklists: [GUILD], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
+        status: "idle", locale: "en-GB", gif_consent: "KLIPY", guild_checklists: [GUILD], restricted_guilds: [OTHER_GUILD], default_guilds_restricted: true,
         friend_source_flags: { mutual_guilds: true }, custom_status: { text: "Baking" },
         guild_folders: [{ id: 1, name: "Clubs", color: 5, guild_ids: [GUILD] }],
       };

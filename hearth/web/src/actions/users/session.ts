@@ -61,6 +61,8 @@ function start(token: string): void {
         apply(name, d);
       });
       if (name === "READY" || name === "RESUMED") flush();
+      // Sessions survive a restart, which may have changed the config file.
+      if (name === "RESUMED") request("GET", "/users/@me/server-config").then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
     },
     state(state) {
       store.connectionIs(state);

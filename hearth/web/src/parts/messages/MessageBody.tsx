@@ -25,6 +25,7 @@ import { isLeaving, keepMessage } from "./undo.ts";
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { isCopy, sourceGate } from "../../store/moderation/ageGate.ts";
 import { GatedQuote } from "../moderation/GatedQuote.tsx";
+import { directProvider } from "../../store/messages/gifs/consent.ts";
 
 const UnderMessage = lazy(() => import("../threads/UnderMessage.tsx"));
 const Poll = later(() => import("./polls/Poll.tsx"));
@@ -134,7 +135,7 @@ function Text(props: Place): JSX.Element {
   });
   /** Whether the bot lays the message out. It then shows only the files that it names, and changes at each press. */
   const laidOut = () => props.message.flags & MessageFlag.COMPONENTS_V2;
-  const text = createMemo(() => (isOnlyMediaLink(props.message) ? "" : props.message.content));
+  const text = createMemo(() => (isOnlyMediaLink(props.message, directProvider()) ? "" : props.message.content));
   return (
     <>
       {text() ? <Markdown class={styles.text} text={text()} guildId={guildId()} /> : null}

@@ -15,12 +15,14 @@ export interface SharedSettings {
   guild_folders: Folder[];
   /** New communities whose checklist the person has neither finished nor removed. */
   guild_checklists: Id[];
+  /** The GIF provider that the browser may contact. */
+  gif_consent: "" | "KLIPY" | "GIPHY";
   status: "online" | "idle" | "dnd" | "invisible";
   custom_status: CustomStatus | null;
   locale: string;
 }
 
-const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], status: "online", custom_status: null, locale: "en-US" });
+const [settings, setSettings] = createStore<SharedSettings>({ restricted_guilds: [], default_guilds_restricted: false, friend_source_flags: { all: true }, guild_folders: [], guild_checklists: [], status: "online", custom_status: null, gif_consent: "", locale: "en-US" });
 export { settings };
 
 /** Return the person's communities and folders in their order. */
@@ -32,6 +34,7 @@ function learn(d: Partial<SharedSettings>): void {
   if (d.restricted_guilds) setSettings("restricted_guilds", d.restricted_guilds);
   if (d.default_guilds_restricted !== undefined) setSettings("default_guilds_restricted", d.default_guilds_restricted);
   if (d.friend_source_flags !== undefined) setSettings("friend_source_flags", reconcile(d.friend_source_flags ?? { all: true }));
+  if (d.gif_consent !== undefined) setSettings("gif_consent", d.gif_consent);
   if (d.locale) setSettings("locale", d.locale);
   // The store would merge an object with the old one.
   if (d.custom_status !== undefined) setSettings(produce((all) => void (all.custom_status = d.custom_status ?? null)));
@@ -41,6 +44,6 @@ function learn(d: Partial<SharedSettings>): void {
 }
 
 export const reducers: Reducers = {
-  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], guild_checklists: [], status: "online", custom_status: null, ...d.user_settings }),
+  READY: (d: { user_settings?: Partial<SharedSettings> }) => learn({ guild_folders: [], guild_checklists: [], status: "online", custom_status: null, gif_consent: "", ...d.user_settings }),
   USER_SETTINGS_UPDATE: learn,
 };

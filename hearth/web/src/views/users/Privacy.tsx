@@ -1,5 +1,5 @@
 // Settings for who can send direct messages and friend requests. The server enforces them.
-import { For, type JSX } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
 import { changeSettings } from "../../actions/users/settings.ts";
 import type { Id } from "../../core/api/types.ts";
 import { safety as text } from "../../i18n/safety.ts";
@@ -9,6 +9,8 @@ import { type FriendSources, settings, type SharedSettings } from "../../store/u
 import { Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
+import { directProvider } from "../../store/messages/gifs/consent.ts";
+import { gifs } from "../../i18n/gifs.ts";
 
 const FRIEND_SOURCES = ["all", "mutual_friends", "mutual_guilds"] as const;
 
@@ -65,6 +67,19 @@ export default function Privacy(): JSX.Element {
           />
         )}
       </For>
+      <Show when={directProvider()?.name ?? settings.gif_consent}>
+        {(provider) => (
+          <>
+            <h2>{gifs.label}</h2>
+            <Switch
+              label={gifs.consent.allow({ provider: provider() })}
+              hint={gifs.consent.hint({ provider: provider() })}
+              checked={settings.gif_consent === provider()}
+              onChange={(on) => save({ gif_consent: on ? provider() : "" })}
+            />
+          </>
+        )}
+      </Show>
       <h2>{text.storage.title}</h2>
       <p class="soft">{text.storage.text}</p>
     </div>

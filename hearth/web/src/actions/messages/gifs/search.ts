@@ -6,8 +6,12 @@ import type { Channel, Message } from "../../../core/api/types.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { isBlocked } from "../../../store/users/relationships.ts";
 import { sourceGate } from "../../../store/moderation/ageGate.ts";
+import { allowedProvider, directProvider } from "../../../store/messages/gifs/consent.ts";
+import { searchProvider } from "./direct.ts";
 
 export function searchGifs(q: string, page: number, signal: AbortSignal): Promise<{ gifs: Gif[]; has_more: boolean }> {
+  const provider = allowedProvider();
+  if (provider) return searchProvider(provider, q, page);
   return request("GET", "/gifs", { query: { q, page }, signal });
 }
 
@@ -20,5 +24,9 @@ export async function sharedGifs(channel: Channel): Promise<Gif[]> {
   const indexed = (await Promise.all(searches)).flatMap((result) => result?.messages?.flat() ?? []);
   const loaded = stretches[channel.id]?.ids.flatMap((id) => messages[id] ?? []) ?? [];
   const newestFirst = [...indexed, ...loaded].sort((a, b) => compare(b.id, a.id));
-  return uniqueGifs(newestFirst.filter((message) => !isBlocked(message.author.id) && !sourceGate(message)).flatMap(gifsIn));
+  return uniqueGifs(
+    newestFirst
+      .filter((message) => !isBlocked(message.author.id) && !sourceGate(message))
+      .flatMap((message) => gifsIn(message, directProvider())),
+  );
 }

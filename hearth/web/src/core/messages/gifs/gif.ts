@@ -3,9 +3,11 @@ import { hostedUrl } from "../../api/cdn.ts";
 import { fileName, isSpoiler } from "../media/files.ts";
 import { isAnimated } from "../media/preview.ts";
 import type { Attachment, Embed, EmbedPicture, Message } from "../../api/types.ts";
+import type { DirectGifsObject } from "../../api/schema.ts";
+import { isProviderGif, isVideoUrl } from "./providerLinks.ts";
 
 export interface Gif {
-  /** A signed URL on this server. */
+  /** A signed URL on this server, or in direct mode a URL of the provider. */
   src: string;
   /** The link that posts this GIF. Uploads have none. */
   url: string | null;
@@ -47,20 +49,36 @@ export function embedGif(embed: Embed, media: EmbedPicture | undefined): Gif | u
   return { ...gifOf(media, embed.title), video, url: (isBareMedia(embed) && embed.url) || null };
 }
 
+export function linkedGif(url: string): Gif {
+  return { ...gifOf({ url }), url, video: isVideoUrl(url) };
+}
+
+/** Return the GIF of a link preview that browsers load from the provider. Older previews have a copy on this server. */
+export function directGif(embed: Embed, provider: DirectGifsObject | null): Gif | undefined {
+  const url = (embed.video ?? embed.thumbnail ?? embed).url;
+  return url && isBareMedia(embed) && isProviderGif(provider, url) ? linkedGif(url) : undefined;
+}
+
 /** Return the GIFs of a message, except spoilers. */
-export function gifsIn(message: Pick<Message, "content" | "attachments" | "embeds">): Gif[] {
+export function gifsIn(
+  message: Pick<Message, "content" | "attachments" | "embeds">,
+  provider: DirectGifsObject | null = null,
+): Gif[] {
   const embeds = message.content.includes("||") ? [] : message.embeds.filter(isBareMedia);
   return [
     ...message.attachments.filter((file) => !isSpoiler(file)).map(attachmentGif),
-    ...embeds.map((embed) => embedGif(embed, embed.video) ?? embedGif(embed, embed.thumbnail)),
+    ...embeds.map((embed) => directGif(embed, provider) ?? embedGif(embed, embed.video) ?? embedGif(embed, embed.thumbnail)),
   ].filter((gif) => gif !== undefined);
 }
 
 /** Return whether a message's text is only the link of an image or GIF that it displays. */
-export function isOnlyMediaLink({ content, embeds }: Pick<Message, "content" | "embeds">): boolean {
+export function isOnlyMediaLink(
+  { content, embeds }: Pick<Message, "content" | "embeds">,
+  provider: DirectGifsObject | null = null,
+): boolean {
   const embed = embeds?.[0];
   if (!embed || !isBareMedia(embed) || embed.url !== content.trim()) return false;
-  return Boolean(hostedUrl(embed.video?.url) ?? hostedUrl(embed.thumbnail?.url));
+  return Boolean(directGif(embed, provider) ?? hostedUrl(embed.video?.url) ?? hostedUrl(embed.thumbnail?.url));
 }
 
 export function isSameGif(a: Gif, b: Gif): boolean {

@@ -1,5 +1,5 @@
 // An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
-import { createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
 import { embedGif } from "../../../core/messages/gifs/gif.ts";
@@ -12,6 +12,10 @@ import { autoplaysGifs } from "../gifs/autoplay.ts";
 import { GifFrame } from "../gifs/GifFrame.tsx";
 import { Link } from "../markup/Markdown.tsx";
 import { setViewing } from "../media/viewer.ts";
+import { directProvider } from "../../../store/messages/gifs/consent.ts";
+import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
+
+const ProviderGif = lazy(() => import("../gifs/ProviderGif.tsx"));
 
 function fileNameIn(url: string): string {
   const name = url.split("?")[0]?.split("/").at(-1) ?? "";
@@ -25,7 +29,8 @@ function fileNameIn(url: string): string {
 export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefined }): JSX.Element {
   const { embed, image } = props;
   if (!image) return null;
-  if (!hostedUrl(image.proxy_url ?? image.url)) return <ExternalImage url={image.url} />;
+  const source = image.proxy_url ?? image.url;
+  if (!hostedUrl(source) || isProviderGif(directProvider(), source)) return <ExternalImage url={image.url} />;
 
   const url = hostedUrl(image.url) ?? hostedUrl(image.proxy_url) ?? "";
   const name = fileNameIn(url);
@@ -59,13 +64,22 @@ export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefine
   );
 }
 
-function ExternalImage(props: { url: string }): JSX.Element {
+export function ExternalImage(props: { url: string }): JSX.Element {
   return (
     <Show when={safeUrl(props.url)}>
       {(url) => (
-        <p class={styles.elsewhere}>
-          <Link url={url()}>{text.pictureFrom({ host: new URL(url()).host })}</Link>
-        </p>
+        <Show
+          when={!isProviderGif(directProvider(), props.url)}
+          fallback={
+            <Suspense>
+              <ProviderGif url={props.url} />
+            </Suspense>
+          }
+        >
+          <p class={styles.elsewhere}>
+            <Link url={url()}>{text.pictureFrom({ host: new URL(url()).host })}</Link>
+          </p>
+        </Show>
       )}
     </Show>
   );

@@ -3,7 +3,7 @@ import { createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, posterUrl } from "../../../core/messages/embeds/images.ts";
 import { playerFor } from "../../../core/messages/embeds/players.ts";
-import { embedGif } from "../../../core/messages/gifs/gif.ts";
+import { directGif, embedGif } from "../../../core/messages/gifs/gif.ts";
 import { safeUrl } from "../../../core/messages/markup/markdown.ts";
 import type { Embed } from "../../../core/api/types.ts";
 import { files } from "../../../i18n/files.ts";
@@ -12,8 +12,9 @@ import styles from "./Embeds.module.css";
 import { GifFrame } from "../gifs/GifFrame.tsx";
 import { LoopingVideo } from "../gifs/LoopingVideo.tsx";
 import { Link } from "../markup/Markdown.tsx";
-import { EmbedImage } from "./EmbedImage.tsx";
+import { EmbedImage, ExternalImage } from "./EmbedImage.tsx";
 import { ExternalPlayer } from "./ExternalPlayer.tsx";
+import { directProvider } from "../../../store/messages/gifs/consent.ts";
 
 export function EmbedMedia(props: { embed: Embed }): JSX.Element {
   const { embed } = props;
@@ -30,6 +31,7 @@ export function EmbedMedia(props: { embed: Embed }): JSX.Element {
   };
   return (
     <Switch fallback={thumbnail()}>
+      <Match when={directGif(embed, directProvider())?.src}>{(url) => <ExternalImage url={url()} />}</Match>
       <Match when={failed()}>
         {thumbnail()}
         <Show when={safeUrl(embed.url ?? embed.video?.url ?? "")}>

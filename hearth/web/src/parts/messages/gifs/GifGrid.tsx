@@ -1,6 +1,6 @@
 // The picker's columns of GIFs. Arrow keys move between GIFs, and Tab reaches the current one's star.
 import { createMemo, createSignal, For, type JSX, Match, Switch } from "solid-js";
-import { hereUrl } from "../../../core/api/cdn.ts";
+import { hereUrl, hostedUrl } from "../../../core/api/cdn.ts";
 import type { Gif } from "../../../core/messages/gifs/gif.ts";
 import { masonry, neighbor } from "../../../core/messages/gifs/masonry.ts";
 import { IS_ANIMATED, previewUrl } from "../../../core/messages/media/preview.ts";
@@ -9,6 +9,9 @@ import { gifs as text } from "../../../i18n/gifs.ts";
 import { GifFrame } from "./GifFrame.tsx";
 import styles from "./GifPicker.module.css";
 import { LoopingVideo } from "./LoopingVideo.tsx";
+import { allowedProvider, directProvider } from "../../../store/messages/gifs/consent.ts";
+import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
+import { ProviderMedia } from "./ProviderMedia.tsx";
 
 const ARROW_KEYS = ["ArrowUp", "ArrowDown", "ArrowLeft", "ArrowRight"];
 const COLUMNS = 2;
@@ -74,6 +77,10 @@ function Thumbnail(props: { gif: Gif; paused: boolean }): JSX.Element {
   return (
     <Switch fallback={<img loading="lazy" src={thumbnailUrl(props.gif, props.paused)} alt="" onError={onError} />}>
       <Match when={failedSrc() === props.gif.src}>{gifPicker.unavailable}</Match>
+      <Match when={allowedProvider() && isProviderGif(directProvider(), props.gif.src)}>
+        <ProviderMedia url={props.gif.src} alt="" paused={props.paused} onError={onError} />
+      </Match>
+      <Match when={!hostedUrl(props.gif.src)}>{props.gif.title || gifPicker.unavailable}</Match>
       <Match when={props.gif.video}>
         <LoopingVideo src={hereUrl(props.gif.src)} paused={props.paused} onError={onError} />
       </Match>

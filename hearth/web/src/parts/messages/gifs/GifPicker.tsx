@@ -15,6 +15,9 @@ import { GifGrid } from "./GifGrid.tsx";
 import styles from "./GifPicker.module.css";
 import { createProviderSearch } from "./providerSearch.ts";
 import { isAgeRestricted } from "../../../store/guilds/channels.ts";
+import { allowedProvider, directProvider } from "../../../store/messages/gifs/consent.ts";
+import { isProviderGif } from "../../../core/messages/gifs/providerLinks.ts";
+import { ProviderConsent } from "./ProviderConsent.tsx";
 
 const SECTIONS = ["favorites", "recent", "trending", "shared"] as const;
 type Section = (typeof SECTIONS)[number];
@@ -27,9 +30,12 @@ interface Props {
   onUpload?: () => void;
 }
 
+const provider = () => directProvider()?.name ?? library.provider ?? "";
+const canSearch = () => Boolean(directProvider() ? allowedProvider() : library.provider);
+
 function defaultSection(): Section {
   if (library.favorites.length) return "favorites";
-  if (library.provider) return "trending";
+  if (provider()) return "trending";
   return library.recent.length ? "recent" : "shared";
 }
 
@@ -47,8 +53,9 @@ export function GifPicker(props: Props): JSX.Element {
   let input!: HTMLInputElement;
   let list!: HTMLDivElement;
 
-  const usesProvider = () => Boolean(library.provider) && (query() !== "" || section() === "trending");
-  const usesShared = createMemo(() => (query() ? !library.provider : section() === "shared"));
+  const wantsProvider = () => query() !== "" || section() === "trending";
+  const usesProvider = () => canSearch() && wantsProvider();
+  const usesShared = createMemo(() => (query() ? !canSearch() : section() === "shared"));
   const search = createProviderSearch(() => (usesProvider() ? query() : undefined));
   const loading = () => !section() || search.loading() || (usesShared() && !shared());
   const error = () => libraryError() || search.error();
@@ -60,6 +67,8 @@ export function GifPicker(props: Props): JSX.Element {
     if (!query()) return [...lists[section() ?? "favorites"]];
     return uniqueGifs([...lists.favorites, ...lists.recent, ...lists.shared].filter((gif) => matches(gif, query())));
   });
+
+  const showsProvider = () => wantsProvider() || gifs().some((gif) => isProviderGif(directProvider(), gif.src));
 
   async function refresh(): Promise<void> {
     setLibraryError("");
@@ -81,7 +90,7 @@ export function GifPicker(props: Props): JSX.Element {
     <>
       <PickerSearch
         ref={input}
-        label={library.provider ? text.searchProvider({ provider: library.provider }) : text.search}
+        label={provider() ? text.searchProvider({ provider: provider() }) : text.search}
         onInput={setTyped}
         list={() => list}
       >
@@ -91,7 +100,7 @@ export function GifPicker(props: Props): JSX.Element {
       </PickerSearch>
       <Show when={!query()}>
         <div class={styles.sections}>
-          <For each={SECTIONS.filter((name) => name !== "trending" || library.provider)}>
+          <For each={SECTIONS.filter((name) => name !== "trending" || provider())}>
             {(name) => (
               <button type="button" aria-pressed={section() === name} onClick={() => setSection(name)}>
                 {text.sections[name]}
@@ -101,6 +110,9 @@ export function GifPicker(props: Props): JSX.Element {
         </div>
       </Show>
       <div ref={list} class={styles.list} onScroll={loadMoreNearEnd}>
+        <Show when={showsProvider()}>
+          <ProviderConsent onAllow={() => input.focus()} />
+        </Show>
         <GifGrid gifs={gifs()} onChoose={props.onChoose} onLeaveTop={() => input.focus()} />
         <div class={styles.status} role="status">
           <Switch>
@@ -109,6 +121,7 @@ export function GifPicker(props: Props): JSX.Element {
               <Button onClick={() => (libraryError() ? refresh() : search.loadMore())}>{text.retry}</Button>
             </Match>
             <Match when={loading()}>{text.loading}</Match>
+            <Match when={wantsProvider() && directProvider() && !canSearch()}>{null}</Match>
             <Match when={!gifs().length}>{query() ? text.noResults : text.empty[section() ?? "shared"]}</Match>
             <Match when={!query() && section() === "recent"}>
               <Button kind="quiet" onClick={() => attempt(clearRecent)}>
@@ -118,9 +131,9 @@ export function GifPicker(props: Props): JSX.Element {
           </Switch>
         </div>
       </div>
-      <Show when={usesProvider() || query()}>
+      <Show when={showsProvider()}>
         <p class={styles.footer}>
-          {library.provider ? text.poweredBy({ provider: library.provider }) : text.localOnly}
+          {provider() ? text.poweredBy({ provider: provider() }) : text.localOnly}
         </p>
       </Show>
     </>

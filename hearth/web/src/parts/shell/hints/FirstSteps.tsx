@@ -15,6 +15,8 @@ import { attempt, say } from "../../../ui/toast.tsx";
 import { openDialog } from "../dialogs.ts";
 import styles from "./FirstSteps.module.css";
 import { isMine } from "./hints.ts";
+import { serverConfig } from "../../../store/shell/serverConfig.ts";
+import { session } from "../../../store/users/session.ts";
 
 /** Whether the person has opened or folded the list. On phones it starts folded. */
 const [unfolded, setUnfolded] = createSignal(!narrow());
@@ -70,6 +72,9 @@ export default function FirstSteps(props: { guild: Guild }): JSX.Element {
               )}
             </For>
           </ul>
+          <Show when={session.me?.operator && !serverConfig().gif_provider}>
+            <button type="button" class={styles.optional} onClick={() => navigate("/console/settings/gifs")}>{text.gifs}</button>
+          </Show>
         </Show>
       </section>
     </Show>

@@ -18,4 +18,4 @@ export function favoriteKey(gif: Gif): string | undefined {
 }
 
 const invalidate = () => setVersion((version) => version + 1);
-addStore({ reducers: { READY: invalidate, USER_GIFS_UPDATE: invalidate } });
+addStore({ reducers: { READY: invalidate, SERVER_CONFIG_UPDATE: invalidate, USER_GIFS_UPDATE: invalidate } });

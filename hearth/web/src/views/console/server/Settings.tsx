@@ -11,11 +11,12 @@ const PARTS: [keyof typeof text.parts, Name[]][] = [
   ["files", ["media.file_bytes", "media.user_bytes_per_hour", "media.user_bytes", "media.guild_bytes", "media.allowed_types", "media.denied_types"]],
   ["bots", ["applications.creators", "applications.per_person", "interactions.answer_seconds", "limits.scale"]],
   ["previews", ["previews.enabled", "previews.refused_domains"]],
-  ["gifs", ["gifs.provider", "gifs.api_key", "gifs.rating"]],
+  ["gifs", ["gifs.provider", "gifs.rating", "gifs.client_key", "gifs.api_key"]],
 ];
 
 export default function Settings(props: { rest: string[] }): JSX.Element {
   const settings = createSettings();
+  const proxiesGifs = () => settings.value()?.["gifs.api_key"].value && !settings.value()?.["gifs.client_key"].value;
   const reach = (part: string, element: HTMLElement) => onMount(() => part === props.rest[0] && element.scrollIntoView());
   return (
     <Page title={consoleFrame.names.settings} intro={text.intro}>
@@ -24,7 +25,7 @@ export default function Settings(props: { rest: string[] }): JSX.Element {
           <For each={PARTS}>
             {([part, names]) => (
               <div ref={(element) => reach(part, element)}>
-                <SettingsForm settings={settings} title={text.parts[part]} names={names} />
+                <SettingsForm settings={settings} title={text.parts[part]} intro={part === "gifs" && proxiesGifs() ? text.gifProxy : undefined} names={names} />
               </div>
             )}
           </For>

@@ -85,6 +85,7 @@ const OF_CHECK: Record<string, Remedy[]> = {
   counters: [steps("counters", "scale/valkey.md#failover-and-outages")],
   cluster: [steps("cluster", "scale/cluster-operations.md#failover")],
   files: [steps("files", "scale/object-storage.md#outages")],
+  gifs: [steps("gifs", "operate/link-previews.md#gif-search")],
   sso: [steps("sso", "operate/authentication.md#single-sign-on")],
 };
 

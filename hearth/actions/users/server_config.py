@@ -1,0 +1,26 @@
+"""The operator's settings that clients follow."""
+
+from msgspec import Struct
+
+from hearth.core.messages.gifs.direct import DirectGifsObject
+from hearth.core.operations import operation
+from hearth.runtime.scopes import HumanScope
+from hearth.runtime.settings import RuntimeSettings
+
+
+class ServerConfigObject(Struct, kw_only=True):
+    """The operator's settings that clients follow. A user's READY has them as `server_config`."""
+
+    gif_provider: str | None
+    direct_gifs: DirectGifsObject | None
+
+
+def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
+    """Return the settings that every user may read."""
+    return ServerConfigObject(gif_provider=settings.gif_provider, direct_gifs=settings.direct_gifs)
+
+
+@operation("GET", "/users/@me/server-config", anywhere=True)
+async def get_server_config(scope: HumanScope) -> ServerConfigObject:
+    """Return the operator's settings for clients. A restart can change them without an event."""
+    return server_config_object(scope.runtime.settings)
