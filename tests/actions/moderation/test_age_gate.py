@@ -37,6 +37,9 @@ async def test_forwards_and_gifs_go_only_to_restricted_channels(app: AppHarness,
     gif = {"src": message["attachments"][0]["url"], "width": 1, "height": 1}
     await app.call("add_favorite_gif", ANN, gif)
     assert (await app.call("list_my_gifs", ANN))["favorites"][0]["age_restricted"]
+    for target, count in ((HIDDEN, 0), (TEXT, 1)):
+        pasted = await messages.post(app, ANN, target, {"content": gif["src"]})
+        assert len(pasted["embeds"]) == count
     forward = {"message_reference": {"type": 1, "channel_id": source, "message_id": message["id"]}}
     for name, body in (("create_message", forward), ("create_gif_upload", gif)):
         for target in (HIDDEN, await dm(app, ANN, BOB)):

@@ -19,6 +19,7 @@ from hearth.core.messages.models import MessageFields
 from hearth.core.messages.previews.embeds import LinkPreview
 from hearth.core.messages.previews.links import find_preview_links
 from hearth.core.permissions import P
+from hearth.runtime.moderation.age_gate import can_copy
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
 
@@ -116,6 +117,8 @@ async def _preview(scope: ChannelScope, url: str) -> EmbedObject | None:
     link = parse_file_link(url)
     file = link and await find_shareable_file(scope, link)
     if not link or not file or not file.content_type or file.filename.startswith("SPOILER_"):
+        return None
+    if not await can_copy(runtime, file.channel_id, scope.channel.id):
         return None
     is_video = file.content_type.startswith("video/")
     if not is_video and file.content_type not in IMAGE_MIME_TYPES.values():
