@@ -2,6 +2,7 @@
 
 from msgspec.structs import asdict, replace
 
+from hearth.actions.messages.files.attachments import find_linked_file
 from hearth.actions.messages.render import (
     decode_messages,
     load_message,
@@ -11,8 +12,11 @@ from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, USERS_ONLY, ApiError,
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.members import Member
-from hearth.core.ids import MAX_ID
+from hearth.core.ids import MAX_ID, created_ms
+from hearth.core.messages.files.attachments import Attachment
+from hearth.core.messages.files.cdn_urls import parse_file_link
 from hearth.core.messages.models import USER_MESSAGE_TYPES, Message, display_author
+from hearth.core.messages.previews.links import find_preview_links
 from hearth.core.moderation.events import CasesUpdate, ReportsUpdate
 from hearth.core.moderation.reports.models import (
     OPEN,
@@ -75,10 +79,7 @@ async def report_message(
     around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
     context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
-    # The copies get their own IDs, so that the author's URLs still end with the message.
-    files = tuple(replace(file, id=scope.runtime.make_id()) for file in message.attachments)
-    for file in files:
-        await scope.runtime.blobs.touch(file.blob)
+    files = await _copy_evidence(scope.runtime, message)
     reported = replace(_quote_message(scope, message), attachments=files)
     quotes = tuple(
         reported if other is message else _quote_message(scope, other) for other in context
@@ -119,6 +120,29 @@ def _build_report(scope: GuildScope, body: ReportCreate) -> Report:
         category=body.category,
         comment=body.comment.strip(),
     )
+
+
+async def _copy_evidence(runtime: Runtime, message: Message) -> tuple[Attachment, ...]:
+    """Return a message's files, and the local ones that it shares by a signed link.
+
+    The copies get their own IDs, so that the author's URLs still end with the originals.
+    """
+    files, written_ms = [*message.attachments], message.edited_at_ms or created_ms(message.id)
+    for link in filter(None, map(parse_file_link, find_preview_links(message.content))):
+        is_shared = link.is_valid(runtime.settings.key, written_ms)
+        if is_shared and (row := await find_linked_file(runtime, link)):
+            files.append(
+                Attachment(
+                    id=row.id,
+                    filename=row.filename,
+                    size=row.size,
+                    blob=row.blob,
+                    content_type=row.content_type,
+                )
+            )
+    for file in files:
+        await runtime.blobs.touch(file.blob)
+    return tuple(replace(file, id=runtime.make_id()) for file in files)
 
 
 def _quote_message(scope: GuildScope, message: Message) -> QuotedMessage:

@@ -12,11 +12,11 @@ from tests.support.actions.undo import undo
 async def test_a_revert_restores_required_encryption(app: AppHarness) -> None:
     await set_everyone_permissions(app, ALL_PERMISSIONS & ~P.ADMINISTRATOR)
     form = {"name": "Vault", "type": 2, "voice_encryption": "required"}
-    vault = int((await app.call("create_guild_channel", ANN, form, guild_id=GUILD))["id"])
-    await app.call("update_channel", CAT, {"voice_encryption": "off"}, channel_id=vault)
-    await app.call("delete_channel", CAT, channel_id=vault)
+    room = int((await app.call("create_guild_channel", ANN, form, guild_id=GUILD))["id"])
+    await app.call("update_channel", CAT, {"voice_encryption": "off"}, channel_id=room)
+    await app.call("delete_channel", CAT, channel_id=room)
     assert (await undo(app))["left"] == []
-    assert (await app.snapshot()).channels[vault].voice_encryption == "required"
+    assert (await app.snapshot()).channels[room].voice_encryption == "required"
 
 
 async def test_a_notice_obeys_the_bot_owners_privacy(app: AppHarness) -> None:

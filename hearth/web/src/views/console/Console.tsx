@@ -14,6 +14,7 @@ import { type PageGroup, SettingsLayout } from "../settings/SettingsLayout.tsx";
 import styles from "./Console.module.css";
 import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
 import { ProofQuestion } from "./ProofQuestion.tsx";
+import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 
 const PAGE_GROUPS = GROUPS.map((group): PageGroup => [
   group === "start" ? "" : text.groups[group],
@@ -68,6 +69,7 @@ function Frame(): JSX.Element {
         </main>
       </SettingsLayout>
       <Dialogs />
+      <ViewerHost />
       <Show when={proofWanted()}>
         <ProofQuestion />
       </Show>

@@ -18,6 +18,7 @@ import { guildPages } from "./guildPages.ts";
 import styles from "./Settings.module.css";
 import { type PageGroup, SettingsLayout } from "./SettingsLayout.tsx";
 import { USER_PAGES, userPageView } from "./userPages.ts";
+import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 
 const Applications = lazy(() => import("../bots/applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("../guilds/GuildSettings.tsx"));
@@ -101,6 +102,7 @@ export default function Settings(): JSX.Element {
         </main>
       </SettingsLayout>
       <Dialogs />
+      <ViewerHost />
       <ProfileHost />
     </>
   );
