@@ -115,8 +115,8 @@ class OutboundPolicy:
     ) -> ClientSession:
         """Create an HTTP session that raises `BlockedHostError`, even after redirects.
 
-        It stores no cookies and caches DNS for `dns_ttl_s`. `connections` limits the pool; 0 means
-        unlimited. `options` are passed to ClientSession.
+        By default, it stores no cookies. It caches DNS for `dns_ttl_s`. `connections` limits the
+        pool; 0 means unlimited. `options` are passed to ClientSession.
         """
         return ClientSession(
             connector=TCPConnector(
@@ -126,7 +126,7 @@ class OutboundPolicy:
                 ssl=SYSTEM_TRUST.context,
             ),
             middlewares=(self._check_request, SYSTEM_TRUST.middleware),
-            cookie_jar=DummyCookieJar(),
+            cookie_jar=options.pop("cookie_jar", DummyCookieJar()),
             proxy=self._proxy,
             **options,
         )

@@ -1,9 +1,14 @@
 """Fetches pages and images for link previews."""
 
+import re
+import time
+import zlib
 from collections.abc import AsyncGenerator
 from contextlib import aclosing, asynccontextmanager
+from urllib.parse import quote, urljoin, urlsplit
 
-from aiohttp import ClientError, ClientResponse, ClientTimeout
+from aiohttp import ClientError, ClientResponse, ClientSession, ClientTimeout, CookieJar
+from yarl import URL
 
 from hearth.core.messages.previews.ports import (
     FetchError,
@@ -16,18 +21,26 @@ from hearth.util.urls import strip_credentials
 REQUEST_TIMEOUT_S = 5.0
 """Total timeout per request, including redirects and the body."""
 
-MAX_REDIRECTS = 3
+MAX_REDIRECTS = 10
+
+MAX_HEADER_BYTES = 32 << 10
+"""Content security policies often exceed aiohttp's default of 8 KB."""
+
+CHUNK_BYTES = 64 << 10
+
+_IMAGE_PATH = re.compile(r"\.(png|jpe?g|gif|webp|avif)$", re.IGNORECASE)
 
 HEADERS = {
     "User-Agent": "Mozilla/5.0 (compatible; Hearthbot/1.0; link preview)",
     "Accept": "text/html, application/xhtml+xml, image/*;q=0.9, */*;q=0.1",
-    # Decompression costs memory and CPU, so it is left to the page parser process.
+    # Without this, sites choose the language of the data center's country.
+    "Accept-Language": "en, *;q=0.5",
     "Accept-Encoding": "identity",
 }
 
 
 class HttpWebClient:
-    """Implements `WebClient`. It sends no cookies and does not identify the user."""
+    """Implements `WebFetcher`. It does not identify the user."""
 
     def __init__(self, policy: OutboundPolicy) -> None:
         self._policy = policy
@@ -38,15 +51,17 @@ class HttpWebClient:
         async with self._policy.create_session(
             headers=HEADERS,
             auto_decompress=False,
-            timeout=ClientTimeout(total=timeout_s or REQUEST_TIMEOUT_S),
+            max_field_size=MAX_HEADER_BYTES,
+            max_line_size=MAX_HEADER_BYTES,
+            # Some sites redirect until they get their cookie back.
+            cookie_jar=CookieJar(unsafe=True, quote_cookie=False),
         ) as session:
             try:
-                # aiohttp's limit includes the final response.
-                response = await session.get(url, max_redirects=MAX_REDIRECTS + 1)
+                response = await _follow_redirects(session, url, timeout_s or REQUEST_TIMEOUT_S)
             except (ClientError, TimeoutError, OSError, ValueError) as error:
                 raise FetchError(strip_credentials(str(error)) or type(error).__name__) from error
             try:
-                if response.status != 200:
+                if response.status not in (200, 203):
                     raise FetchStatusError(response.status)
                 async with aclosing(_iter_chunks(response)) as chunks:
                     yield WebResponse(
@@ -59,10 +74,67 @@ class HttpWebClient:
                 response.close()
 
 
+async def _follow_redirects(session: ClientSession, url: str, timeout_s: float) -> ClientResponse:
+    deadline = time.monotonic() + timeout_s
+    for _ in range(MAX_REDIRECTS + 1):
+        target = _encode_url(url)
+        response = await session.get(
+            target,
+            # Image hosts send a viewer page to clients that accept HTML.
+            headers={"Accept": "image/*, */*;q=0.1"} if _IMAGE_PATH.search(target.path) else None,
+            allow_redirects=False,
+            timeout=ClientTimeout(total=max(deadline - time.monotonic(), 0.001)),
+        )
+        if response.status not in (301, 302, 303, 307, 308) or "Location" not in response.headers:
+            return response
+        response.close()
+        url = urljoin(str(target), response.headers["Location"])
+    raise FetchError("The server redirects too often.")
+
+
+def _encode_url(url: str) -> URL:
+    """Normalize only the host. aiohttp would also rewrite escapes, which breaks signed URLs."""
+    parts, parsed = urlsplit(url), URL(url)
+    path, query = (
+        quote(text, safe="%/:?@!$&'()*+,;=[]|", errors="surrogateescape")
+        for text in (parts.path, parts.query)
+    )
+    return URL.build(
+        scheme=parsed.scheme,
+        authority=parsed.raw_authority,
+        path=path,
+        query_string=query,
+        encoded=True,
+    )
+
+
 async def _iter_chunks(response: ClientResponse) -> AsyncGenerator[bytes]:
-    """Yield the content of a response until it ends, fails or takes too long."""
+    """Yield the content of a response until it ends, fails or takes too long.
+
+    Object stores send compressed files unasked. Those expand only as far as the caller reads.
+    """
+    encoding = response.headers.get("Content-Encoding", "").lower()
     try:
-        async for chunk in response.content.iter_any():
-            yield chunk
-    except (ClientError, TimeoutError, OSError):
+        chunk = await response.content.readany()
+        window_bits = _detect_compression(encoding, chunk)
+        inflater = zlib.decompressobj(window_bits) if window_bits else None
+        while chunk:
+            if inflater is None:
+                yield chunk
+            while (
+                inflater and not inflater.eof and (data := inflater.decompress(chunk, CHUNK_BYTES))
+            ):
+                yield data
+                chunk = inflater.unconsumed_tail
+            chunk = await response.content.readany()
+    except (ClientError, TimeoutError, OSError, zlib.error):
         return
+
+
+def _detect_compression(encoding: str, start: bytes) -> int | None:
+    """Return zlib's `wbits` for a body, or None if it is plain despite its header."""
+    if "gzip" in encoding and start.startswith(b"\x1f"):
+        return 16 + zlib.MAX_WBITS
+    if encoding == "deflate":
+        return zlib.MAX_WBITS if start.startswith(b"\x78") else -zlib.MAX_WBITS
+    return None

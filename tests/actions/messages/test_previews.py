@@ -1,17 +1,22 @@
 """Link previews: real pages from a web server on this machine, read in the background."""
 
+import gzip
+import zlib
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 import pytest
+import zstandard
 from aiohttp import web
 
+from hearth.actions.messages.previews import fetch
 from hearth.actions.messages.previews.fetch import MAX_IMAGE_SIDE, MAX_PAGE_BYTES, PreviewFetcher
 from hearth.actions.messages.previews.unfurl import HOURLY_FETCHES_PER_USER, LinkUnfurler
 from hearth.core.messages.models import MessageFlag
+from hearth.core.messages.previews import oembed
 from hearth.core.permissions import P
 from hearth.net.outbound.policy import OutboundPolicy
-from hearth.net.outbound.previews import HttpWebClient
+from hearth.net.outbound.previews import MAX_REDIRECTS, HttpWebClient
 from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import follow
 from tests.support.actions.previews import PreviewEnv, Site, look_up, site
@@ -173,11 +178,12 @@ async def test_huge_and_endless_pages_are_read_up_to_a_limit(site: Site, shown: 
     ]
 
 
-async def test_three_redirects_are_followed(site: Site, shown: PreviewEnv):
+async def test_redirects_are_followed_up_to_a_limit(site: Site, shown: PreviewEnv):
     site.add("/a", page("A"))
-    (embed,) = (await shown.post(f"{site.url}/to/to/to/a"))["embeds"]
-    assert (embed["title"], embed["url"]) == ("A", f"{site.url}/to/to/to/a")
-    assert (await shown.post(f"{site.url}/to/to/to/to/a"))["embeds"] == []
+    start = site.url + "/to" * MAX_REDIRECTS
+    (embed,) = (await shown.post(f"{start}/a"))["embeds"]
+    assert (embed["title"], embed["url"]) == ("A", f"{start}/a")
+    assert (await shown.post(f"{start}/to/a"))["embeds"] == []
 
 
 async def test_a_user_has_a_limit(app: AppHarness, site: Site, shown: PreviewEnv):
@@ -202,3 +208,61 @@ async def test_a_message_deleted_meanwhile_leaves_no_file(
     await wait_until(lambda: not shown.previews.pending)
     assert site.asked == ["/a", "/cat.png"]
     assert await app.leader.metadata.unclaimed_files(1 << 62, 10) == []
+
+
+async def test_untidy_sites_get_previews(
+    app: AppHarness, site: Site, shown: PreviewEnv, monkeypatch: pytest.MonkeyPatch
+):
+    html, png = page("A").encode(), noise(9, 9)
+    for path in ("/a", "/paywall", "/signed", "/grüße"):
+        site.add(path, html)
+    site.add("/oembed", '{"title": "A"}', "text/javascript")
+    monkeypatch.setattr(oembed, "ENDPOINTS", {".*/bots-get-404": f"{site.url}/oembed"})
+    refresh = "<meta http-equiv=Refresh content=\"0; URL='/a'\">"
+    responses = {
+        "/late": ("<head></head><body>" + "<p>menu" * 160_000 + "<title>A</title>", {}),
+        "/untyped": (html, {"Content-Type": ""}),
+        "/two-types": ("<p><title>A</title>", {"Content-Type": "text/html, text/html"}),
+        "/gzip": (gzip.compress(html + bytes(2 * MAX_PAGE_BYTES)), {"Content-Encoding": "gzip"}),
+        "/not-gzip": (html, {"Content-Encoding": "gzip"}),
+        "/deflate": (zlib.compress(html), {"Content-Encoding": "deflate"}),
+        "/raw-deflate": (zlib.compress(html, wbits=-15), {"Content-Encoding": "deflate"}),
+        "/zstd": (zstandard.compress(html), {"Content-Encoding": "zstd"}),
+        "/to-signed": ("", {"Location": "/signed?key=a%2Fb%3A%7E"}),
+        "/to-unescaped": ("", {"Location": "/grüße?a b"}),
+        "/moved": (page("Redirecting", refresh), {}),
+        "/short": (page("https://a.example", f"<noscript>{refresh}</noscript>"), {}),
+        "/dead-end": (page("A", refresh.replace("/a", "/gone")), {}),
+        "/app": (page("Loading", "<link type=application/json+oembed href=/oembed>"), {}),
+        "/bucket.png": (png, {"Content-Type": "binary/octet-stream"}),
+        "/viewer.png": (png, {}),
+        "/gzip.png": (gzip.compress(png), {"Content-Encoding": "gzip"}),
+    }
+    for path, (body, headers) in responses.items():
+        site.add(path, body)
+        site.extra_headers[path] = headers
+    for path in (*responses, "/paywall", "/bots-get-404"):
+        app.clock.seconds += 6
+        embeds = (await shown.post(site.url + path))["embeds"]
+        expected = ("image", None) if path.endswith(".png") else ("link", "A")
+        assert [(embed["type"], embed.get("title")) for embed in embeds] == [expected], path
+
+
+async def test_redirects_and_oembed_obey_the_outbound_policy(site: Site, shown: PreviewEnv):
+    unlisted = site.add("/unlisted", page("B")).replace("127.0.0.1", "localhost")
+    site.extra_headers["/redirect"] = {"Location": unlisted}
+    tags = f"<meta http-equiv=refresh content=0;{unlisted}>"
+    tags += f"<link type=application/json+oembed href={unlisted}>"
+    message = await shown.post(f"{site.add('/redirect', '')} {site.add('/a', page('A', tags))}")
+    assert [embed["title"] for embed in message["embeds"]] == ["A"]
+    assert "/unlisted" not in site.asked
+
+
+async def test_a_placeholder_is_skipped_and_a_large_image_shrinks(
+    site: Site, shown: PreviewEnv, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(fetch, "MAX_IMAGE_BYTES", 20_000)
+    pixel, large = site.add("/pixel", noise(1, 1)), site.add("/large", noise(1600, 10))
+    tags = f"<meta name=og:image content={pixel}><meta name=twitter:image content={large}>"
+    message = await shown.post(f"{site.add('/a', tags)} {large}")
+    assert [embed["thumbnail"]["width"] for embed in message["embeds"]] == [MAX_IMAGE_SIDE] * 2

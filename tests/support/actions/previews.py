@@ -18,6 +18,7 @@ class Site:
         self.asked: list[str] = []
         self.headers: list[Any] = []
         self.pages: dict[str, tuple[str, bytes]] = {}
+        self.extra_headers: dict[str, dict[str, str]] = {}
         self.url = ""
 
     def add(self, path: str, body: str | bytes, kind: str = "text/html; charset=utf-8") -> str:
@@ -30,6 +31,12 @@ class Site:
         self.headers.append(request.headers)
         if request.path.startswith("/to/"):
             raise web.HTTPFound(request.path.removeprefix("/to"))
+        if request.path == "/paywall" and "visit" not in request.cookies:
+            raise web.HTTPSeeOther("/paywall", headers={"Set-Cookie": "visit=1"})
+        if request.path == "/signed" and not request.raw_path.endswith("?key=a%2Fb%3A%7E"):
+            raise web.HTTPForbidden
+        if request.path == "/viewer.png" and "text/html" in request.headers["Accept"]:
+            raise web.HTTPFound("/login")
         if request.path == "/endless":
             response = web.StreamResponse(headers={"Content-Type": "text/html"})
             await response.prepare(request)
@@ -42,7 +49,11 @@ class Site:
         if request.path not in self.pages:
             raise web.HTTPNotFound
         kind, body = self.pages[request.path]
-        return web.Response(body=body, headers={"Content-Type": kind, "Set-Cookie": "a=b"})
+        headers = {"Content-Type": kind, "Set-Cookie": "a=b", "Content-Security-Policy": "a" * 9000}
+        headers |= self.extra_headers.get(request.path, {})
+        return web.Response(
+            status=302 if "Location" in headers else 200, body=body, headers=headers
+        )
 
 
 @pytest.fixture

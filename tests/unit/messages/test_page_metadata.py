@@ -6,6 +6,7 @@ import pytest
 
 from hearth.core.messages.previews.open_graph import (
     MAX_DESCRIPTION_LENGTH,
+    OEMBED_TYPE,
     PageMetadata,
     parse_page,
 )
@@ -53,6 +54,20 @@ PAGES = {
     "<meta property=og:title><meta property=og:title content=' "
     "'><title>t</title>": PageMetadata(title="t"),
     "<meta name=theme-color content='rgb(1,2,3)'><meta content=x>": PageMetadata(),
+    "<script>w('<body onload=a><title>b')</script><title>a</title>": PageMetadata(title="a"),
+    "<body><svg><title>Icon</title></svg><svg/><title>a</title>": PageMetadata(title="a"),
+    "<title>a</title><body><meta property=og:title content=b>": PageMetadata(title="b"),
+    "<![x]><!-- <title>b</title> --><!--><title>a <b></title>": PageMetadata(title="a <b>"),
+    "<title>a<meta name=description content='b > c'>": PageMetadata(title="a", description="b > c"),
+    "<title>Q&amp;amp;A &amp;#8211; R&D</title>": PageMetadata(title="Q&A \N{EN DASH} R&D"),
+    "<meta property='dc:title og:title' name=x content=It's>": PageMetadata(title="It's"),
+    "<meta property=og:title content='cut": PageMetadata(),
+    "<meta name=og:image content=data:,><link rel=image_src href='/i?a&timestamp=1&amp;copy=2'>":
+        PageMetadata(picture="https://a.example/i?a&timestamp=1&copy=2"),
+    "<link type=application/json+oembed href=http://a.example/o>":
+        PageMetadata(oembed="https://a.example/o"),
+    "<noscript><meta http-equiv=refresh content='0;url=/enable-js'></noscript>": PageMetadata(),
+    "<meta http-equiv=refresh content='300; url=/logout'>": PageMetadata(),
 }  # fmt: skip
 
 
@@ -80,6 +95,17 @@ def test_long_texts_are_shortened():
         ("Grüße 日本", "utf-8-sig", "text/html; charset=latin-1", ""),
         ("Grüße 日本", "utf-16", "text/html", ""),
         ("Grüße", "utf-8", "text/html; charset=no-such", "<meta charset=hex>"),
+        ("Grüße", "cp1252", "text/html; charset=no-such", "<meta charset=hex>"),
+        ("Grüße", "utf-8", "text/html; charset=iso-8859-1", ""),
+        ("Grüße", "cp1252", "text/html; charset=utf-8", ""),
+        ("Hello", "ascii", "text/html", "<meta charset=utf-16>"),
+        ("Привет", "cp1251", "text/html; charset=utf-8", "<meta charset=windows-1251>"),
+        ("Привет", "koi8_r", "text/html", "<script charset=gbk></script><meta charset=koi8-r>"),
+        ("Łódź", "iso8859-2", "text/html; charset=latin1", "<?xml encoding='iso-8859-2'?>"),
+        ("日本語", "cp932", "text/html; charset=Windows-31J", ""),
+        ("ไทย", "cp874", "text/html; charset=windows-874", ""),
+        ("Сегодня в городе открылась новая библиотека", "cp1251", "text/html", ""),
+        ("今日は新しい図書館が町の中心にできました", "euc_jp", "text/html", ""),
     ],
 )  # fmt: skip
 def test_other_encodings(text: str, encoding: str, content_type: str, meta: str):
@@ -95,3 +121,9 @@ def test_a_compressed_page_is_unpacked_up_to_a_limit():
     packed = gzip.compress(b"<title>a</title>" + bytes(50 << 20))
     assert parse_page(packed[:10_000], "text/html", URL).title == "a"
     assert parse_page(b"\x1f\x8bbroken", "text/html", URL) == PageMetadata()
+
+
+def test_oembed_yields_only_text():
+    post = '{"author_name": "Ann", "title": 7, "html": "<blockquote><p>a<br><i>&lt;3</i></p>"}'
+    assert page(post, OEMBED_TYPE) == PageMetadata(title="Ann", description="a <3")
+    assert page("[]", OEMBED_TYPE) == page("Not found", OEMBED_TYPE) == PageMetadata()

@@ -27,7 +27,7 @@ PREVIEW_TYPES = frozenset({"link", "article", "image", "video", "gifv"})
 """Types of previews: a page with a small or a large image, an image, a video, a silent loop."""
 
 MAX_IMAGE_BYTES, MAX_VIDEO_BYTES = 8 << 20, 16 << 20
-"""Maximum size of a preview's files. Larger ones are omitted."""
+"""Maximum size of a preview's files. Larger images are downscaled, and videos omitted."""
 
 
 class LinkPreview(Struct, frozen=True, gc=False):

@@ -1,20 +1,31 @@
-"""Parses Open Graph, Twitter Card and HTML metadata from a page's head.
+"""Parses Open Graph, Twitter Card, oEmbed and HTML metadata.
 
 Pages are untrusted input, so only the image worker process calls this module.
 """
 
-import codecs
 import re
-import zlib
-from html.parser import HTMLParser
+from typing import Any
 from urllib.parse import urljoin
 
+import msgspec
 from msgspec import Struct
 
-from hearth.core.text.unicode import codec_for, ellipsize
+from hearth.core.messages.previews.decoding import decode_page
+from hearth.core.messages.previews.html_tags import PageTags, decode_entities, find_tags
+from hearth.core.text.unicode import ellipsize
 
-MAX_DECOMPRESSED_BYTES = 2 << 20
-"""Maximum size of a page that was compressed."""
+OEMBED_TYPE = "application/json+oembed"
+
+MAX_URL_LENGTH = 8192
+
+_IMAGE_TAGS = (
+    "og:image:secure_url",
+    "og:image",
+    "og:image:url",
+    "twitter:image",
+    "twitter:image:src",
+)
+_REFRESH = re.compile(r"""[0-5](?:\.\d*)?[\s;,]+(?:url\s*=\s*)?["']?([^"']+)""", re.IGNORECASE)
 
 MAX_TITLE_LENGTH, MAX_DESCRIPTION_LENGTH, MAX_SITE_LENGTH = 256, 350, 100
 """Maximum characters of the texts in a preview."""
@@ -37,121 +48,81 @@ class PageMetadata(Struct, frozen=True, gc=False, kw_only=True):
     """The complete URL of a video file."""
     is_clip: bool = False
     """Whether the page presents a single GIF or video, and needs no player of its own."""
+    fallback_picture: str = ""
+    oembed: str = ""
+    """The URL of an oEmbed document, if the page has no card of its own."""
+    redirect: str = ""
+    """The target of a page that only forwards its visitors."""
 
 
 def parse_page(data: bytes, content_type: str, url: str) -> PageMetadata:
     """Parse the metadata of a page, which may be truncated at any byte."""
-    head = _HeadParser()
-    head.feed(re.split(r"<body[\s>]", _decode_html(_decompress(data), content_type), maxsplit=1)[0])
-    if head.cdata_elem == "title":  # Newer Pythons hold back a title that has no end tag.
-        head.close()
-    tags = head.tags
+    if content_type == OEMBED_TYPE:
+        return _parse_oembed(decode_page(data, ""), url)
+    tags = find_tags(decode_page(data, content_type))
+    base = _resolve_url(url, tags.base) or url
 
     def first(*names: str) -> str:
-        return next((text for name in names if (text := tags.get(name))), "")
+        return next((text for name in names if (text := tags.meta.get(name))), "")
 
-    image = first(
-        "og:image:secure_url", "og:image", "og:image:url", "twitter:image", "twitter:image:src"
-    )
+    sources = *map(first, _IMAGE_TAGS), tags.links.get("image_src", "")
+    images = iter(dict.fromkeys(filter(None, (_resolve_url(base, source) for source in sources))))
+    card_title = first("og:title", "twitter:title")
+    oembed = "" if card_title else _resolve_url(base, tags.links.get(OEMBED_TYPE, ""))
+    if url.startswith("https:"):  # YouTube has advertised plain HTTP, and then rejected it.
+        oembed = re.sub("^http:", "https:", oembed)
     video = first("og:video:secure_url", "og:video", "og:video:url")
     has_player = bool(video) and not (first("og:video:type") or "video/").startswith("video/")
     if has_player or not video:
         video = first("twitter:player:stream")
     return PageMetadata(
-        title=_single_line(
-            first("og:title", "twitter:title") or "".join(head.title), MAX_TITLE_LENGTH
-        ),
+        title=_single_line(card_title or tags.title or first("title"), MAX_TITLE_LENGTH),
         description=_single_line(
             first("og:description", "twitter:description", "description"), MAX_DESCRIPTION_LENGTH
         ),
         site=_single_line(first("og:site_name", "application-name"), MAX_SITE_LENGTH),
-        picture=_resolve_url(_resolve_url(url, head.base), image) if image else "",
+        picture=next(images, ""),
+        fallback_picture=next(images, ""),
+        oembed=oembed,
+        redirect="" if card_title else _resolve_url(base, _refresh_target(tags)),
         picture_text=_single_line(
             first("og:image:alt", "twitter:image:alt"), MAX_DESCRIPTION_LENGTH
         ),
         large=first("twitter:card") in ("summary_large_image", "player") or has_player,
         color=_parse_color(first("theme-color")),
-        video=_resolve_url(_resolve_url(url, head.base), video) if video else "",
+        video=_resolve_url(base, video),
         is_clip=bool(video) or (first("og:type").startswith("video") and not has_player),
     )
 
 
-class _HeadParser(HTMLParser):
-    """Collects the `<title>` and the `<meta>` tags of a page. The first tag of a name counts."""
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.tags: dict[str, str] = {}
-        self.title: list[str] = []
-        self.base = ""
-        self._in_title = False
-
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        if tag == "title":
-            self._in_title = not self.title
-        elif tag == "base":
-            self.base = self.base or dict(attrs).get("href") or ""
-        elif tag == "meta":
-            attributes = dict(attrs)
-            name = (attributes.get("property") or attributes.get("name") or "").strip().lower()
-            if name and (text := (attributes.get("content") or "").strip()):
-                self.tags.setdefault(name, text)
-
-    def handle_endtag(self, tag: str) -> None:
-        if tag == "title":
-            self._in_title = False
-
-    def handle_data(self, data: str) -> None:
-        if self._in_title:
-            self.title.append(data)
+def _refresh_target(tags: PageTags) -> str:
+    # Link shorteners use the target as their title. Other sites forward to "Enable JavaScript".
+    is_shortener = tags.title.startswith(("http://", "https://"))
+    match = _REFRESH.match(tags.refresh or (tags.noscript_refresh if is_shortener else ""))
+    return match[1] if match else ""
 
 
-def _decompress(data: bytes) -> bytes:
-    """Decompress a page that the server gzipped without being asked to."""
-    if not data.startswith(b"\x1f\x8b"):
-        return data
+def _parse_oembed(document: str, url: str) -> PageMetadata:
+    """Read the texts and the image. The site's HTML is never shown."""
     try:
-        return zlib.decompressobj(31).decompress(data, MAX_DECOMPRESSED_BYTES)
-    except zlib.error:
-        return b""
+        fields = msgspec.json.decode(document, type=dict[str, Any])
+    except msgspec.DecodeError:
+        return PageMetadata()
 
+    def text(name: str) -> str:
+        return value if isinstance(value := fields.get(name), str) else ""
 
-_BYTE_ORDER_MARKS = (
-    (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF16_LE, "utf-16-le"),
-    (codecs.BOM_UTF16_BE, "utf-16-be"),
-)
-_CHARSET = re.compile(r"charset\s*=\s*[\"']?\s*([\w.:-]{1,40})", re.IGNORECASE)
-
-_ENCODING_SUPERSETS = {
-    "ascii": "cp1252",
-    "iso8859-1": "cp1252",
-    "iso8859-9": "cp1254",
-    "shift_jis": "cp932",
-    "euc_kr": "cp949",
-    "gb2312": "gb18030",
-    "gbk": "gb18030",
-}
-"""Encodings that browsers treat as a superset (WHATWG Encoding Standard, section 4.2)."""
-
-
-def _decode_html(data: bytes, content_type: str) -> str:
-    """Decode a page by its byte order mark, the header, its own `<meta>`, or else by trying."""
-    for mark, name in _BYTE_ORDER_MARKS:
-        if data.startswith(mark):
-            return data[len(mark) :].decode(name, "replace")
-    for declaration in (content_type, data[:2048].decode("latin-1")):
-        if match := _CHARSET.search(declaration):
-            try:
-                name = codec_for(match[1])
-                return data.decode(_ENCODING_SUPERSETS.get(name, name), "replace")
-            except (LookupError, ValueError):
-                continue
-    try:
-        # The data can end within a character.
-        return codecs.getincrementaldecoder("utf-8")().decode(data)
-    except UnicodeDecodeError:
-        return data.decode("cp1252", "replace")
+    quote = re.match(r"<blockquote[^>]*><p\b[^>]*>(.*?)</p>", text("html"), re.DOTALL)
+    post = re.sub("<[^<>]*>", "", quote[1].replace("<br>", " ")) if quote else ""
+    title, description = text("title") or text("author_name"), text("description") or post
+    photo = text("url") if text("type") == "photo" else ""
+    return PageMetadata(
+        title=_single_line(decode_entities(title), MAX_TITLE_LENGTH),
+        description=_single_line(decode_entities(description), MAX_DESCRIPTION_LENGTH),
+        site=_single_line(decode_entities(text("provider_name")), MAX_SITE_LENGTH),
+        picture=_resolve_url(url, photo or text("thumbnail_url")),
+        large=text("type") in ("photo", "video"),
+    )
 
 
 def _single_line(text: str, max_length: int) -> str:
@@ -161,10 +132,12 @@ def _single_line(text: str, max_length: int) -> str:
 
 
 def _resolve_url(url: str, relative: str) -> str:
+    """Return an absolute URL, or an empty string for a missing, invalid or inline one."""
     try:
-        return urljoin(url, relative)
+        absolute = urljoin(url, relative) if relative else ""
     except ValueError:
         return ""
+    return absolute if len(absolute) <= MAX_URL_LENGTH and not absolute.startswith("data:") else ""
 
 
 def _parse_color(text: str) -> int | None:

@@ -22,7 +22,7 @@ class FetchStatusError(FetchError):
 class WebResponse(Struct, gc=False, kw_only=True):
     """An HTTP response. `url` is the final URL after redirects.
 
-    `chunks` is the raw body, which ends early if the server is too slow.
+    `chunks` is the body, which ends early if the server is too slow.
     """
 
     url: str
