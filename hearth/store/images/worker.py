@@ -211,7 +211,7 @@ def _clean(file: str, output_path: str) -> dict[str, Any]:
     # Their files keep the orientation, which browsers apply.
     limit = MAX_ROTATED_JPEG_PIXELS if kind == "jpeg" else MAX_PIXELS
     can_encode = kind not in ("avif", "heic") and frames == 1 and width * height <= limit
-    rotate = orientation != 1 and can_encode
+    rotate = orientation != 1 and can_encode and "mp" not in image.info  # An HDR gain map
     if not rotate and kind in _STILL_TYPES:
         image = decode_photo(image, source, MAX_SIDE)
     upright = ImageOps.exif_transpose(image)
@@ -254,9 +254,14 @@ def _measure(file: str) -> dict[str, Any]:
     from tinytag import TinyTag  # imported on first use
 
     with open(file, "rb") as source:
-        kind = sniff_audio_type(source.read(HEAD_BYTES))
+        kind = sniff_audio_type(head := source.read(HEAD_BYTES))
+        if head.startswith(b"ID3"):  # Not only MP3 files have this tag.
+            source.seek(10 + sum(byte << 7 * place for place, byte in enumerate(head[9:5:-1])))
+            kind = sniff_audio_type(source.read(HEAD_BYTES)) or kind
         source.seek(0)
-        if kind is not None:
+        if kind in ("audio/aac", "audio/amr", "audio/amr-wb"):  # Their headers have no duration.
+            media = MediaInfo(content_type=kind)
+        elif kind is not None:
             tag = TinyTag.get(file_obj=source, tags=False)
             media = MediaInfo(content_type=kind, duration_ms=to_duration_ms(tag.duration))
             if media.duration_ms is None:

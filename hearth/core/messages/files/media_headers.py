@@ -51,6 +51,8 @@ class UnknownMediaError(ValueError):
 _AUDIO_SIGNATURES: tuple[tuple[bytes, int, bytes, str], ...] = (
     (b"ID3", 0, b"", "audio/mpeg"),
     (b"fLaC", 0, b"", "audio/flac"),
+    (b"#!AMR\n", 0, b"", "audio/amr"),
+    (b"#!AMR-WB\n", 0, b"", "audio/amr-wb"),
     (b"OggS", 0, b"", "audio/ogg"),
     (b"RIFF", 8, b"WAVE", "audio/wav"),
     (b"FORM", 8, b"AIFF", "audio/aiff"),
@@ -66,6 +68,9 @@ def sniff_audio_type(head: bytes) -> str | None:
     for begin, offset, then, type in _AUDIO_SIGNATURES:
         if head.startswith(begin) and head.startswith(then, offset):
             return "video/ogg" if b"\x80theora" in head else type
+    # An ADTS frame: 12 sync bits, layer 0, and a valid sample rate.
+    if len(head) > 6 and head[0] == 0xFF and head[1] & 0xF6 == 0xF0 and head[2] >> 2 & 15 < 13:
+        return "audio/aac"
     # An MPEG layer III frame without a tag: 11 sync bits, and only valid values.
     if len(head) > 2 and head[0] == 0xFF and head[1] & 0xE6 == 0xE2:
         return "audio/mpeg" if head[2] >> 4 != 15 and head[2] & 0x0C != 0x0C else None

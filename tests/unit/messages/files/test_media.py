@@ -12,6 +12,7 @@ from hearth.core.messages.files.media_headers import (
     sniff_audio_type,
     to_duration_ms,
 )
+from hearth.store.images.worker import handle_request
 from tests.support.samples import audio_video
 
 
@@ -113,6 +114,8 @@ def test_files_with_many_small_parts_are_read_quickly() -> None:
         (audio_video.wav(), "audio/wav"),
         (audio_video.mp3(), "audio/mpeg"),
         (b"ID3\x04", "audio/mpeg"),
+        (b"#!AMR-WB\n", "audio/amr-wb"),
+        (b"\xff\xf1\x7c\x80\0\0\0", None),
         (audio_video.flac(), "audio/flac"),
         (audio_video.opus(), "audio/ogg"),
         (b"OggS" + bytes(24) + b"\x80theora", "video/ogg"),
@@ -137,3 +140,12 @@ def test_heif_images_are_not_treated_as_videos() -> None:
 def test_impossible_lengths_are_ignored(seconds: float | None) -> None:
     assert to_duration_ms(seconds) is None
     assert to_duration_ms(0.0001) == 1
+
+
+@pytest.mark.parametrize("tag", [b"", b"ID3\4\0\0\0\0\1\2" + bytes(130)], ids=["bare", "tagged"])
+@pytest.mark.parametrize(
+    ("start", "type"), [(b"\xff\xf1\x50\x80\x02\x1f\xfc", "audio/aac"), (b"#!AMR\n", "audio/amr")]
+)
+def test_recordings_without_a_duration_get_a_type(tmp_path, tag: bytes, start: bytes, type: str):
+    (file := tmp_path / "recording").write_bytes(tag + start + bytes(9))
+    assert handle_request({"do": "measure", "file": str(file)})["content_type"] == type

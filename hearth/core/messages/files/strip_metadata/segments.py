@@ -1,7 +1,7 @@
 """Strips metadata from PNG, JPEG, GIF and WebP files by copying only their image segments.
 
 Pixels, color profiles and animation are preserved. Of the metadata, only the orientation is kept,
-so that photos stay upright. Trailing data is dropped.
+so that photos stay upright. Trailing data is dropped, except for an HDR gain map.
 
 Like a decoder, this module skips stray bytes instead of raising. A file with an image signature but
 no pixels is kept up to the first trace of metadata.
@@ -12,10 +12,14 @@ Sources: PNG (W3C, third edition), JPEG (ITU T.81), GIF89a, WebP container speci
 import re
 import struct
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from enum import Enum
 
 from hearth.core.messages.files.strip_metadata.edits import FileData, MalformedFileError
+from hearth.core.messages.files.strip_metadata.gain_maps import gain_map_header, primary_header
+
+MAX_EXTRA_IMAGES = 4
+"""How many images after a JPEG are searched for its gain map."""
 
 
 class SegmentAction(Enum):
@@ -91,9 +95,44 @@ def _png_chunk(exif: bytes) -> bytes:
     return len(exif).to_bytes(4) + typed_payload + zlib.crc32(typed_payload).to_bytes(4)
 
 
-def _jpeg_segments(data: FileData) -> Iterator[Segment]:
-    yield 0, 2, KEEP
-    pos = 2
+def _jpeg_file_segments(data: FileData) -> list[Segment]:
+    """Return the photo and its gain map, but no previews or depth maps."""
+    photo = image = [*_jpeg_segments(data, 0)]
+    if not any(data[start + 4 : start + 8] == b"MPF\0" for start, _, _ in photo):
+        return photo
+    for _ in range(MAX_EXTRA_IMAGES):
+        if (start := data.find(b"\xff\xd8\xff", image[-1][1])) < 0:
+            break
+        image = [*_jpeg_segments(data, start)]
+        header = gain_map_header(
+            [data[at + 4 : end] for at, end, action in image if action is DROP]
+        )
+        if header and all(any(part[2] is PIXELS for part in parts) for parts in (photo, image)):
+            image.insert(_header_index(data, image), (start, start, header))
+            index = _header_index(data, photo)
+            sizes = map(_stripped_size, (image, photo[:index], photo[index:]))
+            photo.insert(index, (0, 0, primary_header(header, *sizes)))
+            return photo + image
+    return photo
+
+
+def _header_index(data: FileData, segments: list[Segment]) -> int:
+    """Return the position after the JFIF and Exif segments, which must come first."""
+    markers = (data[start + 1] for start, _, _ in segments)
+    return next(index for index, marker in enumerate(markers) if marker not in b"\xd8\xe0\xe1")
+
+
+def _stripped_size(segments: list[Segment]) -> int:
+    return sum(
+        len(action) if isinstance(action, bytes) else end - start
+        for start, end, action in segments
+        if action is not DROP
+    )
+
+
+def _jpeg_segments(data: FileData, start: int) -> Iterator[Segment]:
+    pos = start + 2
+    yield start, pos, KEEP
     while True:
         pos = data.find(b"\xff", pos)
         if pos < 0 or pos + 4 > len(data):
@@ -245,9 +284,9 @@ def _orientation(tiff: bytes) -> int:
     return 1
 
 
-_PARSERS: dict[str, Callable[[FileData], Iterator[Segment]]] = {
+_PARSERS: dict[str, Callable[[FileData], Iterable[Segment]]] = {
     "png": _png_segments,
-    "jpeg": _jpeg_segments,
+    "jpeg": _jpeg_file_segments,
     "gif": _gif_segments,
     "webp": _webp_segments,
 }
