@@ -118,6 +118,19 @@ func TestAPressDoesNotSurviveSleep(t *testing.T) {
 	})
 }
 
+func TestPingsAreRareUntilAKeyIsUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSender(client{"http://hearth.test", &http.Client{Transport: make(fakeNetwork, 100)}}, "token")
+		time.Sleep(2 * idleAfter)
+		s.send(t.Context(), "ping")
+		equal(t, time.Until(s.nextPing), idlePingInterval)
+		s.send(t.Context(), "release")
+		s.send(t.Context(), "ping")
+		equal(t, time.Until(s.nextPing), pingInterval)
+		time.Sleep(time.Hour)
+	})
+}
+
 type fakeKeyboard chan []key
 
 func (f fakeKeyboard) pressed([]key) ([]key, error) { return <-f, nil }

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,12 +25,17 @@ const (
 	sessionClosed   = "org.freedesktop.portal.Session.Closed"
 	busName         = "org.freedesktop.DBus"
 
+	responseSuccess, responseCanceled = 0, 1
+	// A desktop's backend can fail while it starts. Each attempt may show a dialog, though.
+	maxPortalFailures = 3
+
 	// The portal can't be asked whether a key is still down, so a lost release would keep the microphone open.
 	maxHold = 2 * time.Minute
 )
 
 var (
 	errDeclined     = errors.New("the desktop didn't allow the shortcuts")
+	errPortalFailed = errors.New("the desktop couldn't set up the shortcuts")
 	errPortalClosed = errors.New("the desktop portal has closed")
 
 	suggestedKeys = map[action]string{talk: "F8", mute: "F9", deafen: "F10"}
@@ -66,12 +72,19 @@ func (portal) watch(ctx context.Context, emit func(keyEvent)) error {
 	if err := installDesktopEntry(); err != nil {
 		report("Can't add Hearth Companion to the application menu: %v.", err)
 	}
-	for {
+	for failures := 0; ; {
 		err := watchPortalSession(ctx, emit)
+		if errors.Is(err, errPortalFailed) {
+			failures++
+		} else {
+			failures = 0
+		}
 		if ctx.Err() != nil {
 			return nil
 		} else if errors.Is(err, errDeclined) {
 			return err
+		} else if failures == maxPortalFailures {
+			return fmt.Errorf("%w. Update its portal, or start Hearth Companion with --x11", err)
 		}
 		report("Lost the shortcuts (%v). Retrying.", err)
 		select {
@@ -133,12 +146,13 @@ func (s *portalSession) open() error {
 	); err != nil {
 		return err
 	}
-	results, err := s.request("CreateSession", options{"handle_token": rand.Text(), "session_handle_token": rand.Text()})
+	// KDE files the keys under the session token if it can't identify the application.
+	results, err := s.request("CreateSession", options{"handle_token": rand.Text(), "session_handle_token": "hearth_companion"})
 	if err != nil {
 		return err
 	}
 	s.handle = dbus.ObjectPath(fmt.Sprint(results["session_handle"].Value())) // A string or a path.
-	var wanted, bound []shortcut
+	var wanted []shortcut
 	for _, action := range actions {
 		wanted = append(wanted, shortcut{string(action), map[string]dbus.Variant{
 			"description":       dbus.MakeVariant(labels[action]),
@@ -148,14 +162,14 @@ func (s *portalSession) open() error {
 	if results, err = s.request("BindShortcuts", s.handle, wanted, "", options{"handle_token": rand.Text()}); err != nil {
 		return err
 	}
-	if list, ok := results["shortcuts"]; ok && list.Store(&bound) == nil {
-		for _, binding := range bound {
-			trigger, _ := binding.Options["trigger_description"].Value().(string)
-			if trigger == "" {
-				trigger = "choose a key in your desktop's shortcut settings"
-			}
-			report("%s: %s", labels[action(binding.ID)], trigger)
-		}
+	// Desktops can omit shortcuts that work, list obsolete ones, or leave the keys to a config file.
+	triggers := map[action]string{}
+	for _, binding := range boundShortcuts(results) {
+		triggers[action(binding.ID)], _ = binding.Options["trigger_description"].Value().(string)
+	}
+	for _, action := range actions {
+		hint := fmt.Sprintf("choose a key in your desktop's shortcut settings (%s:%s)", appID, action)
+		report("%s: %s", labels[action], cmp.Or(triggers[action], hint))
 	}
 	return nil
 }
@@ -205,12 +219,27 @@ func (s *portalSession) request(method string, args ...any) (map[string]dbus.Var
 		if signal.Path == handle && signal.Name == requestResponse {
 			var status uint32
 			var results map[string]dbus.Variant
-			if err = dbus.Store(signal.Body, &status, &results); err == nil && status != 0 {
-				err = errDeclined
+			if err := dbus.Store(signal.Body, &status, &results); err != nil {
+				return nil, err
 			}
-			return results, err
+			switch {
+			case status == responseCanceled:
+				return nil, errDeclined
+			// GNOME 48 reports a failure along with the shortcuts that it has bound.
+			case status == responseSuccess || len(boundShortcuts(results)) > 0:
+				return results, nil
+			default:
+				return nil, errPortalFailed
+			}
 		}
 	}
+}
+
+func boundShortcuts(results map[string]dbus.Variant) (bound []shortcut) {
+	if list, ok := results["shortcuts"]; !ok || list.Store(&bound) != nil {
+		return nil
+	}
+	return bound
 }
 
 // next returns the portal's next signal. Other programs on the bus can't press keys.

@@ -37,12 +37,18 @@ type mockPortal struct {
 	conn   *dbus.Conn
 	status uint32
 	bound  chan []shortcut
+	// omitsList leaves the shortcuts out of the response.
+	omitsList bool
 }
 
 func startPortal(t *testing.T, status uint32) mockPortal {
+	return servePortal(t, mockPortal{status: status})
+}
+
+func servePortal(t *testing.T, mock mockPortal) mockPortal {
 	conn, err := dbus.ConnectSessionBus()
 	check(t, err)
-	mock := mockPortal{conn, status, make(chan []shortcut, 1)}
+	mock.conn, mock.bound = conn, make(chan []shortcut, maxPortalFailures)
 	check(t, conn.Export(mock, portalPath, globalShortcuts))
 	check(t, conn.Export(mock, portalPath, "org.freedesktop.DBus.Properties"))
 	_, err = conn.RequestName(portalName, 0)
@@ -66,6 +72,9 @@ func (m mockPortal) CreateSession(given map[string]dbus.Variant) (dbus.ObjectPat
 
 func (m mockPortal) BindShortcuts(_ dbus.ObjectPath, wanted []shortcut, _ string, given map[string]dbus.Variant) (dbus.ObjectPath, *dbus.Error) {
 	defer func() { m.bound <- wanted }()
+	if m.omitsList {
+		return m.respond(given, m.status, options{})
+	}
 	return m.respond(given, m.status, options{"shortcuts": wanted})
 }
 
@@ -101,6 +110,26 @@ func TestPortalKeysArriveInOrderAndEndWithTheSession(t *testing.T) {
 			equal(t, receive(t, events), keyEvent{talk, false})
 		})
 	}
+}
+
+func TestKeysWorkDespiteAnOddResponse(t *testing.T) {
+	for name, mock := range map[string]mockPortal{"GNOME 48": {status: 2}, "no list": {omitsList: true}} {
+		t.Run(name, func(t *testing.T) {
+			startBus(t)
+			mock = servePortal(t, mock)
+			events := watchInput(t, portal{})
+			receive(t, mock.bound)
+			mock.emit("Activated", mockSession, "talk")
+			equal(t, receive(t, events), keyEvent{talk, true})
+		})
+	}
+}
+
+func TestABrokenBackendIsRetriedAndThenReported(t *testing.T) {
+	startBus(t)
+	mock := servePortal(t, mockPortal{status: 2, omitsList: true})
+	equal(t, errors.Is(portal{}.watch(t.Context(), nil), errPortalFailed), true)
+	equal(t, len(mock.bound), maxPortalFailures)
 }
 
 func TestADeclinedDialogIsNotRepeated(t *testing.T) {

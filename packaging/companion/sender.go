@@ -14,6 +14,9 @@ const (
 	// Pings keep a connection open and the clock estimate fresh.
 	pingInterval  = 20 * time.Second
 	retryInterval = 3 * time.Second
+	// Tunnels count requests, so pings become rare while no key is used.
+	idleAfter        = 15 * time.Minute
+	idlePingInterval = 30 * time.Minute
 	// A longer gap between ticks means that the computer has slept, or that its clock was set.
 	maxTickGap = 10 * time.Second
 )
@@ -40,6 +43,7 @@ type sender struct {
 	lastSentMs int64
 
 	held     bool
+	lastKey  time.Time
 	lastTick time.Time
 	nextPing time.Time
 	status   string
@@ -50,7 +54,7 @@ func newSender(client client, token string) *sender {
 	now := time.Now()
 	return &sender{
 		client: client, token: token, events: make(chan keyEvent), receipts: make(chan receipt),
-		serverMs: now.UnixMilli(), syncedAt: now, lastTick: now,
+		serverMs: now.UnixMilli(), syncedAt: now, lastKey: now, lastTick: now,
 	}
 }
 
@@ -112,6 +116,11 @@ func (s *sender) send(ctx context.Context, signal string) {
 	}
 	result := receipt{signal: signal, started: time.Now()}
 	s.nextPing = result.started.Add(pingInterval)
+	if signal != "ping" {
+		s.lastKey = result.started
+	} else if s.isIdle() {
+		s.nextPing = result.started.Add(idlePingInterval)
+	}
 	s.lastSentMs = max(s.lastSentMs+1, s.serverTimeMs())
 	result.sentMs = s.lastSentMs
 	body := map[string]any{"token": s.token, "action": signal, "sent_at_ms": s.lastSentMs}
@@ -124,11 +133,13 @@ func (s *sender) send(ctx context.Context, signal string) {
 	}()
 }
 
+func (s *sender) isIdle() bool { return time.Since(s.lastKey) > idleAfter }
+
 func (s *sender) record(result receipt) {
 	if s.revoked {
 		return
 	}
-	if result.err != nil || time.Since(result.started) > repeatInterval {
+	if result.err != nil || (time.Since(result.started) > repeatInterval && !s.isIdle()) {
 		s.nextPing = time.Now().Add(retryInterval) // A slow response makes a poor clock estimate.
 	}
 	var rejection apiError
