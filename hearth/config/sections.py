@@ -211,7 +211,7 @@ class NetworkConfig(Struct, frozen=True, kw_only=True):
     """A server behind a [home router or tunnel](../install/tunnels.md)."""
 
     port_mapping: Boolean = False
-    """Whether Hearth asks your router, by UPnP, to forward its HTTPS, redirect and media ports.
+    """Whether Hearth asks your router to forward its HTTPS, redirect and media ports.
     This exposes the server to the internet. Hearth also learns its public address from the router.
     """
 

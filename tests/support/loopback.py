@@ -13,6 +13,8 @@ NAMESPACE_VARIABLE = "TEST_NETWORK_NAMESPACE"
 _NAMESPACE_NETWORKS = [*map(ip_network, ("192.168.77.0/24", "11.0.0.0/24", "239.255.255.250"))]
 """The networks in `services/router.py`, and the SSDP group."""
 
+_NAT_PMP_PORT = 5351
+
 
 def enforce() -> None:
     """Refuse name lookups and TCP connections to other hosts in this process from now on."""
@@ -29,7 +31,9 @@ def check(event: str, args: tuple[Any, ...]) -> None:
         allowed = not host or host in ("localhost", b"localhost") or is_unicast
     elif event == "socket.connect":
         connection, address = args
-        if connection.family == socket.AF_UNIX or connection.type != socket.SOCK_STREAM:
+        if connection.family == socket.AF_UNIX:
+            return
+        if connection.type != socket.SOCK_STREAM and address[1] != _NAT_PMP_PORT:
             return  # Connecting a UDP socket sends nothing.
         host = address[0]
         ip = _ip(host)

@@ -6,11 +6,11 @@ import time
 from collections.abc import Awaitable, Callable, Collection
 from contextlib import suppress
 
+from hearth.net.outbound.nat_pmp import PmpRouter
 from hearth.net.outbound.upnp import (
     Router,
     RouterError,
     RouterRefusedError,
-    connect_router,
     discover_router,
 )
 from hearth.util.addresses import default_gateway, local_ipv4
@@ -21,8 +21,10 @@ logger = logging.getLogger(__name__)
 REFRESH_TIMEOUT_S = 30.0
 CLOSE_TIMEOUT_S = 3.0
 
+AnyRouter = Router | PmpRouter
 
-async def find_router(previous: Router | None) -> Router:
+
+async def find_router(previous: AnyRouter | None) -> AnyRouter:
     """Return `previous` if it still applies, or search the network. Raises `RouterError`."""
     local_address = local_ipv4()
     if previous is not None and previous.local_address == local_address:
@@ -30,8 +32,13 @@ async def find_router(previous: Router | None) -> Router:
     gateway = default_gateway()
     if gateway is None:
         raise RouterError("This machine has no IPv4 route through a router.")
-    url = await discover_router(gateway, local_address)
-    return await connect_router(url, gateway, local_address)
+    try:
+        return await discover_router(gateway, local_address)
+    except RouterError:
+        with suppress(RouterError):
+            await (router := PmpRouter(gateway, local_address)).connect()
+            return router
+        raise
 
 
 class PortMapper:
@@ -42,13 +49,13 @@ class PortMapper:
         ports: Collection[Port],
         leftovers: Collection[PortMapping],
         lease_s: int,
-        find: Callable[[Router | None], Awaitable[Router]],
+        find: Callable[[AnyRouter | None], Awaitable[AnyRouter]],
     ) -> None:
         self._ports, self._lease_s, self._find = ports, lease_s, find
         self.owned = {*leftovers}
         """The mappings that may exist at the router."""
         self._renew_at: dict[Port, float] = {}
-        self._router: Router | None = None
+        self._router: AnyRouter | None = None
         self._has_failed = False
 
     async def refresh(self) -> NetworkStatus:
@@ -73,11 +80,10 @@ class PortMapper:
         except (RouterError, TimeoutError) as error:
             logger.warning("port mappings not removed reason=%s", str(error) or "timeout")
 
-    def _wanted(self, router: Router) -> set[PortMapping]:
+    def _wanted(self, router: AnyRouter) -> set[PortMapping]:
         return {(*port, router.local_address) for port in self._ports}
 
-    async def _map_ports(self, router: Router) -> NetworkStatus:
-        address = await router.get_address()
+    async def _map_ports(self, router: AnyRouter) -> NetworkStatus:
         await self._unmap_ports(router, self.owned - self._wanted(router))
         mapped: list[Port] = []
         problems: list[str] = []
@@ -93,9 +99,10 @@ class PortMapper:
             self.owned.add((*port, router.local_address))
             if is_due:
                 self._renew_at[port] = now + self._lease_s / 2
+        address = await router.get_address()
         return NetworkStatus(router_address=address, mapped=(*mapped,), problems=(*problems,))
 
-    async def _unmap_ports(self, router: Router, mappings: Collection[PortMapping]) -> None:
+    async def _unmap_ports(self, router: AnyRouter, mappings: Collection[PortMapping]) -> None:
         for mapping in mappings:
             with suppress(RouterRefusedError):  # The next round or process tries again.
                 await router.unmap_port(*mapping)

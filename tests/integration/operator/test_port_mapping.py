@@ -55,7 +55,10 @@ def run_doctor(server: Server) -> list[dict[str, str]]:
     return json.loads(subprocess.check_output(command, env=env))["findings"]
 
 
-async def test_mappings_follow_the_router_until_shutdown(network: HomeNetwork, tmp_path: Path):
+@pytest.mark.parametrize("later", ["", "enable_upnp=no\nenable_natpmp=yes"], ids=["UPnP", "PCP"])
+async def test_mappings_follow_the_router_until_shutdown(
+    network: HomeNetwork, tmp_path: Path, later: str
+):
     server = Server(
         tmp_path / "data",
         port=PORT,
@@ -82,7 +85,7 @@ async def test_mappings_follow_the_router_until_shutdown(network: HomeNetwork, t
     assert run_doctor(server)[0]["subject"] == "upstream_nat"
 
     network.set_wan_address(NEXT_WAN)
-    network.reboot_router()
+    network.reboot_router(later)
     await eventually(lambda: read_network_status(path).public_address == NEXT_WAN)
     await eventually(lambda: network.count_mappings() == 2)
     visit(network, server, NEXT_WAN)

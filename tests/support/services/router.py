@@ -63,20 +63,20 @@ class HomeNetwork:
     def set_wan_address(self, address: str) -> None:
         configure(self.router, "addr flush dev wan", f"addr add {address}/24 dev wan")
 
-    def reboot_router(self) -> None:
+    def reboot_router(self, settings: str = "") -> None:
         """Lose all mappings, and serve UPnP on another port."""
         self._stop_daemon()
-        self._start_daemon()
+        self._start_daemon(settings)
 
     def count_mappings(self) -> int:
         """Count the forwarding rules in the router's kernel."""
         command = [*self.router.enter(), self._nft, "list", "ruleset"]
         return subprocess.check_output(command, text=True).count("dnat")
 
-    def _start_daemon(self) -> None:
+    def _start_daemon(self, settings: str = "") -> None:
         probe("NAT with nftables", *self.router.enter(), self._nft, f"flush ruleset\n{_RULES}")
         config = self._folder / "miniupnpd.conf"
-        config.write_text(_CONFIG)
+        config.write_text(settings + _CONFIG)
         options = "-d", "-f", config, "-P", config.with_suffix(".pid")
         with config.with_suffix(".log").open("ab") as log:
             command = [*self.router.enter(), self._program, *options]

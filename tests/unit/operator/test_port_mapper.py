@@ -1,30 +1,26 @@
 """Port mapping against a loopback router that refuses or lies. Nothing here searches a network."""
 
-import asyncio
 import re
 from collections.abc import AsyncIterator, Collection
+from itertools import count
+from types import SimpleNamespace
 
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
 from hearth.net.outbound.upnp import MAX_RESPONSE_BYTES, Router, RouterError, connect_router
+from hearth.server.network import port_mapper
 from hearth.server.network.port_mapper import PortMapper
 from hearth.util.network_status import PortMapping
+from tests.support.harness import reserve_port
 
 LOCAL, PORT = "192.168.1.5", ("UDP", 443)
 SERVICE = "urn:schemas-upnp-org:service:WANIPConnection:1"
-KEY = {"RemoteHost": "string", "ExternalPort": "ui2", "Protocol": "string"}
-ENTRY = {
-    "InternalPort": "ui2", "InternalClient": "string", "Enabled": "boolean",
-    "PortMappingDescription": "string", "LeaseDuration": "ui4",
-}  # fmt: skip
-ADDRESS = {"ExternalIPAddress": "string"}
-ACTIONS = {
-    "GetExternalIPAddress": {"out": ADDRESS},
-    "GetSpecificPortMappingEntry": {"in": KEY, "out": ENTRY},
-    "AddPortMapping": {"in": KEY | ENTRY},
-    "DeletePortMapping": {"in": KEY},
+LEASE_ERRORS = {"permanent": 725, "invalid lease": 402, "failed lease": 501}
+OTHER_CONNECTIONS = {
+    "/down": {"NewConnectionStatus": "Disconnected", "NewExternalIPAddress": "11.0.0.7"},
+    "/unused": {"NewExternalIPAddress": "0.0.0.0"},
 }
 
 
@@ -32,22 +28,9 @@ def xml(**elements: str) -> str:
     return "".join(f"<{name}>{text}</{name}>" for name, text in elements.items())
 
 
-def describe_service() -> str:
-    actions = ""
-    for action, directions in ACTIONS.items():
-        arguments = "".join(
-            xml(argument=xml(name=f"New{name}", direction=direction, relatedStateVariable=name))
-            for direction, names in directions.items()
-            for name in names
-        )
-        actions += xml(action=xml(name=action, argumentList=arguments))
-    types = (KEY | ENTRY | ADDRESS).items()
-    table = "".join(xml(stateVariable=xml(name=name, dataType=kind)) for name, kind in types)
-    content = xml(actionList=actions, serviceStateTable=table)
-    return f'<scpd xmlns="urn:schemas-upnp-org:service-1-0">{content}</scpd>'
-
-
 class FakeRouter:
+    """Like real routers, it sends malformed XML, and lists services that don't work."""
+
     def __init__(self) -> None:
         self.url = self.quirk = self.garbage = ""
         self.address = "100.64.0.9"
@@ -66,35 +49,47 @@ class FakeRouter:
         if self.garbage:
             return web.Response(text=self.garbage)
         if request.path == "/":
-            service = xml(serviceType=SERVICE, SCPDURL="/scpd", controlURL="/c", eventSubURL="/e")
-            device = xml(device=xml(serviceList=xml(service=service)))
-            return web.Response(
-                text=f'<root xmlns="urn:schemas-upnp-org:device-1-0">{device}</root>'
-            )
-        if request.path == "/scpd":
-            return web.Response(text=describe_service())
+            return web.Response(text=self.describe(request.url.port))
+        if request.path not in ("/c", *OTHER_CONNECTIONS):
+            raise web.HTTPNotFound
         action = request.headers["SOAPAction"].strip('"').partition("#")[2]
-        result = self.call(action, dict(re.findall(r"<(New\w+)>([^<]*)", await request.text())))
+        fields = dict(re.findall(r"<(New\w+)>([^<]*)", await request.text()))
+        result = OTHER_CONNECTIONS.get(request.path) or self.call(action, fields)
         if isinstance(result, int):
             code = f'<errorCode xmlns="urn:schemas-upnp-org:control-1-0">{result}</errorCode>'
             body = f"<s:Fault>{code}</s:Fault>"
         else:
             body = xml(**{f"{action}Response": xml(**result)})
         envelope = '<s:Envelope xmlns:s="http://schemas.xmlsoap.org/soap/envelope/">'
-        return web.Response(text=f"{envelope}<s:Body>{body}</s:Body></s:Envelope>")
+        return web.Response(text=f"{envelope}<s:Body>{body}</s:Body></s:Envelope>\0")
+
+    def describe(self, port: int) -> str:
+        urls = {"relative URL": "c", "other host": f"http://a@127.0.0.2:{port}/c"}
+        kind = "urn:dslforum-org:service:WANPPPConnection:1" if self.quirk == "legacy" else SERVICE
+        others = ("/gone", *OTHER_CONNECTIONS) if self.quirk == "many connections" else ()
+        services = xml(service=xml(serviceType="urn:a:service:Layer3Forwarding:1", SCPDURL="/gone"))
+        for url in (*others, urls.get(self.quirk, "/c")):
+            services += xml(service=xml(controlURL=f"\n {url} ", serviceType=kind, SCPDURL="/gone"))
+        base = xml(URLBase=f"http://127.0.0.1:{reserve_port()}") if self.quirk == "old base" else ""
+        return xml(root=base + xml(device=xml(friendlyName="A&B", serviceList=services)))
 
     def call(self, action: str, fields: dict[str, str]) -> dict[str, str] | int:
         if action == "GetExternalIPAddress":
             return {"NewExternalIPAddress": self.address}
+        if action == "GetStatusInfo":
+            return 401
         port = fields["NewExternalPort"]
         if action == "GetSpecificPortMappingEntry":
-            return self.entries.get(port, 714)
+            missing = {"empty lookup": {}, "failed lookup": 501}.get(self.quirk, 714)
+            return 401 if self.quirk == "no lookup" else self.entries.get(port, missing)
         if action == "DeletePortMapping":
             return self.entries.pop(port)
         if self.quirk == "conflicts":
             return 729
-        if self.quirk == "permanent" and fields["NewLeaseDuration"] != "0":
-            return 725
+        if self.quirk in LEASE_ERRORS and fields["NewLeaseDuration"] != "0":
+            return LEASE_ERRORS[self.quirk]
+        if self.quirk == "renames":
+            fields["NewPortMappingDescription"] = "UPnP"
         if self.quirk == "no renewal" and port in self.entries:
             return 718
         if self.quirk != "pretends":
@@ -116,13 +111,22 @@ def entry(client: str, description: str) -> dict[str, str]:
     return target | {"NewPortMappingDescription": description}
 
 
-@pytest.mark.parametrize(("quirk", "lease"), [("", "1"), ("permanent", "0"), ("no renewal", "1")])
-async def test_leases_are_renewed_and_removed(router: FakeRouter, quirk: str, lease: str):
-    router.quirk, mapper = quirk, router.create_mapper(lease_s=1)
-    assert (await mapper.refresh()).mapped == (PORT,)
-    await asyncio.sleep(0.55)
-    assert (await mapper.refresh()).mapped == (PORT,)
-    assert router.leases == [lease, lease]
+QUIRKS = (
+    "", *LEASE_ERRORS, "no renewal", "renames", "no lookup", "empty lookup", "failed lookup",
+    "relative URL", "other host", "old base", "legacy", "many connections",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize("quirk", QUIRKS)
+async def test_leases_are_renewed_and_removed(
+    router: FakeRouter, quirk: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(port_mapper, "time", SimpleNamespace(monotonic=count(step=30).__next__))
+    router.quirk, mapper = quirk, router.create_mapper(lease_s=60)
+    for _ in range(2):
+        status = await mapper.refresh()
+        assert (status.mapped, status.router_address) == ((PORT,), router.address)
+    assert router.leases == ["0" if quirk in LEASE_ERRORS else "60"] * 2
     await mapper.close()
     assert not router.entries
 
@@ -184,5 +188,5 @@ async def test_an_impossible_address_is_dropped(router: FakeRouter, address: str
 
 @pytest.mark.parametrize("userinfo", ["", "127.0.0.2:1@"])
 async def test_only_the_gateway_is_contacted(router: FakeRouter, userinfo: str):
-    with pytest.raises(RouterError, match="another host"):
+    with pytest.raises(RouterError, match="doesn't respond"):
         await connect_router(router.url.replace("//", f"//{userinfo}"), "127.0.0.2", LOCAL)

@@ -31,6 +31,7 @@ def test_only_this_machine_is_connected_to(host: str):
     with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
         assert allows("socket.connect", tcp, (host, 80)) is CONNECTIONS[host]
         assert allows("socket.connect", udp, (host, 80))
+        assert allows("socket.connect", udp, (host, 5351)) is CONNECTIONS[host]
     with socket.socket(socket.AF_UNIX) as unix:
         assert allows("socket.connect", unix, "/a/b.sock")
 
