@@ -36,7 +36,7 @@ def dockerfile_release(tmp_path: Path) -> Release:
     """Build the Dockerfile, which downloads its base image and all dependencies."""
     require_programs("buildah")
     release, id_file = Release(tmp_path, ""), tmp_path / "id"
-    options = "--format=docker", "--isolation=chroot", "--force-rm", f"--iidfile={id_file}"
+    options = "--format=docker", "--isolation=chroot", f"--iidfile={id_file}"
     output("buildah", "build", *options, "--file", ROOT / "packaging/Dockerfile", ROOT)
     image_id = id_file.read_text().removeprefix("sha256:")
     output("buildah", "push", image_id, f"oci-archive:{release.file('.oci.tar')}")

@@ -74,6 +74,11 @@ async def test_a_taken_port_leads_to_the_config_for_a_proxy(
         await page.get_by_role("textbox", name="Domain").fill("chat.example.org")
         await page.keyboard.press("Enter")
         await expect(page.get_by_role("heading", name="Start your tunnel")).to_be_visible()
+        await page.get_by_role("button", name="Choose another method").click()
+        await page.get_by_role("radio", name="Just try it on this computer").check()
+        await page.get_by_role("button", name="Try Hearth").click()
+        await page.get_by_role("button", name="Continue at localhost").click()
+        await expect(page.get_by_role("heading")).to_have_text("Create your account")
 
 
 async def test_devices_on_the_local_network_learn_to_trust_the_server(

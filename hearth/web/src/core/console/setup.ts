@@ -1,6 +1,6 @@
 // The facts of the setup page and of the help page for devices.
 
-export type Way = "domain" | "address" | "home" | "proxy" | "tunnel";
+export type Way = "domain" | "address" | "home" | "proxy" | "tunnel" | "local";
 
 /** The present choice, and how far the server is with it. */
 export interface Chosen {
@@ -35,9 +35,11 @@ export interface SetupState {
   port_mapping: boolean;
   router_problems: string[];
   network: NetworkCheck | null;
+  /** Whether the server is behind a container's published ports. */
+  container: boolean;
 }
 
-export type Problem = "link" | "request" | "silent" | "disk" | "port" | "private" | "router" | Way;
+export type Problem = "link" | "request" | "silent" | "disk" | "port" | "private" | "router" | Exclude<Way, "local">;
 
 /** The authority of a server in a home network. `url` is its help page. */
 export interface Authority {

@@ -11,7 +11,7 @@ import styles from "./Setup.module.css";
 import { ConnectionCheck } from "./SetupNetwork.tsx";
 import { Cards, Note, Page } from "./SetupParts.tsx";
 
-const WAYS = ["domain", "address", "home", "proxy", "tunnel"] as const;
+const WAYS = ["domain", "address", "home", "proxy", "tunnel", "local"] as const;
 const LOOK_MS = 400;
 
 export default function Setup(): JSX.Element {
@@ -55,6 +55,7 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
     domain: "",
     proxy: "",
     tunnel: "",
+    local: "",
     // Behind a router, only the browser knows the public address.
     address: !props.state.private ? address : isAddress && opened !== address && !opened.startsWith("127.") ? opened : "",
     home: props.state.private ? address : "",
@@ -63,7 +64,11 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
   const [problem, setProblem] = createSignal<Problem>();
   const [busy, setBusy] = createSignal(false);
   const [portMapping, setPortMapping] = createSignal(props.state.port_mapping);
-  const canMapPorts = () => props.state.private && way() !== "home" && way() !== "tunnel";
+  const canMapPorts = () => props.state.private && !props.state.container && ["domain", "address", "proxy"].includes(way());
+  const hostField = () => {
+    const selected = way();
+    return selected !== "local" && text.ways[selected];
+  };
   const submit = async () => {
     setBusy(true);
     const said = await chooseWay(hash(), way(), hosts()[way()], canMapPorts() && portMapping());
@@ -84,17 +89,22 @@ function Ways(props: { state: SetupState; onChosen: (state: SetupState) => void;
           setProblem();
         }}
       />
-      <TextField
-        label={text.ways[way()].field}
-        hint={text.ways[way()].hint}
-        placeholder={text.ways[way()].example}
-        error={problem() && text.problems[problem() as Problem]}
-        autocapitalize="none"
-        spellcheck={false}
-        maxlength="253"
-        value={hosts()[way()]}
-        onInput={(event) => setHosts({ ...hosts(), [way()]: event.currentTarget.value })}
-      />
+      <Show when={hostField()}>
+        {(labels) => (
+          <TextField
+            label={labels().field}
+            hint={labels().hint}
+            placeholder={labels().example}
+            error={problem() && text.problems[problem() as Problem]}
+            autocapitalize="none"
+            spellcheck={false}
+            maxlength="253"
+            value={hosts()[way()]}
+            onInput={(event) => setHosts({ ...hosts(), [way()]: event.currentTarget.value })}
+          />
+        )}
+      </Show>
+      <Show when={!hostField() && problem()}>{(found) => <Note>{text.problems[found()]}</Note>}</Show>
       <Show when={canMapPorts()}>
         <Toggle label={text.network.mapping} hint={text.network.mappingHint} checked={portMapping()} onChange={setPortMapping} />
       </Show>
@@ -132,6 +142,11 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
       {text.continueAt(host())}
     </Button>
   );
+  const PublishedPort = () => (
+    <Show when={props.state.container}>
+      <Note>{text.publishedPort({ port: String(props.state.port), setting: <code>{text.bindLoopback}</code> })}</Note>
+    </Show>
+  );
   const RouterProblems = () => <For each={props.state.router_problems}>{(reason) => <Note>{text.network.mappingFailed({ reason })}</Note>}</For>;
   const Router = (forward: { port: string }) => (
     <Show when={props.state.private && (!props.state.port_mapping || props.state.router_problems.length > 0)}>
@@ -161,6 +176,7 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
       <Match when={props.chosen.way === "proxy"}>
         <Page step={1} title={text.proxy} intro={text.proxyIntro}>
           <Lines lines={props.chosen.lines} first={props.state.blocked?.proxy} />
+          <PublishedPort />
           <ConnectionCheck>
             <p class="soft small">{text.voicePort({ port: String(props.state.port) })}</p>
             <RouterProblems />
@@ -173,7 +189,15 @@ function Progress(props: { chosen: Chosen; state: SetupState; onBack: () => void
       <Match when={props.chosen.way === "tunnel"}>
         <Page step={1} title={text.network.tunnelTitle} intro={text.network.tunnelIntro({ ...host(), target: `http://127.0.0.1:${props.state.port}` })}>
           <Note>{text.network.tunnelLimits}</Note>
+          <PublishedPort />
           <ConnectionCheck />
+          <Continue />
+          <Back />
+        </Page>
+      </Match>
+      <Match when={props.chosen.way === "local"}>
+        <Page step={1} title={text.readyLocally} intro={text.readyLocallyIntro}>
+          <PublishedPort />
           <Continue />
           <Back />
         </Page>
