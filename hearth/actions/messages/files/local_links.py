@@ -38,7 +38,7 @@ async def names_local_object(runtime: Runtime, url: str) -> bool:
         metadata, code = runtime.metadata, match[1]
         return bool(
             await metadata.invite(code)
-            or await metadata.vanity_url(code)
+            or await metadata.vanity_url(code.lower())
             or await metadata.template(code)
         )
     return await local_image_url(runtime, url) is not None
@@ -122,6 +122,8 @@ async def _preview(scope: ChannelScope, url: str) -> EmbedObject | None:
         return None
     is_video = file.content_type.startswith("video/")
     if not is_video and file.content_type not in IMAGE_MIME_TYPES.values():
+        return None
+    if not await can_copy(runtime, file.channel_id, scope.channel.id):
         return None
     # Without a signature, only readers with access of their own can load the file.
     media = EmbedMediaObject(

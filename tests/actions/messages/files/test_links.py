@@ -215,9 +215,10 @@ async def test_a_pasted_link_works_only_for_readers_with_access(app):
     assert (await read(app, shown))["attachments"] == []
 
 
-async def test_previews_obey_spoilers_brackets_and_permissions(app):
+async def test_previews_obey_spoilers_brackets_age_gates_and_permissions(app):
+    await app.call("update_channel", ANN, {"nsfw": True}, channel_id=HIDDEN)
     url = await upload(app, TEXT)
-    for text in (f"<{url}>", await upload(app, TEXT, "SPOILER_a.png")):
+    for text in (f"<{url}>", await upload(app, TEXT, "SPOILER_a.png"), await upload(app)):
         assert (await send(app, BOB, {"content": text}))["embeds"] == []
     denied = {"type": 0, "deny": int(P.EMBED_LINKS)}
     await app.call(
