@@ -32,7 +32,8 @@ import yarl
 
 discord.http.Route.BASE = "${origin}/api/v10"
 discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL("${gateway}")
-discord.Asset.BASE = "${origin}/cdn"`,
+discord.Asset.BASE = "${origin}/cdn"
+discord.Invite.BASE = "${origin}/invite"`,
     },
     {
       name: "discord.js",

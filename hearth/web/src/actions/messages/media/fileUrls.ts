@@ -4,6 +4,7 @@ import { request } from "../../../api/client.ts";
 import type { RefreshedUrls } from "../../../core/api/schema.ts";
 import { createdMs } from "../../../core/api/snowflake.ts";
 import type { Message } from "../../../core/api/types.ts";
+import { serverNow } from "../../../core/time/serverClock.ts";
 import { isFuture } from "../../../store/time/clock.ts";
 import { myId, session } from "../../../store/users/session.ts";
 
@@ -24,8 +25,8 @@ const keyOf = (url: string) => `${myId()} ${ATTACHMENT.exec(url)?.[1] ?? url}`;
 const isStale = (url: string) => DISCORD_CDN.test(url) || (ATTACHMENT.test(url) && !isFuture(expiryMs(url)));
 
 function shouldRequest(key: string): boolean {
-  if (session.connection !== "ready" || Date.now() - (requestedAt.get(key) ?? 0) < RETRY_MS) return false;
-  requestedAt.set(key, Date.now());
+  if (session.connection !== "ready" || serverNow() - (requestedAt.get(key) ?? 0) < RETRY_MS) return false;
+  requestedAt.set(key, serverNow());
   return true;
 }
 
