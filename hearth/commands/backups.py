@@ -265,7 +265,7 @@ def _restore(
                 f"{chosen} has {pluralize(len(damaged), 'damaged or missing file')}, such as"
                 f" {damaged[0]}. Use --without-damaged to skip such files."
             )
-        deleted = finalize_restore(
+        deleted, retention = finalize_restore(
             stage, manifest, storage.metadata, storage.messages, storage.map_size_bytes, newer
         )
     return chosen, RestoreResult(
@@ -274,6 +274,7 @@ def _restore(
         manifest.damaged_messages,
         lost=manifest.lost,
         kept_deleted=deleted,
+        retention=retention,
     )
 
 

@@ -663,7 +663,8 @@ class ModerationConfig(Struct, frozen=True, kw_only=True):
 
     keep_deleted_hours: RetentionHours = 168
     """How long moderator actions can be undone. After that, deleted channels, roles and messages
-    are erased. A change also applies to earlier deletions.
+    are erased. A change also applies to earlier deletions, but a lower value erases nothing
+    for a day.
     """
 
 

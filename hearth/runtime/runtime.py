@@ -76,6 +76,7 @@ from hearth.runtime.caches.tokens import TokenCache
 from hearth.runtime.caches.users import UserCache
 from hearth.runtime.caches.webhooks import WebhookCache
 from hearth.runtime.counters import PersistentCounters
+from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.runtime.jobs import PartitionJobs
 from hearth.runtime.load import LoadTracker
 from hearth.runtime.partitions import LedPartitions
@@ -173,6 +174,7 @@ class Runtime:
         self.partitions = partitions or LedPartitions(range(PARTITIONS) if leads_all else ())
         self.leads = self.partitions.leads
         self.clock = clock
+        self.expiry_clock = ExpiryClock(clock, metadata)
         self.ids = ids
         self.tasks = tasks
         self.settings = settings or RuntimeSettings()

@@ -147,6 +147,7 @@ async def open_runtime(
             search=index,
             backups=backups,
         )
+        await runtime.expiry_clock.sync()
         runtime.operator.settings = live = await LiveSettings.open(config, runtime)
         if agent is None and live.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(live.config, runtime)

@@ -24,6 +24,7 @@ from hearth.actions.moderation.retention import enforcement as retention
 from hearth.actions.moderation.undo import expiry
 from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
+from hearth.actions.operator import expiry_alerts
 from hearth.actions.operator.account_deletion import finish_deletions, resume_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
@@ -99,7 +100,10 @@ LOG_JOBS = (
     Job("scheduled-events", _PARTITIONS, events.advance_events, events.POLL_INTERVAL_S,
         delay_s=events.POLL_INTERVAL_S),
     Job("expiry", _PARTITIONS, expiry.maintain_actions, expiry.EXPIRY_INTERVAL_S),
-    Job("retention-clocks", _PARTITIONS, retention.advance_clocks, retention.CLOCK_INTERVAL_S),
+    Job("retention-clocks", _PARTITIONS, retention.advance_clocks, retention.CLOCK_INTERVAL_S,
+        wakeup=lambda runtime: runtime.messages.retention_edited),
+    Job("expiry-alerts", _COORDINATOR, expiry_alerts.update_expiry_alerts,
+        expiry_alerts.POLL_INTERVAL_S, wakeup=lambda runtime: runtime.messages.expiry_changed),
     Job("retention", _PARTITIONS, retention.delete_expired, HOUR_S),
     # Work that a restart or a handover may have interrupted.
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),

@@ -159,6 +159,7 @@ EXCLUDED_OPERATIONS: dict[str, str] = {
     "report_push": "belongs to `hearth doctor`; users test their devices in their own settings",
     "show_stats": "takes long; `start_task` runs it",
     "check_storage": "takes long; `start_task` does the same",
+    "confirm_clock": "the system time must be checked on the machine",
     "compact_storage": "takes long; `start_task` does the same",
     "rebuild_search": "`start_task` does the same",
     "send_backup": "takes long; `start_task` does the same",

@@ -152,7 +152,7 @@ async def create_channel_invite(scope: ChannelScope, body: InviteCreateForm) -> 
         raise ApiError(MAX_INVITES)
     await scope.commit(
         save=[invite],
-        delete=expired,
+        delete=[old for old in expired if old.is_expired(runtime.expiry_clock.now_ms())],
         store_only=[] if targets is None else [targets],
         audit=[AuditDraft(AuditAction.INVITE_CREATE, None, _audit_changes(None, invite))],
         events=[InviteCreate(invite)],

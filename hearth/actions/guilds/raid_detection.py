@@ -137,8 +137,14 @@ async def _alert_moderators(scope: GuildScope, joins: int) -> None:
         and not role.managed
         and role.id != guild.id
     )
-    names = " ".join([f"<@{guild.owner_id}>", *(f"<@&{role_id}>" for role_id in roles[:50])])
     text = get_translations(guild.preferred_locale).raid_alert.format(count=joins)
+    await post_alert(scope, text, roles)
+
+
+async def post_alert(scope: GuildScope, text: str, roles: tuple[int, ...] = ()) -> None:
+    """Post a safety alert that mentions the owner and these roles."""
+    guild = scope.guild
+    names = " ".join([f"<@{guild.owner_id}>", *(f"<@&{role_id}>" for role_id in roles[:50])])
     channel_ids = guild.safety_alerts_channel_id, guild.public_updates_channel_id
     await post_notice(
         scope,

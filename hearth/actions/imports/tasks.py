@@ -80,7 +80,10 @@ async def _reconcile(runtime: Runtime) -> None:
         for run in await runtime.metadata.list_import_runs():
             if not _runs_here(runtime, run):
                 continue
-            if run.state in DRAFT_STATES and created_ms(run.id) < runtime.wall_ms() - DRAFT_TTL_MS:
+            if (
+                run.state in DRAFT_STATES
+                and created_ms(run.id) < runtime.expiry_clock.now_ms() - DRAFT_TTL_MS
+            ):
                 await stop_import_task(runtime, run.id)
                 await runtime.write([], [run])
             else:

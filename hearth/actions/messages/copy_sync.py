@@ -165,7 +165,31 @@ async def sync_copy(scope: CopyScope, body: MessageCopy) -> None:
         await runtime.write([], [body])
         return
     async with runtime.messages.undo_locks.setdefault(aggregate.id, asyncio.Lock()):
-        await _sync_copy(runtime, aggregate, body)
+        await _sync_copy(runtime, aggregate, await _link_to_original(runtime, body))
+
+
+async def _link_to_original(runtime: Runtime, row: MessageCopy) -> MessageCopy:
+    """Point the forward of a copy at the first original, so that it outlives those in between."""
+    linked = row
+    while (
+        (
+            parent := await runtime.metadata.message_copy(
+                linked.source_channel_id or 0, linked.source_id
+            )
+        )
+        and parent.source_id < parent.id
+        and not await _is_imported(runtime, parent)
+    ):
+        linked = replace(
+            row, source_channel_id=parent.source_channel_id, source_id=parent.source_id
+        )
+    if linked == row or await _is_imported(runtime, row):
+        return row
+    copy = await try_fetch_message(runtime, row.channel_id, row.id)
+    if copy is None or copy.forward is None:
+        return row
+    await runtime.write([linked])
+    return linked
 
 
 async def _sync_copy(runtime: Runtime, aggregate: Aggregate, row: MessageCopy) -> None:
@@ -238,6 +262,7 @@ async def replace_message(
     )
     with suppress(EntryNotFoundError):
         entry = LogEntry(EntryKind.UPDATE, after.channel_id, after.id, encode_record(after))
+        entry.uses_reserve = True
         await runtime.append(aggregate, entry, *([MessageUpdate(after)] if is_shown else []))
     await delete_files(runtime, [f for f in before.attachments if f not in after.attachments])
     return True

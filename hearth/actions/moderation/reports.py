@@ -362,6 +362,6 @@ def _optional_id(value: int | None) -> str | None:
 async def delete_expired_reports(runtime: Runtime) -> None:
     """Delete decided reports that are past their retention period."""
     while old := await runtime.metadata.list_reports_decided_before(
-        runtime.wall_ms() - RETENTION_MS, _PAGE_SIZE
+        runtime.expiry_clock.now_ms() - RETENTION_MS, _PAGE_SIZE
     ):
         await runtime.write([], old)

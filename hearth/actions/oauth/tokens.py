@@ -221,11 +221,11 @@ async def store_oauth2_token(scope: SystemUserScope, body: TokenGrant) -> None:
     """Store a token under the user's lock, so that each code and refresh token works once."""
     runtime, token = scope.runtime, body.token
     existing = await runtime.metadata.list_access_tokens(token.user_id, token.application_id)
-    now = runtime.wall_ms()
     obsolete = [
         stored_token
         for stored_token in existing
-        if stored_token.refresh_hash is None and stored_token.expires_at_ms <= now
+        if stored_token.refresh_hash is None
+        and stored_token.expires_at_ms <= runtime.expiry_clock.now_ms()
     ]
     save: list[Entity] = [token]
     if body.for_code is not None:

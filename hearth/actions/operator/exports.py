@@ -145,7 +145,8 @@ async def _prune(runtime: Runtime, grace_ms: int) -> None:
     """Delete expired exports, and files older than `grace_ms` that belong to no export."""
     now = runtime.wall_ms()
     known = [*await runtime.metadata.harvests(), *await runtime.metadata.guild_exports()]
-    old = [export for export in known if export.created_at_ms <= now - EXPORT_TTL_MS]
+    cutoff_ms = runtime.expiry_clock.now_ms() - EXPORT_TTL_MS
+    old = [export for export in known if export.created_at_ms <= cutoff_ms]
     if old:
         await runtime.write([], old)
     retained = {export.id for export in known if export not in old and export.status == COMPLETED}

@@ -2,7 +2,7 @@
 
 from msgspec.structs import asdict
 
-from hearth.actions.moderation.retention.rules import load_rule, preview_rule, render_rules
+from hearth.actions.moderation.retention.rules import preview_rule, render_rules
 from hearth.actions.operator.operator_log import log_operator_action
 from hearth.core.moderation.retention.forms import (
     RetentionObject,
@@ -11,6 +11,7 @@ from hearth.core.moderation.retention.forms import (
 )
 from hearth.core.moderation.retention.models import SERVER
 from hearth.core.operations import operation
+from hearth.runtime.moderation.retention import load_rule
 from hearth.runtime.scopes import OperatorScope
 
 
@@ -36,6 +37,7 @@ async def set_server_retention(scope: OperatorScope, body: ServerRetentionForm) 
     rule = (await load_rule(runtime)).with_limits(body.to_limits(), runtime.make_id())
     kept = [] if rule.limits.is_off else [rule]
     await runtime.write(kept, [rule])
+    runtime.messages.expiry_changed.set()
     return render_rules(runtime, kept)
 
 

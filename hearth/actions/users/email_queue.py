@@ -133,7 +133,7 @@ async def _send_email(runtime: Runtime, row: QueuedEmail) -> bool:
         done.discard(row.id)
         return False
     payload = unseal(runtime.settings.key, f"letter {row.id}", row.content)
-    if mailer is None or payload is None or row.expires_at_ms <= runtime.wall_ms():
+    if mailer is None or payload is None or row.expires_at_ms <= runtime.expiry_clock.now_ms():
         logger.warning("email expired id=%d tries=%d", row.id, row.tries)
         await runtime.write([], [row])
         return False

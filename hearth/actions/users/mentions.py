@@ -186,6 +186,6 @@ def _mentions_caller(scope: ChannelScope, requested: MentionLookup, message: Mes
 
 async def trim_mentions(runtime: Runtime) -> int:
     """Delete mentions that neither the list nor a badge shows, and return the count."""
-    now = runtime.wall_ms()
+    now = runtime.expiry_clock.now_ms()
     recent = first_id(now - RECENT_DAYS * DAY_MS)
     return await runtime.metadata.trim_mentions(recent, first_id(now - BADGE_DAYS * DAY_MS))

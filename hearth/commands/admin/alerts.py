@@ -1,8 +1,8 @@
-"""`hearth admin alert` and `hearth admin operator`."""
+"""`hearth admin alert`, `hearth admin confirm-clock` and `hearth admin operator`."""
 
 import click
 
-from hearth.commands.admin.client import AdminClient, admin_command
+from hearth.commands.admin.client import AdminClient, admin_command, confirm, yes_option
 
 
 @click.group()
@@ -27,6 +27,16 @@ def clear_alert(operator: AdminClient, key: str) -> None:
     if not operator.call("delete_alert", {"key": key})["found"]:
         raise click.ClickException("There is no such alert; `hearth admin alert list` lists them.")
     operator.show({}, f"Cleared the alert {key}.")
+
+
+@click.command("confirm-clock")
+@yes_option
+@admin_command
+def confirm_clock(operator: AdminClient, yes: bool) -> None:
+    """Accept the system time after downtime or a clock change."""
+    confirm("Permanently delete everything that has expired by the server's system time?", yes)
+    operator.call("confirm_clock")
+    operator.show({}, "Ages now count from the system time.")
 
 
 @click.group("operator")

@@ -129,7 +129,7 @@ def print_restore_result(
         lines.append(
             f"Accounts that were deleted after the backup stay deleted: {result.kept_deleted}."
         )
-    operator.show(value, *lines, *extra_lines)
+    operator.show(value, *lines, *result.retention, *extra_lines)
 
 
 def _open_bucket(config: Config, url: str) -> "S3Bucket":

@@ -161,6 +161,7 @@ def _format_report(data: Path, plan: "RollbackPlan") -> list[str]:
         lines.append("Deleted accounts may be back. Delete them again.")
     elif any(change.subject == "accounts" and change.changed for change in plan.changes or ()):
         lines.append("Accounts that were deleted since stay deleted.")
+    lines += plan.retention
     lines.append(f"The newer data is kept as a backup in {backup_dir}, until you delete it.")
     if any(
         change.subject == "messages" and (change.new or change.changed)

@@ -109,6 +109,11 @@ ENGLISH: Final = Translations(
         invalid="This link is not valid",
         invalid_text="To stop these emails, open the settings and choose Notifications.",
     ),
+    retention_alert=(
+        "An administrator tightened a retention rule. On {time}, it starts to permanently delete"
+        " content (messages: {messages}, files: {files}, audit log entries: {entries})."
+        " To stop it, revert the change under Recovery in the community settings."
+    ),
     raid_alert=(
         "**Possible raid:** {count} accounts joined in a short time. They and all further "
         "newcomers can only read until a moderator decides under Community settings → Raids."

@@ -112,6 +112,11 @@ GERMAN: Final = Translations(
         invalid_text="Um diese E-Mails abzubestellen, öffne die Einstellungen und wähle"
         " „Benachrichtigungen“.",
     ),
+    retention_alert=(
+        "Ein Administrator hat eine Aufbewahrungsregel verschärft. Ab {time} löscht sie Inhalte"
+        " endgültig (Nachrichten: {messages}, Dateien: {files}, Protokolleinträge: {entries})."
+        " Du kannst die Änderung in den Community-Einstellungen rückgängig machen."
+    ),
     raid_alert=(
         "**Möglicher Raid:** {count} Konten sind in kurzer Zeit beigetreten. Sie und alle weiteren "
         "Neuen können nur lesen, bis ihr unter Community-Einstellungen → Raids entscheidet."

@@ -100,6 +100,7 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     digest: DigestEmailTexts
     unsubscribe: UnsubscribeTexts
     notifications: NotificationTexts
+    retention_alert: str
     raid_alert: str
 
 

@@ -79,6 +79,8 @@ class LogEntry(Struct, gc=False):
     """The channel's guild or DM, which determines the journal. `Runtime.append` sets it."""
     outlines: tuple[EventOutline, ...] | None = None
     """The entry's events, which a partitioned log keeps for a cluster's next leader."""
+    uses_reserve: bool = False
+    """Whether a full disk accepts this update, because freeing space depends on it."""
 
     def pin_time_ms(self, pins: Sequence[tuple[int, int]]) -> int:
         """Return a timestamp that is unique among `pins`, because clients paginate by it."""

@@ -169,6 +169,7 @@ class PreparedRestore(Struct, kw_only=True):
     returning: int = 0
     authors_return: bool = False
     """Whether erased imported authors come back, or objections to imports are lost."""
+    has_retention_rules: bool = False
 
 
 class RecoveryResult(Struct, kw_only=True):

@@ -133,6 +133,10 @@ class MetadataStore(
         """Like `consume`, for several cursors. Return whether all of them advanced, or none."""
         ...
 
+    async def set_cursors(self, cursors: Mapping[str, int]) -> None:
+        """Store cursors, even if that moves them back."""
+        ...
+
     async def cursors(self, names: Sequence[str]) -> dict[str, int]:
         """Return the stored cursors among these."""
         ...

@@ -13,11 +13,12 @@ from hearth.core.events.base import Event
 from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate
+from hearth.core.guilds.events import ChannelUpdate, GuildMemberUpdate, GuildUpdate
 from hearth.core.guilds.member_overwrites import without_access
 from hearth.core.guilds.members import Departure, Hold, Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.oauth.events import GuildIntegrationsUpdate
+from hearth.runtime.moderation.retention import cancel_waiting_rules
 from hearth.runtime.runtime import Runtime
 
 
@@ -54,6 +55,9 @@ async def offboard(
     guild_id = before.required_guild.id
     kicked = {e.target_id or 0 for e in entries if e.action_type == AuditAction.MEMBER_KICK}
     expelled = banned | kicked
+    if canceled := await cancel_waiting_rules(runtime, guild_id, expelled):
+        result.store_only += canceled
+        result.events.append(GuildUpdate())
 
     channels = before.channels | {
         entity.id: entity for entity in save if isinstance(entity, Channel)

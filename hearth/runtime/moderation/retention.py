@@ -1,8 +1,10 @@
-"""Looks up the retention rules of a channel, and puts content on hold."""
+"""Looks up and cancels retention rules, and puts content on hold."""
 
 import logging
 from collections.abc import Collection
 
+from hearth.core.commits import Entity
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.channels import Channel
 from hearth.core.moderation.retention.models import (
     GRACE_MS,
@@ -10,8 +12,12 @@ from hearth.core.moderation.retention.models import (
     HoldKind,
     RetentionRule,
     channel_target,
+    diff_limits,
+    rule_targets,
+    select_rules,
 )
 from hearth.core.ports.errors import StorageFullError
+from hearth.core.serialization import encode
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
 
@@ -20,9 +26,46 @@ logger = logging.getLogger(__name__)
 
 async def load_channel_rules(runtime: Runtime, channel: Channel) -> list[RetentionRule]:
     """Return the rules that cover a channel. A thread has its parent's."""
-    own_id = channel_target((channel.is_thread and channel.parent_id) or channel.id)
-    rules = await runtime.metadata.retention_rules({SERVER, channel.guild_id or SERVER, own_id})
-    return [rule for rule in rules if channel.guild_id or rule.limits.include_dms]
+    return select_rules(await runtime.metadata.retention_rules(rule_targets(channel)), channel)
+
+
+async def load_rule(
+    runtime: Runtime, guild_id: int | None = None, channel_id: int | None = None
+) -> RetentionRule:
+    """Return a target's own rule, or a new one that keeps everything."""
+    target_id = channel_target(channel_id) if channel_id else guild_id or SERVER
+    if stored := await runtime.metadata.retention_rules([target_id]):
+        return stored[0]
+    return RetentionRule(
+        target_id=target_id, guild_id=guild_id, channel_id=channel_id, clock_ms=runtime.wall_ms()
+    )
+
+
+def audit_action(rule: RetentionRule) -> AuditAction:
+    """Return the type of the audit entry for an edit of a rule."""
+    return AuditAction.CHANNEL_UPDATE if rule.channel_id else AuditAction.GUILD_UPDATE
+
+
+async def cancel_waiting_rules(
+    runtime: Runtime, guild_id: int, author_ids: Collection[int]
+) -> list[Entity]:
+    """Return the rows that drop these members' waiting limits, including audit entries."""
+    rows: list[Entity] = []
+    for rule in await runtime.metadata.guild_retention_rules(guild_id) if author_ids else ():
+        if rule.is_waiting and rule.author_id in author_ids:
+            after = rule.with_limits(rule.enforced.normalized(), runtime.make_id())
+            entry = AuditEntry(
+                id=after.revision,
+                guild_id=guild_id,
+                user_id=None,
+                action_type=audit_action(rule),
+                target_id=rule.channel_id or guild_id,
+                channel_id=rule.channel_id,
+                changes=encode([item.to_json() for item in diff_limits(rule.limits, after.limits)]),
+                reason="The rule's author was removed or disabled before it started.",
+            )
+            rows += [after, entry]
+    return rows
 
 
 async def is_kept_by_pin(runtime: Runtime, post: Channel) -> bool:
@@ -43,7 +86,8 @@ async def postpone_expiry(
     """
     try:
         if ids and await runtime.metadata.has_retention_rules(aggregate_id):
-            await runtime.metadata.save_retention_holds(kind, ids, runtime.wall_ms() + GRACE_MS)
+            until_ms = runtime.expiry_clock.deadline_ms(GRACE_MS)
+            await runtime.metadata.save_retention_holds(kind, ids, until_ms, aggregate_id)
     except StorageFullError as error:
         if kind != "pin":  # Only unpinning a message works without the database.
             raise error.to_api_error() from error

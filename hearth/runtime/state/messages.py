@@ -32,6 +32,10 @@ class MessageState:
         """Per journal: a fully consumed row, and when that was seen (infinity once trimmed)."""
         self.retention_seen_at: dict[RetentionRule, float] = {}
         """The rules as this process last advanced them, and when."""
+        self.retention_edited, self.expiry_changed = asyncio.Event(), asyncio.Event()
+        """These wake the jobs that warn guild owners and operators."""
+        self.retention_alert_causes: object = None
+        """The state for which the operators' retention alert was last computed."""
         self.preview_links: Callable[[Aggregate, Message], None] = lambda aggregate, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
         self.gif_search: GifSearch | None = None

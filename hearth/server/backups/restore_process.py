@@ -36,7 +36,7 @@ from hearth.server.backups.recovery import (
 )
 from hearth.server.backups.verify import verify_backup
 from hearth.store.backups import age
-from hearth.store.backups.carry_over import find_revived, readonly_uri
+from hearth.store.backups.carry_over import find_revived, postpone_retention, readonly_uri
 from hearth.store.backups.download import fetched_bytes
 from hearth.store.backups.errors import BACKUP_ERRORS, RepositoryError, describe_backup_error
 from hearth.store.backups.repository import BackupRepository
@@ -143,6 +143,7 @@ async def _fetch(
         damaged_files=len(result.damaged_files) + result.lost_files,
         damaged_messages=result.damaged_messages,
         new_place=bool(request.place),
+        has_retention_rules=bool(postpone_retention(folder / METADATA_FILE)),
         other_server=(folder / KEY_FILE).read_bytes() != (request.data / KEY_FILE).read_bytes(),
     )
     return RestoreResponse(prepared=prepared)

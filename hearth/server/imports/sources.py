@@ -15,7 +15,7 @@ def configure_imports(config: Config, runtime: Runtime) -> None:
     configure_discord(config, runtime)
     runtime.imports.files = files = DiskImportFolder(
         config.server.data,
-        wall=runtime.clock.wall,
+        wall=runtime.expiry_clock.wall,
         reserve_bytes=config.storage.reserve_bytes,
         shared=config.cluster.address is None,
     )

@@ -91,7 +91,7 @@ class DataCompactor:
     def _drop_snapshot(self, now: bool) -> None:
         if now:
             snapshot.discard(self._data, snapshot.SNAPSHOT_DIR)
-        expire_snapshot(self._config, self._runtime.clock.wall())
+        expire_snapshot(self._config, self._runtime.expiry_clock.wall())
 
     def _size(self) -> int:
         paths = (self._data / f"{name}{suffix}" for name in self._files for suffix in ("", "-wal"))

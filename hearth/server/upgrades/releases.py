@@ -97,7 +97,7 @@ class UpdateChecker:
         await asyncio.to_thread(shutil.rmtree, self._data / DOWNLOAD_DIR, ignore_errors=True)
         while True:
             try:
-                wall = self._runtime.clock.wall()
+                wall = self._runtime.expiry_clock.wall()
                 await asyncio.to_thread(expire_snapshot, self._live.config, wall)
                 await self.check()
             except Exception:

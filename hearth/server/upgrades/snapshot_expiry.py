@@ -3,8 +3,10 @@
 import asyncio
 import logging
 import time
+from math import inf
 
 from hearth.config import Config
+from hearth.core.moderation.retention.models import MAX_CLOCK_RATE
 from hearth.store.upgrades import snapshot
 
 logger = logging.getLogger(__name__)
@@ -14,8 +16,13 @@ DAY_S = 86_400.0
 
 async def run_snapshot_expiry(config: Config) -> None:
     """Expire the snapshot on a node other than the coordinator, until canceled."""
+    started_at = time.monotonic()
     while True:
-        work = asyncio.create_task(asyncio.to_thread(expire_snapshot, config, time.time()))
+        # This node may have no access to the expiry clock, so its own uptime limits the age.
+        max_age_s = MAX_CLOCK_RATE * (time.monotonic() - started_at)
+        work = asyncio.create_task(
+            asyncio.to_thread(expire_snapshot, config, time.time(), max_age_s)
+        )
         try:
             await asyncio.shield(work)
         except OSError as error:
@@ -25,17 +32,15 @@ async def run_snapshot_expiry(config: Config) -> None:
         await asyncio.sleep(DAY_S)
 
 
-def expire_snapshot(config: Config, wall: float) -> None:
+def expire_snapshot(config: Config, wall: float, max_age_s: float = inf) -> None:
     """Delete an expired snapshot, because it retains data that users have since deleted."""
     data = config.server.data
     snapshot.clean_up(
         data
     )  # A node that was killed during its snapshot may never be the leader again.
     upgrade = snapshot.read_last_upgrade(data)
-    created_at = 0.0 if upgrade is None else upgrade.wall
-    if (
-        data / snapshot.SNAPSHOT_DIR
-    ).exists() and wall > created_at + config.updates.snapshot_days * DAY_S:
+    age_s = inf if upgrade is None else min(wall - upgrade.wall, max_age_s)
+    if (data / snapshot.SNAPSHOT_DIR).exists() and age_s > config.updates.snapshot_days * DAY_S:
         snapshot.discard(data, snapshot.SNAPSHOT_DIR)
         snapshot.clean_up(data)
         logger.info("snapshot deleted days=%d", config.updates.snapshot_days)

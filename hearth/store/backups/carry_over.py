@@ -17,10 +17,10 @@ from hearth.core.backups.manifest import KEY_FILE
 from hearth.core.encryption import AEAD_MIGRATION, NONCE_BYTES
 from hearth.core.imports.authors import ALL_GUILDS, hash_author_id
 from hearth.core.imports.claims.models import ANONYMIZED
-from hearth.core.moderation.retention.models import GRACE_MS
 from hearth.core.operator.models import OperatorLogEntry
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.core.users.auth.models import DELETED
+from hearth.store.backups.retention_rules import loosen_rules, restart_rules
 from hearth.store.sql.sqlite_tools import column_names
 
 logger = logging.getLogger(__name__)
@@ -166,14 +166,29 @@ def carry_deletions(newer: str, older: Path, key: bytes) -> int | None:
     return len(ids) if has_objections else None
 
 
-def postpone_retention(restored: Path) -> None:
-    """Restart every retention rule's grace period, because a rule may be why data is restored."""
+def postpone_retention(restored: Path, *newer: str) -> list[str]:
+    """Keep the looser of the restored and `newer` rules, and restart their grace periods.
+
+    Return the lines that warn the operator of the rules that remain. Raises OSError.
+    """
+    uri = f"{restored.absolute().as_uri()}?mode=rw"
+    for source in newer:
+        try:
+            with closing(_open(source)) as new, closing(_open(uri)) as old, old:
+                loosen_rules(new, old)
+        except sqlite3.DatabaseError as error:
+            _tolerate_corruption(error, "list of retention rules")
     try:
-        with closing(_open(f"{restored.absolute().as_uri()}?mode=rw")) as sql, sql:
-            if _columns(sql, "retention_rules"):
-                sql.execute("UPDATE retention_rules SET wait_ms = ?, interim = '{}'", [GRACE_MS])
+        with closing(_open(uri)) as sql, sql:
+            rules = restart_rules(sql)
     except sqlite3.DatabaseError as error:
         _tolerate_corruption(error, "retention grace period")
+        return []
+    warning = (
+        "Retention rules resume 24 hours after the server starts, and permanently delete restored"
+        " content that is too old. To keep it, change them before then."
+    )
+    return [warning, *rules] if rules else []
 
 
 def _deleted_since(new: sqlite3.Connection, old: sqlite3.Connection) -> list[int]:

@@ -72,6 +72,8 @@ class RestoreResult(Struct):
     lost: tuple[str, ...] = ()
     kept_deleted: int | None = None
     """Accounts that stay deleted although the backup has them. None without newer data."""
+    retention: list[str] = []
+    """A warning about the restored retention rules, in lines."""
 
 
 def _no_bucket(location: str) -> S3Bucket:
@@ -124,7 +126,9 @@ def restore(
         else:
             skipped = _find_blobs(bucket, stage, without_damaged)
             save_bucket_claim(stage, new_bucket_claim(manifest.bucket))
-        deleted = finalize_restore(stage, manifest, metadata, messages, map_size_bytes, newer)
+        deleted, retention = finalize_restore(
+            stage, manifest, metadata, messages, map_size_bytes, newer
+        )
     return RestoreResult(
         manifest.counts,
         skipped,
@@ -132,6 +136,7 @@ def restore(
         manifest.bucket,
         manifest.lost,
         deleted,
+        retention,
     )
 
 
@@ -181,22 +186,22 @@ def finalize_restore(
     messages: str | None,
     map_size_bytes: int,
     newer: Sequence[Path] = (),
-) -> int | None:
+) -> tuple[int | None, list[str]]:
     """Verify the restored counts, and load PostgreSQL and Cassandra if they are configured.
 
     Accounts that were deleted in the `newer` directories stay deleted. Return their number, or None
-    if none of these has readable data from the same server.
+    if none of these has readable data from the same server, and the result of `postpone_retention`.
     """
     (stage / BLOB_LIST_FILE).unlink()
     _verify_counts(stage, manifest)
     deleted = _reapply_deletions(stage, newer)
-    postpone_retention(stage / METADATA_FILE)
+    retention = postpone_retention(stage / METADATA_FILE, *map(_metadata_uri, newer))
     if metadata is not None:
         load_into_postgres(stage / METADATA_FILE, stage / POSTGRES_ID_FILE, metadata)
     if messages is not None:
         with StoredMetadata(stage, metadata).edit() as sql:
             keyspace_at(stage, messages, map_size_bytes).move_from_disk(sql)
-    return deleted
+    return deleted, retention
 
 
 def select_newer(

@@ -25,6 +25,7 @@ from hearth.store.backups.carry_over import (
     carry_deletions,
     carry_operator_log,
     get_shared_key,
+    postpone_retention,
     readonly_uri,
 )
 from hearth.store.data_directory import PLAN_FILE, RESTORE_DIR
@@ -176,6 +177,7 @@ def commit(data: Path, plan: RecoveryPlan) -> None:
     key = get_shared_key(data, data / STAGING_DIR)
     if key is not None and carry_deletions(*stores, key) is None:
         updated = replace(updated, returned=replace(plan.returned, authors=True))
+    postpone_retention(stores[1], *([] if key is None else [stores[0]]))
     if updated != plan:
         save_plan(data / STAGING_DIR / PLAN_FILE, updated)
     make_private_dirs(data / STAGING_DIR / _OLD_DIR / UPGRADES_DIR)

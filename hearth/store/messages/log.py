@@ -78,7 +78,7 @@ class LmdbLog(LogReader):
             raise ValueError("additions and updates need a value; any other entry has no value")
         # Removals are always accepted, because they are how a full disk gets space back.
         error = self._writer.blocking_error
-        if error is not None and kind not in REMOVALS:
+        if error is not None and kind not in REMOVALS and not entry.uses_reserve:
             raise error.copy()
 
         key = _pack_key(entry.channel_id, entry.id)

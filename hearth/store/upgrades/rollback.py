@@ -84,6 +84,8 @@ class RollbackPlan(Struct, frozen=True):
     keyspace: str = ""
     of_cluster: bool = False
     objections_lost: bool = False
+    retention: list[str] = []
+    """A warning about the restored retention rules, in lines."""
 
 
 class RollbackStores(Struct, frozen=True):
@@ -189,7 +191,7 @@ def _back_up_and_plan(
             older = work_dir / METADATA_FILE
             copy_verified(copier, snapshot / METADATA_FILE, older)
         is_lost = carry_deletions(newer, older, (data / KEY_FILE).read_bytes()) is None
-        postpone_retention(older)
+        retention = postpone_retention(older, newer)
         try:
             scratch = data / SCRATCH_DIR / METADATA_FILE
             changes = find_changes(snapshot, work_dir / "kept", upgrade.after, copier, scratch)
@@ -201,7 +203,7 @@ def _back_up_and_plan(
         keyspace = upgrade.keyspace and secrets.token_hex(16)
         backup_name = _unused_name(data, wall)
         rollback = RollbackPlan(
-            upgrade, backup_name, changes, keyspace, stores.nodes is not None, is_lost
+            upgrade, backup_name, changes, keyspace, stores.nodes is not None, is_lost, retention
         )
         for folder in (work_dir, work_dir / "kept"):
             write_durably(folder / REPORT_FILE, msgspec.json.encode(rollback, order="sorted"))

@@ -48,6 +48,7 @@ ADMITTED = {
 
 SYSTEM_ONLY = (
     "archive_idle_threads", "delete_guild_messages_of", "delete_messages_of", "enter_thread",
+    "announce_retention_rules", "cancel_retention_rules",
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",
     "finish_restoring_threads", "judge_newcomers", "list_role_member_ids", "show_user",
     "summarize_missed", "sweep_authors", "sweep_banned", "sweep_thread", "time_out_caught",

@@ -1,63 +1,20 @@
 """Retention deletes exactly what its rules cover, and never before the grace period ends."""
 
-from typing import Any
-
 import msgspec
 import pytest
 
-from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.files.garbage_collection import collect_blobs
-from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention import scan
-from hearth.actions.moderation.retention.enforcement import advance_clocks, delete_expired
+from hearth.actions.moderation.retention.enforcement import advance_clocks
 from hearth.core.errors import MISSING_PERMISSIONS, USERS_ONLY, WRONG_CHANNEL_TYPE
 from hearth.core.imports.models import ImportRun
 from hearth.core.moderation.retention.files import EXPIRED_TEXT
-from hearth.core.operations import OPERATIONS, OPERATOR
-from hearth.core.serialization import decode
-from hearth.runtime.dispatch import dispatch
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
-from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.console import run_admin
 from tests.support.actions.default_channel import add_default_channel
 from tests.support.actions.erasure import WRITTEN, Scene, remains
+from tests.support.actions.retention import DAY_S, OFF, pending, post, run_for, set_rule, texts
 from tests.support.actions.undo import undo
-
-DAY_S = 86_400
-OFF = {"message_days": None, "file_days": None}
-
-
-async def set_rule(app: AppHarness, target: int, **limits: Any) -> None:
-    """Set the rule of the server (0), the guild or a channel."""
-    if target == GUILD:
-        await app.call("set_guild_retention", ANN, OFF | limits, guild_id=GUILD)
-    elif target:
-        await app.call("set_channel_retention", ANN, OFF | limits, channel_id=target)
-    else:
-        operation = OPERATIONS["set_server_retention"]
-        form = decode(operation.body, msgspec.json.encode(OFF | limits))
-        await dispatch(app.entry, operation, OPERATOR, {}, form)
-
-
-async def run_for(app: AppHarness, days: float) -> None:
-    await app.run_job(attachments.step)
-    await app.run_job(advance_clocks)
-    app.clock.seconds += days * DAY_S + 1
-    await app.run_job(advance_clocks)
-    await app.run_job(delete_expired)
-
-
-async def post(app: AppHarness, text: str, channel_id: int = TEXT, file: bytes = b"") -> int:
-    app.clock.seconds += 3
-    uploads = [await uploaded_file(app, data=file)] if file else []
-    body = {"content": text}
-    sent = await app.call("create_message", ANN, body, channel_id=channel_id, uploads=uploads)
-    return int(sent["id"])
-
-
-async def texts(app: AppHarness, channel_id: int = TEXT) -> list[str]:
-    page = decode_messages(await app.log.page(channel_id, 100))
-    return [message.content for message in reversed(page) if message.content]
 
 
 async def test_the_preview_matches_what_goes_after_a_day(
@@ -114,7 +71,7 @@ async def test_threads_with_pins_or_new_replies_stay(app: AppHarness) -> None:
         await app.call("update_channel", ANN, {"archived": True}, channel_id=id)
     await set_rule(app, GUILD, message_days=5)
     await run_for(app, 1)
-    assert [await texts(app, id) for id in ids] == [["old"], ["old"], ["new"]]
+    assert [await texts(app, id) for id in ids] == [["old"], ["old"], ["old", "new"]]
     assert [t.channel.name for t in await app.leader.metadata.threads(GUILD, ids)] == ["post"] * 3
     app.take_events()
     await app.expect_error(WRONG_CHANNEL_TYPE, "set_channel_retention", ANN, OFF, channel_id=ids[0])
@@ -254,8 +211,10 @@ async def test_only_human_administrators_set_rules(app: AppHarness) -> None:
 async def expect_a_day_of_grace(app: AppHarness, channel_id: int = TEXT) -> None:
     await run_for(app, 0.9)
     assert await texts(app, channel_id) == ["old"]
+    assert await app.leader.is_dm(channel_id) or await pending(app)
     await run_for(app, 0.1)
     assert await texts(app, channel_id) == []
+    assert await pending(app) is None
 
 
 @pytest.mark.parametrize("is_dm", [False, True])
@@ -310,6 +269,7 @@ async def test_restored_content_waits_a_day(app: AppHarness, deleted: str) -> No
     thread = await make("create_thread", ANN, {"name": "t", "type": 11}, channel_id=TEXT)
     message = await make("create_message", BOB, {"content": "old"}, channel_id=thread)
     await set_rule(app, TEXT, message_days=1, keep_pins=False)
+    app.clock.seconds += 2 * DAY_S  # The undo must not revert the rule too.
     if deleted == "message":
         await app.call("delete_message", ANN, channel_id=thread, message_id=message)
     else:
@@ -343,6 +303,12 @@ async def test_a_pinned_forward_keeps_its_original_within_the_guild(app: AppHarn
     await set_rule(app, GUILD, message_days=1)
     await run_for(app, 2)
     assert (await remains(app)).keys() == {"kept"}
+    await app.call(
+        "bulk_delete_messages", ANN, {"messages": [str(pins[board]), str(first)]}, channel_id=board
+    )
+    await run_for(app, 2)
+    await undo(app, user_id=str(ANN), seconds=3 * DAY_S)
+    await remains(app)
     assert "zqkept0" in str(await app.call("list_pins", ANN, channel_id=board))
     await app.call("delete_pin", ANN, channel_id=board, message_id=pins[board])
     await run_for(app, 0.9)
@@ -368,3 +334,57 @@ async def test_members_are_told_of_a_changed_rule(app: AppHarness) -> None:
     for target in (GUILD, TEXT):
         await set_rule(app, target, message_days=7)
     assert {"GUILD_UPDATE", "CHANNEL_UPDATE"} <= {*app.take_events()}
+
+
+async def test_an_exemption_covers_threads_and_ends_after_a_day(app: AppHarness) -> None:
+    thread = await Scene(app).make("create_thread", ANN, {"name": "t", "type": 12}, channel_id=TEXT)
+    for id in (thread, HIDDEN):
+        await post(app, "old", id)
+    await set_rule(app, TEXT, exempt=True)
+    await run_for(app, 1)
+    rule = OFF | {"message_days": 1}
+    assert (await app.call("preview_guild_retention", ANN, rule, guild_id=GUILD))["messages"] == 1
+    await set_rule(app, GUILD, **rule)
+    assert await pending(app) == 1
+    await run_for(app, 2)
+    assert await texts(app, HIDDEN) == []
+    assert (await app.call("preview_channel_retention", ANN, OFF, channel_id=TEXT))["messages"] == 1
+    await set_rule(app, TEXT)
+    (shown,) = (await app.call("get_channel_retention", BOB, channel_id=TEXT))["rules"]
+    assert (shown["level"], bool(shown["starts_at"])) == ("guild", True)
+    await expect_a_day_of_grace(app, thread)
+
+
+async def test_an_exemption_does_not_override_the_server(app: AppHarness) -> None:
+    await post(app, "old")
+    await set_rule(app, TEXT, exempt=True)
+    await set_rule(app, 0, message_days=1)
+    await expect_a_day_of_grace(app)
+
+
+async def test_an_edit_keeps_a_reply_and_the_reply_keeps_its_opener(app: AppHarness) -> None:
+    make = Scene(app).make
+    forum = await make("create_guild_channel", ANN, {"name": "f", "type": 15}, guild_id=GUILD)
+    body = {"name": "post", "message": {"content": "opener"}}
+    id = await make("create_thread", ANN, body, channel_id=forum)
+    reply, _ = await post(app, "a", id), await post(app, "b", id)
+    await set_rule(app, forum, message_days=3)
+    await run_for(app, 2)
+    await app.call("update_message", ANN, {"content": "edited"}, channel_id=id, message_id=reply)
+    await run_for(app, 2)
+    assert await texts(app, id) == ["opener", "edited"]
+    await run_for(app, 1)
+    assert await texts(app, id) == []
+
+
+async def test_a_forward_of_a_forward_lasts_as_long_as_the_original(app: AppHarness) -> None:
+    scene, original = Scene(app), await post(app, "zqkept0")
+    brief = await scene.make("create_guild_channel", ANN, {"name": "brief"}, guild_id=GUILD)
+    await scene.forward(brief, await scene.forward(TEXT, original, brief), TEXT)
+    await remains(app)
+    await set_rule(app, brief, message_days=1)
+    await run_for(app, 2)
+    await remains(app)
+    assert (await texts(app, brief), await texts(app)) == ([], ["zqkept0"] * 2)
+    await app.call("delete_message", ANN, channel_id=TEXT, message_id=original)
+    assert await remains(app) == {}

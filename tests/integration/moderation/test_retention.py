@@ -9,6 +9,7 @@ import pytest
 
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ids import EPOCH_MS, first_id
+from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import encode_record
@@ -71,4 +72,31 @@ async def test_a_sweep_survives_a_crash_and_waits_after_a_restore(
     restored.start()
     assert restored.admin_call("get_server_retention")["rules"][0]["starts_at"]
     assert count_expired(restored) == OLD_MESSAGES
+    warning = f"Messages: {OLD_MESSAGES}."
+    await wait_until(lambda: warning in str(restored.admin_call("list_alerts")))
     restored.stop()
+
+
+@pytest.mark.slow
+async def test_files_expire_on_a_full_disk(tmp_path: Path) -> None:
+    server = Server(tmp_path / "data").start()
+    ann = server.create_user("ann")
+    await ann.close()
+    _, channel = server.guild("Den", "ann")
+    server.admin_call("set_server_retention", {"message_days": None, "file_days": 1})
+    server.stop()
+    log, id = LmdbLog(server.data / "messages"), first_id(EPOCH_MS + 1)
+    file = Attachment(id=id, filename="a", size=1, blob=bytes(32))
+    message = Message(
+        id=id, channel_id=channel, author_id=ann.id, type=0, content="", attachments=(file,)
+    )
+    log.put(LogEntry(EntryKind.CREATE, channel, id, encode_record(message)))
+    await log.close()
+    server.start()
+    with closing(sqlite3.connect(server.data / "metadata.db", isolation_level=None)) as sql:
+        await wait_until(lambda: sql.execute("SELECT 1 FROM attachments").fetchall())
+        server.stop()
+        sql.execute("UPDATE retention_rules SET wait_ms = 0")
+        full = Server(server.data, HEARTH_STORAGE_RESERVE_BYTES=str(1 << 50)).start()
+        await wait_until(lambda: not sql.execute("SELECT 1 FROM attachments").fetchall())
+    full.stop()

@@ -195,7 +195,7 @@ def test_retention_rules_wait_again_after_a_rollback(tmp_path: Path) -> None:
     code = earlier_versions.next_version(tmp_path / "next", "9.0.0", "CREATE TABLE next (id ID);")
     program = earlier_versions.write_executable(tmp_path / "hearth", code)
     subprocess.run([program, "admin", "--data", data, "guild", "list"], check=True)
-    good(rollback(data))
+    assert "deletes messages after 30 days" in good(rollback(data))
     with closing(sqlite3.connect(data / "metadata.db")) as sql:
         assert [*sql.execute("SELECT wait_ms, interim FROM retention_rules")] == [(GRACE_MS, "{}")]
 

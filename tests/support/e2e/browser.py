@@ -93,7 +93,7 @@ class WebUser:
             "Service Worker registration blocked",
             "An unknown error occurred when fetching the script.",  # The service worker's.
         )
-        late = message.location["url"].endswith(("/typing", "/ack", "/retention"))
+        late = message.location["url"].endswith(("/typing", "/ack", "/retention", "/pending"))
         late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
         # It also asks whether an unknown channel is a thread.

@@ -965,6 +965,7 @@ REST: dict[str, Row] = {
     "update_guild_vanity_url": Row(in_guild(200), P.MANAGE_GUILD, {"code": None}),
     "update_guild_incident_actions": Row(in_guild(200), P.MANAGE_GUILD, {}),
     "get_guild_retention": Row(in_guild(200, 200)),
+    "get_pending_retention": Row(in_guild(200), P.ADMINISTRATOR),
     "preview_guild_retention": Row(in_guild(200), P.ADMINISTRATOR, RETENTION),
     "set_guild_retention": Row(in_guild(204), P.ADMINISTRATOR, RETENTION),
     "get_channel_retention": Row(in_channel(200, 200), prepare=a_channel),

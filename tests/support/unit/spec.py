@@ -10,6 +10,7 @@ BEYOND = {
     "clear_recent_gifs": "the GIF picker",
     "create_gif_upload": "the GIF picker",
     "get_guild_retention": "retention rules",
+    "get_pending_retention": "retention rules",
     "preview_guild_retention": "retention rules",
     "set_guild_retention": "retention rules",
     "get_channel_retention": "retention rules",

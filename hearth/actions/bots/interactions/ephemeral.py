@@ -100,7 +100,7 @@ def _build_row(interaction: Interaction, message: Message) -> EphemeralMessage:
 
 async def delete_expired_interactions(runtime: Runtime) -> None:
     """Delete expired interactions and ephemeral messages. `collect_files` deletes their files."""
-    metadata, wall_ms = runtime.metadata, runtime.wall_ms()
+    metadata, wall_ms = runtime.metadata, runtime.expiry_clock.now_ms()
     for read, age_ms in (
         (metadata.list_interactions_before, MODAL_TTL_MS),
         (metadata.list_ephemeral_messages_before, EPHEMERAL_TTL_MS),

@@ -12,7 +12,11 @@ from msgspec.structs import replace
 from hearth.actions.community.scheduled_events.manage import event_rows
 from hearth.actions.voice.scheduled_events import commit_event
 from hearth.core.community.scheduled_events.events import EventReminder
-from hearth.core.community.scheduled_events.lifecycle import is_reminder_due, next_event_state
+from hearth.core.community.scheduled_events.lifecycle import (
+    is_missed,
+    is_reminder_due,
+    next_event_state,
+)
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.community.scheduled_events.recurrence import current_occurrence
 from hearth.core.errors import ApiError
@@ -25,6 +29,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.voice.events import StageInstanceDelete
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.expiry_clock import MAX_SKEW_MS
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope
 
@@ -52,13 +57,15 @@ async def advance_events(runtime: Runtime) -> None:
 @operation(name="advance_event", commits=True)
 async def advance_event(scope: GuildScope, event_id: int) -> None:
     """Start or end an event, send its reminders, or delete it after its retention period."""
-    wall_ms = scope.runtime.wall_ms()
+    wall_ms, expiry_ms = scope.runtime.wall_ms(), scope.runtime.expiry_clock.now_ms()
     before = scope.snapshot.scheduled_events.get(event_id)
     if before is None:
         ended = await scope.runtime.metadata.scheduled_event(event_id)
-        if ended is not None and ended.due_ms <= wall_ms:
+        if ended is not None and ended.due_ms <= expiry_ms:
             await scope.commit(delete=event_rows(ended))
         return
+    if is_missed(before, wall_ms) and not is_missed(before, expiry_ms + MAX_SKEW_MS):
+        return  # A wrong clock must not cancel upcoming events and drop their RSVPs.
     event = next_event_state(before, scope.snapshot, wall_ms)
     if event != before:
         event = await commit_event(scope, before, event)

@@ -58,7 +58,9 @@ async def delete_expired_bot_tokens(runtime: Runtime) -> None:
             o for o in await runtime.metadata.list_import_origins() if runtime.leads(o.guild_id)
         ]
         expired = [
-            o for o in origins if o.bot_token is not None and get_bot_token(runtime, o) is None
+            o
+            for o in origins
+            if o.bot_token is not None and o.bot_until_ms <= runtime.expiry_clock.now_ms()
         ]
         if expired:
             await runtime.write([replace(origin, bot_token=None) for origin in expired])

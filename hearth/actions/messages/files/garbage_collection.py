@@ -30,7 +30,7 @@ async def collect_files(runtime: Runtime) -> int:
     Attachments are collected only in partitions whose journal consumer has caught up, because until
     then they can look unattached.
     """
-    before_ms = runtime.wall_ms() - int(UPLOAD_TTL_S * 1000)
+    before_ms = runtime.expiry_clock.now_ms() - int(UPLOAD_TTL_S * 1000)
     deleted = 0
     while expired := await runtime.metadata.expired_uploads(before_ms, _BATCH_SIZE):
         await runtime.write([], expired)
@@ -83,7 +83,7 @@ async def _references_complete_until(runtime: Runtime) -> float:
 
     Another leader's consumer may have been stuck for longer than the grace period.
     """
-    log, until = runtime.log, runtime.clock.wall()
+    log, until = runtime.log, runtime.expiry_clock.wall()
     ends = await log.last_rows() if runtime.has_peers else {}
     for journal, cursor in (await load_cursors(runtime, attachments.NAME, ends)).items():
         after = cursor

@@ -12,22 +12,23 @@ from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.copy_sync import replace_message
 from hearth.actions.messages.render import decode_messages
-from hearth.actions.moderation.retention.exemptions import is_channel_held
+from hearth.actions.moderation.retention.exemptions import is_paused
+from hearth.actions.moderation.retention.review import review_waiting_rules
 from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channels
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.ids import first_id
-from hearth.core.imports.models import ImportRun, ImportStatus
 from hearth.core.moderation.retention.files import without_files
 from hearth.core.moderation.retention.models import (
-    GRACE_MS,
     MIN_WALL_MS,
     SERVER,
     RetentionRule,
     compute_cutoffs,
+    rule_targets,
 )
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.future_ids import TOLERANCE_MS
 from hearth.runtime.moderation.retention import load_channel_rules
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
@@ -35,13 +36,6 @@ from hearth.runtime.scopes import ChannelScope
 logger = logging.getLogger(__name__)
 
 CLOCK_INTERVAL_S = 300.0
-
-_UNFINISHED = {
-    ImportStatus.RUNNING,
-    ImportStatus.PAUSED,
-    ImportStatus.STOPPED,
-    ImportStatus.FOLLOWING,
-}
 
 
 class ExpiryBatch(Struct):
@@ -51,15 +45,19 @@ class ExpiryBatch(Struct):
 
 
 async def advance_clocks(runtime: Runtime) -> None:
-    """Credit each rule with the uptime since this process last saw it unchanged."""
-    rules = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
-    if runtime.wall_ms() < MIN_WALL_MS:
+    """Advance the expiry clock, and credit each rule with the uptime since it was last seen."""
+    clock, wall_ms = runtime.expiry_clock, runtime.wall_ms()
+    await clock.sync()
+    if wall_ms < MIN_WALL_MS or runtime.ids.last > first_id(wall_ms + TOLERANCE_MS):
         # New messages would get the time of the last stored ID, and could expire at once.
-        for rule in (*rules, *await runtime.metadata.retention_rules([SERVER])):
-            runtime.ids.advance(first_id(rule.clock_ms))
+        runtime.ids.advance(first_id(clock.reached_ms()))
+    if runtime.partitions.coordinating.is_set():
+        await clock.save()
+    await review_waiting_rules(runtime)
+    rules = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
     seen_at, now = runtime.messages.retention_seen_at, runtime.clock.now()
     rules = [
-        rule.advance(int((now - seen_at.get(rule, now)) * 1000), runtime.wall_ms())
+        rule.advance(int((now - seen_at.get(rule, now)) * 1000), runtime.wall_ms(), clock.now_ms())
         for rule in rules
     ]
     for start in range(0, len(rules), PAGE_SIZE):
@@ -71,16 +69,30 @@ async def delete_expired(runtime: Runtime) -> None:
     """Enforce all rules in this leader's partitions."""
     led = await runtime.metadata.led_retention_rules(runtime.jobs.partitions)
     server = await runtime.metadata.retention_rules([SERVER])
+    exempt = {rule.target_id for rule in led if rule.enforced.exempt}
     for rule in {rule.target_id: rule for rule in (*server, *led)}.values():
-        async for channel in iter_channels(runtime, rule, runtime.jobs.partitions):
+        if not (rule.enforced.message_days or rule.enforced.file_days):
+            continue
+        async for channel in iter_channels(
+            runtime,
+            rule.guild_id,
+            rule.channel_id,
+            runtime.jobs.partitions,
+            include_dms=rule.limits.include_dms,
+        ):
+            if rule.target_id == channel.guild_id and exempt & rule_targets(channel):
+                continue
+            expiry = ChannelExpiry(
+                channel, [rule], runtime.wall_ms(), runtime.expiry_clock.now_ms()
+            )
             try:
-                await _sweep_channel(runtime, ChannelExpiry(channel, [rule], runtime.wall_ms()))
-            except ApiError as exc:  # A full disk rejects edits, but other deletions can free it.
+                await _sweep_channel(runtime, expiry)
+            except ApiError as exc:  # On a full disk, deletions in other channels can free space.
                 logger.warning("retention delayed channel=%d code=%d", channel.id, exc.error.code)
     for rule in led:
         await _trim_audit_log(runtime, rule)
     if runtime.partitions.coordinating.is_set():
-        await runtime.metadata.delete_retention_holds(runtime.wall_ms())
+        await runtime.metadata.delete_retention_holds(runtime.expiry_clock.now_ms())
 
 
 async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
@@ -132,16 +144,6 @@ async def _load_expiry(scope: ChannelScope) -> ChannelExpiry:
     """Read the rules again, so that an edit stops a running sweep."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    runtime, wall_ms = scope.runtime, scope.runtime.wall_ms()
-    is_paused = await is_channel_held(runtime, scope.channel, wall_ms) or any(
-        run.guild_id == scope.aggregate.id and _is_recent(run, wall_ms)
-        for run in await runtime.metadata.list_import_runs()
-    )
-    rules = [] if is_paused else await load_channel_rules(runtime, scope.channel)
-    return ChannelExpiry(scope.channel, rules, wall_ms)
-
-
-def _is_recent(run: ImportRun, wall_ms: int) -> bool:
-    """Return whether an import's history, which no preview has shown, is in its grace period."""
-    began_ms = run.fetched_at_ms or run.started_at_ms or 0
-    return run.state in _UNFINISHED or wall_ms < began_ms + run.worked_ms + GRACE_MS
+    runtime, channel = scope.runtime, scope.channel
+    rules = [] if await is_paused(runtime, channel) else await load_channel_rules(runtime, channel)
+    return ChannelExpiry(channel, rules, runtime.wall_ms(), runtime.expiry_clock.now_ms())

@@ -5,9 +5,18 @@ from collections.abc import Collection
 from msgspec import Struct
 
 from hearth.core.guilds.channels import Channel
+from hearth.core.imports.models import ImportStatus
 from hearth.core.messages.erasure.models import MessageCopy
+from hearth.core.moderation.retention.models import GRACE_MS
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
+
+_UNFINISHED = {
+    ImportStatus.RUNNING,
+    ImportStatus.PAUSED,
+    ImportStatus.STOPPED,
+    ImportStatus.FOLLOWING,
+}
 
 
 class Exemptions(Struct):
@@ -17,12 +26,27 @@ class Exemptions(Struct):
     held: set[int] = set()
 
 
-async def is_channel_held(runtime: Runtime, channel: Channel, wall_ms: int) -> bool:
-    """Return whether a channel, its guild or a thread's parent is on hold."""
+async def import_deadlines(runtime: Runtime) -> dict[int, int]:
+    """Return, by guild, when the grace period of imported history ends at the earliest."""
+    clock, runs = runtime.expiry_clock, await runtime.metadata.list_import_runs()
+    deadlines = await runtime.metadata.hold_deadlines("guild", {run.guild_id or 0 for run in runs})
+    for run in runs:
+        until_ms = (run.fetched_at_ms or run.started_at_ms or 0) + run.worked_ms + GRACE_MS
+        if run.state in _UNFINISHED:
+            until_ms = clock.deadline_ms(GRACE_MS)
+        if run.guild_id:
+            deadlines[run.guild_id] = max(until_ms, deadlines.get(run.guild_id, 0))
+    return {id: until_ms for id, until_ms in deadlines.items() if until_ms > clock.now_ms()}
+
+
+async def is_paused(runtime: Runtime, channel: Channel) -> bool:
+    """Return whether a channel, its guild or a thread's parent is on hold or newly imported."""
     ids = {channel.id, (channel.is_thread and channel.parent_id) or channel.id}
+    now_ms = runtime.expiry_clock.now_ms()
     return bool(
-        await runtime.metadata.filter_held("channel", ids, wall_ms)
-        or await runtime.metadata.filter_held("guild", [channel.guild_id or 0], wall_ms)
+        await runtime.metadata.filter_held("channel", ids, now_ms)
+        or await runtime.metadata.filter_held("guild", [channel.guild_id or 0], now_ms)
+        or channel.guild_id in await import_deadlines(runtime)
     )
 
 
@@ -50,7 +74,9 @@ async def load_exemptions(
     held = await filter_held("message", locations, wall_ms)
     held_channels = await filter_held("channel", channel_ids, wall_ms) if copies else ()
     for copy in sorted(copies, key=lambda copy: copy.id, reverse=True):
-        if copy.id in pinned:
+        # An undo can bring back a pinned copy that a moderator deleted.
+        retained = await runtime.metadata.list_retained_copies(copy.id)
+        if copy.id in pinned or any(row.pinned_at_ms for row in retained):
             pinned.add(copy.source_id)
         if copy.id in held or copy.channel_id in held_channels:
             held.add(copy.source_id)

@@ -4,24 +4,33 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
+from hearth.actions.moderation.retention.pending import count_pending, find_wait_ms
 from hearth.actions.moderation.retention.scan import count_expired
 from hearth.core.errors import USERS_ONLY, WRONG_CHANNEL_TYPE, ApiError, missing_permissions
-from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.guilds.events import ChannelUpdate, GuildUpdate
 from hearth.core.moderation.retention.forms import (
     ChannelRetentionForm,
     GuildRetentionForm,
+    RetentionForm,
     RetentionObject,
     RetentionPreview,
     retention_rule_object,
 )
-from hearth.core.moderation.retention.models import GRACE_MS, SERVER, RetentionRule, channel_target
+from hearth.core.moderation.retention.models import (
+    GRACE_MS,
+    SERVER,
+    RetentionLimits,
+    RetentionRule,
+    diff_limits,
+)
+from hearth.core.moderation.undo.models import ModeratorAction
 from hearth.core.operations import operation
-from hearth.core.patch import diff_fields
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.moderation.retention import load_channel_rules
+from hearth.core.serialization import timestamp
+from hearth.runtime.moderation.retention import audit_action, load_channel_rules, load_rule
+from hearth.runtime.moderation.undo import record_action
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, ChannelScope, GuildScope
 
@@ -32,13 +41,22 @@ _PREVIEW_RATE = Rate(10, per=60)
 async def get_guild_retention(scope: GuildScope) -> RetentionObject:
     """Return the retention rules that apply to a whole guild."""
     rules = await scope.runtime.metadata.retention_rules([SERVER, scope.guild.id])
-    return render_rules(scope.runtime, rules)
+    return await _render_for_caller(scope, rules)
 
 
 @operation("GET", "/channels/{channel_id}/retention")
 async def get_channel_retention(scope: ChannelScope) -> RetentionObject:
     """Return the retention rules that apply to a channel, thread or DM."""
-    return render_rules(scope.runtime, await load_channel_rules(scope.runtime, scope.channel))
+    rules = await load_channel_rules(scope.runtime, scope.channel)
+    if not scope.channel.guild_id:
+        return render_rules(scope.runtime, rules)
+    return await _render_for_caller(scope, rules)
+
+
+@operation("GET", "/guilds/{guild_id}/retention/pending", needs=P.ADMINISTRATOR, rate=_PREVIEW_RATE)
+async def get_pending_retention(scope: GuildScope) -> RetentionPreview:
+    """Count the content in a guild that only a grace period still protects."""
+    return await count_pending(scope.runtime, [scope.guild.id])
 
 
 @operation(
@@ -62,39 +80,50 @@ async def preview_channel_retention(
 @operation("PUT", "/guilds/{guild_id}/retention", needs=P.ADMINISTRATOR, commits=True)
 async def set_guild_retention(scope: GuildScope, body: GuildRetentionForm) -> None:
     """Replace a guild's retention rule. Stricter limits apply after a day."""
-    await _commit_rule(scope, body, AuditAction.GUILD_UPDATE)
+    await _commit_rule(scope, body)
 
 
 @operation("PUT", "/channels/{channel_id}/retention", needs=P.ADMINISTRATOR, commits=True)
 async def set_channel_retention(scope: ChannelScope, body: ChannelRetentionForm) -> None:
     """Replace the retention rule of a channel and its threads. Stricter limits wait a day."""
-    await _commit_rule(scope, body, AuditAction.CHANNEL_UPDATE)
+    await _commit_rule(scope, body)
 
 
 def render_rules(runtime: Runtime, rules: Sequence[RetentionRule]) -> RetentionObject:
     """Serialize rules."""
-    rules = [rule for rule in rules if not rule.limits.is_off]  # A crash can leave such a row.
+    rules = [rule for rule in rules if rule.limits != RetentionLimits()]
     return RetentionObject([retention_rule_object(rule, runtime.wall_ms()) for rule in rules])
 
 
-async def load_rule(
-    runtime: Runtime, guild_id: int | None = None, channel_id: int | None = None
-) -> RetentionRule:
-    """Return a target's own rule, or a new one that keeps everything."""
-    target_id = channel_target(channel_id) if channel_id else guild_id or SERVER
-    if stored := await runtime.metadata.retention_rules([target_id]):
-        return stored[0]
-    return RetentionRule(
-        target_id=target_id, guild_id=guild_id, channel_id=channel_id, clock_ms=runtime.wall_ms()
-    )
-
-
 async def preview_rule(
-    runtime: Runtime, rule: RetentionRule, form: ChannelRetentionForm
+    runtime: Runtime, rule: RetentionRule, form: RetentionForm
 ) -> RetentionPreview:
     """Count what an edited rule would delete at the end of its grace period."""
-    due = replace(rule, limits=form.to_limits(), wait_ms=0, clock_ms=runtime.wall_ms() + GRACE_MS)
-    return await count_expired(runtime, due)
+    at_ms = max(runtime.wall_ms(), runtime.expiry_clock.reached_ms()) + GRACE_MS
+    stored = await runtime.metadata.guild_retention_rules(rule.guild_id) if rule.guild_id else []
+    if rule.channel_id:  # Ending an exemption exposes the channel to the guild's rule.
+        inherited = [other for other in stored if other.target_id == rule.guild_id]
+        related = [
+            other.projected(other.limits, at_ms) for other in inherited if rule.enforced.exempt
+        ]
+    else:
+        exempt = [other for other in stored if other.limits.exempt]
+        related = [other.projected(RetentionLimits(exempt=True), at_ms) for other in exempt]
+    return await count_expired(runtime, rule.projected(form.to_limits(), at_ms), related)
+
+
+def rule_audit(before: RetentionRule, after: RetentionRule) -> AuditDraft:
+    """Return the audit entry for an edit."""
+    changes = diff_limits(before.limits, after.limits)
+    return AuditDraft(audit_action(after), after.channel_id or after.guild_id, changes)
+
+
+async def _render_for_caller(scope: GuildScope, rules: Sequence[RetentionRule]) -> RetentionObject:
+    response = render_rules(scope.runtime, rules)
+    is_admin = scope.permissions_in(None) & P.ADMINISTRATOR
+    if is_admin and (wait_ms := await find_wait_ms(scope.runtime, scope.guild.id)):
+        response.pending_at = timestamp(scope.runtime.wall_ms() + wait_ms)
+    return response
 
 
 async def _load_editable_rule(scope: GuildScope) -> RetentionRule:
@@ -109,18 +138,24 @@ async def _load_editable_rule(scope: GuildScope) -> RetentionRule:
     return await load_rule(scope.runtime, scope.guild.id, scope.channel.id)
 
 
-async def _commit_rule(scope: GuildScope, form: ChannelRetentionForm, action: AuditAction) -> None:
+async def _commit_rule(scope: GuildScope, form: RetentionForm) -> None:
     before, limits = await _load_editable_rule(scope), form.to_limits()
     if limits == before.limits:
         return
-    changes = [
-        replace(change, key=f"retention_{change.key}")
-        for change in diff_fields(before.limits, limits, form.__struct_fields__)
-    ]
     # Always an upsert: a published deletion would have a type that older workers can't decode.
-    after = before.with_limits(limits, scope.runtime.make_id())
-    audit = AuditDraft(action, after.channel_id or after.guild_id, changes)
+    after = before.with_limits(limits, scope.runtime.make_id(), scope.caller.user_id or None)
+    audit = replace(rule_audit(before, after), id=after.revision)
+    action = ModeratorAction(
+        id=after.revision,
+        guild_id=scope.guild.id,
+        user_id=after.author_id,
+        action_type=audit.action,
+        target_id=audit.target_id,
+        reason=scope.reason,
+    )
+    rows = await record_action(scope.runtime, action, [(before, after)])
     event = ChannelUpdate(scope.channel) if isinstance(scope, ChannelScope) else GuildUpdate()
-    await scope.commit(store_only=[after], audit=[audit], events=[event])
-    if limits.is_off:
+    await scope.commit(store_only=[after, *rows], audit=[audit], events=[event], recorded=True)
+    if limits == RetentionLimits() and not after.is_waiting:
         await scope.runtime.write([], [after])
+    scope.runtime.messages.retention_edited.set()

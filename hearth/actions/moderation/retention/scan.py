@@ -19,6 +19,7 @@ from hearth.core.moderation.retention.models import (
     Cutoffs,
     RetentionRule,
     compute_cutoffs,
+    select_rules,
 )
 from hearth.core.threads.models import PINNED
 from hearth.runtime.runtime import Runtime
@@ -29,20 +30,36 @@ PREVIEW_TIMEOUT_S = 8.0
 class ChannelExpiry:
     """Decides which of a channel's messages and files have expired."""
 
-    def __init__(self, channel: Channel, rules: Sequence[RetentionRule], wall_ms: int) -> None:
+    def __init__(
+        self, channel: Channel, rules: Sequence[RetentionRule], wall_ms: int, holds_at_ms: int
+    ) -> None:
         # Archiving unpins a post, which is easy to overlook. Moderators get a day to pin it again.
-        may_have_lost_pin = wall_ms < (channel.archive_changed_ms or 0) + GRACE_MS
+        may_have_lost_pin = holds_at_ms < (channel.archive_changed_ms or 0) + GRACE_MS
         is_pinned_post = bool(channel.flags & PINNED) or may_have_lost_pin
         is_dm = not channel.guild_id
         self.channel = channel
         self.cutoffs = compute_cutoffs(rules, wall_ms, is_dm=is_dm, pinned=is_pinned_post)
         self._pin_cutoffs = compute_cutoffs(rules, wall_ms, is_dm=is_dm, pinned=True)
-        self._wall_ms, self._exempt = wall_ms, Exemptions()
+        self._holds_at_ms, self._exempt = holds_at_ms, Exemptions()
+        self._keeps_opener = False
 
     async def load_exemptions(self, runtime: Runtime, messages: Sequence[Message]) -> None:
         """Read the current pins and holds. Call this right before asking about these messages."""
         ids = [message.id for message in messages]
-        self._exempt = await load_exemptions(runtime, self.channel, ids, self._wall_ms)
+        if self.channel.is_thread and self.channel.id in ids:
+            self._keeps_opener = await self._has_lasting_reply(runtime)
+        self._exempt = await load_exemptions(runtime, self.channel, ids, self._holds_at_ms)
+
+    async def _has_lasting_reply(self, runtime: Runtime) -> bool:
+        """Return whether a forum post has a reply that stays, or that an undo can bring back."""
+        id, before = self.channel.id, None
+        while page := decode_messages(await runtime.log.page(id, PAGE_SIZE, before=before)):
+            replies = [message for message in page if message.id != id]
+            await self.load_exemptions(runtime, replies)
+            if not all(map(self.is_expired, replies)):
+                return True
+            before = page[-1].id
+        return await runtime.metadata.has_retained_replies(id, owner_id=-1)
 
     def _cutoffs_for(self, message: Message) -> Cutoffs:
         if message.id in self._exempt.held:
@@ -51,8 +68,12 @@ class ChannelExpiry:
 
     def is_expired(self, message: Message) -> bool:
         """Return whether a whole message must go. A thread keeps its link to the parent."""
-        cutoffs = self._cutoffs_for(message)
-        return message.id < cutoffs.messages and message.type != MessageType.THREAD_STARTER_MESSAGE
+        if message.type == MessageType.THREAD_STARTER_MESSAGE or (
+            self._keeps_opener and message.id == self.channel.id
+        ):
+            return False
+        changed = max(message.id, first_id(message.edited_at_ms or 0))
+        return changed < self._cutoffs_for(message).messages
 
     def expired_files(self, message: Message) -> Sequence[Attachment]:
         """Return the files that must go, with or without their message."""
@@ -102,35 +123,61 @@ class ChannelExpiry:
 
 
 async def iter_channels(
-    runtime: Runtime, rule: RetentionRule, partitions: PartitionFilter = None
+    runtime: Runtime,
+    guild_id: int | None,
+    channel_id: int | None = None,
+    partitions: PartitionFilter = None,
+    *,
+    include_dms: bool = True,
 ) -> AsyncIterator[Channel]:
-    """Yield the channels and threads in which a rule can delete something."""
-    if not (rule.enforced.message_days or rule.enforced.file_days):
-        return
+    """Yield a channel with its threads, or all those of a guild or of the server."""
     after = 0
-    while page := await runtime.metadata.channels_under_rule(rule, partitions, after, PAGE_SIZE):
+    while page := await runtime.metadata.channels_under_rule(
+        guild_id, channel_id, include_dms, partitions, after, PAGE_SIZE
+    ):
         for channel in page:
             yield channel
         after = page[-1].id
 
 
-async def count_expired(runtime: Runtime, rule: RetentionRule) -> RetentionPreview:
-    """Count what a rule deletes at the time of its clock."""
+async def count_expired(
+    runtime: Runtime, rule: RetentionRule, related: Sequence[RetentionRule]
+) -> RetentionPreview:
+    """Count what a rule deletes at the time of its clock, together with `related` rules."""
     deadline = time.monotonic() + PREVIEW_TIMEOUT_S
     before = compute_cutoffs([rule], rule.clock_ms).audit_log
     preview = RetentionPreview(
         audit_log_entries=await runtime.metadata.count_old_audit_entries(rule.guild_id, before)
     )
-    async for channel in iter_channels(runtime, rule):
-        expiry = ChannelExpiry(channel, [rule], rule.clock_ms)
-        async for batch in expiry.iter_batches(runtime):
-            sizes = [file.size for message in batch for file in expiry.expired_files(message)]
-            preview.messages += sum(map(expiry.is_expired, batch))
-            preview.files += len(sizes)
-            preview.file_bytes += sum(sizes)
-            if time.monotonic() > deadline:
-                break
-        if time.monotonic() > deadline:
-            preview.partial = True
+    async for channel in iter_channels(
+        runtime, rule.guild_id, rule.channel_id, include_dms=rule.limits.include_dms
+    ):
+        rules = select_rules([rule, *related], channel)
+        expiry = ChannelExpiry(channel, rules, rule.clock_ms, rule.clock_ms)
+        await count_channel(runtime, preview, deadline, expiry)
+        if preview.partial:
             break
     return preview
+
+
+async def count_channel(
+    runtime: Runtime,
+    counts: RetentionPreview,
+    deadline: float,
+    expiry: ChannelExpiry,
+    baseline: ChannelExpiry | None = None,
+) -> None:
+    """Add to `counts` what `expiry` deletes and `baseline` doesn't."""
+    async for batch in expiry.iter_batches(runtime):
+        if baseline:
+            await baseline.load_exemptions(runtime, batch)
+        for message in batch:
+            if not (baseline and baseline.is_expired(message)):
+                known = baseline.expired_files(message) if baseline else ()
+                sizes = [file.size for file in expiry.expired_files(message) if file not in known]
+                counts.messages += expiry.is_expired(message)
+                counts.files += len(sizes)
+                counts.file_bytes += sum(sizes)
+        if time.monotonic() > deadline:
+            break
+    counts.partial = time.monotonic() > deadline

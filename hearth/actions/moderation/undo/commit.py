@@ -14,6 +14,7 @@ from hearth.actions.messages.thread_activity import (
     eligible_thread_members,
     new_thread_members,
 )
+from hearth.actions.moderation.retention.rules import rule_audit
 from hearth.actions.moderation.undo.draft import UndoDraft
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.update import set_thread_flag, thread_audit
@@ -39,6 +40,7 @@ from hearth.core.guilds.events import (
 from hearth.core.guilds.members import Hold, Member
 from hearth.core.guilds.roles import Role
 from hearth.core.ids import MAX_ID
+from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.moderation.undo.models import DeletedChannel, MembersRemoved, ModeratorAction
 from hearth.core.patch import FieldChange
@@ -100,7 +102,7 @@ class UndoCommit(Struct):
         if step.is_complete:
             self.beside.append(replace(action, undone=True))
         if action.action_type != AuditAction.MEMBER_PRUNE:
-            self.audit += self._build_audits(pairs)
+            self.audit += self._build_audits(pairs, inverse.id)
         elif pairs:  # One entry for all, like the prune itself.
             changes = [FieldChange("restored_members", None, len(pairs))]
             self.audit.append(AuditDraft(AuditAction.MEMBER_UPDATE, None, changes))
@@ -116,6 +118,7 @@ class UndoCommit(Struct):
         """Commit all accepted steps."""
         scope, draft = self.scope, self.draft
         self._add_roles()
+        self._add_rules()
         await self._add_members()
         await self._add_channels()
         threads = self._add_threads()
@@ -169,6 +172,18 @@ class UndoCommit(Struct):
                 events.append(ThreadMembersUpdate(id, added=tuple(added)))
         if save:
             await scope.commit(save=save, events=events)
+
+    def _add_rules(self) -> None:
+        """Add retention rules. A stricter one waits, as it does after an edit."""
+        scope = self.scope
+        rules = [
+            old.with_limits(new.limits, scope.runtime.make_id(), scope.caller.user_id or None)
+            for old, new in self.draft.rules.accepted_changes()
+            if old and new
+        ]
+        if rules:
+            self.beside += rules
+            self.events.append(GuildUpdate())
 
     def _add_roles(self) -> None:
         for old, new in self.draft.roles.accepted_changes():
@@ -280,7 +295,7 @@ class UndoCommit(Struct):
             if not isinstance(row, ThreadMember) or self.draft.members.get(row.user_id)
         ]
 
-    def _build_audits(self, pairs: Sequence[EntityChange]) -> list[AuditDraft]:
+    def _build_audits(self, pairs: Sequence[EntityChange], action_id: int) -> list[AuditDraft]:
         """Return the audit entries that the same changes would produce if made manually."""
         audits: list[AuditDraft] = []
         # The entry for a restored or deleted role also covers its members and overwrites.
@@ -299,6 +314,9 @@ class UndoCommit(Struct):
                     audits.append(entry if old else _mark_restored(entry))
                 case _ if whole_role:
                     pass
+                case RetentionRule() as old, RetentionRule() as new:
+                    channel = self.draft.channel(new.channel_id or 0)
+                    audits.append(replace(rule_audit(old, new), id=action_id, channel=channel))
                 case Channel() as old, Channel() as new:
                     audits += channels.update_audits(old, new)
                     audits += channels.overwrite_audits(self.scope, old, new)

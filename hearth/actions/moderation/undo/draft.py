@@ -6,6 +6,7 @@ from typing import Any, Generic, TypeVar
 from hearth.core.guilds.bans import Ban
 from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.messages.files.assets import Asset
+from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.effects import EntityChange
 from hearth.core.permissions import P
 from hearth.core.threads.models import Thread
@@ -72,6 +73,9 @@ class UndoDraft:
         self.roles = Overlay(snapshot.roles)
         self.members = Overlay(snapshot.members)
         self.bans = Overlay({ban.user_id: ban for ban in bans})
+        self.stored_rules: dict[int, RetentionRule] = {}
+        """The retention rules that steps have loaded, by target."""
+        self.rules = Overlay(self.stored_rules)
         self.images = Overlay[str, Asset]({})
         self.message_counts: Mapping[int, Mapping[int, int]] = {}
         """Retained message counts, by action and channel."""
@@ -81,6 +85,7 @@ class UndoDraft:
             self.roles,
             self.members,
             self.bans,
+            self.rules,
         )
 
     def channel(self, id: int) -> Channel | None:

@@ -20,6 +20,9 @@ from hearth.runtime.scopes import GuildScope
 
 EXPIRY_INTERVAL_S = 600.0
 
+PERIOD_CURSOR = "undo-period"
+"""The seconds for which actions are kept until a lower setting has had its grace period."""
+
 BATCH_SIZE = 200
 """Actions that are erased at a time."""
 
@@ -45,7 +48,8 @@ async def finish_restores(runtime: Runtime) -> None:
 
 async def erase_expired(runtime: Runtime) -> None:
     """Erase all expired actions with their channels, messages and files."""
-    before = first_id(runtime.wall_ms() - runtime.settings.keep_deleted_s * 1000)
+    keep_s = max(runtime.settings.keep_deleted_s, await runtime.metadata.cursor(PERIOD_CURSOR))
+    before = first_id(runtime.expiry_clock.now_ms() - keep_s * 1000)
     while actions := await runtime.metadata.list_expired_actions(
         before, BATCH_SIZE, runtime.jobs.partitions
     ):

@@ -6,10 +6,12 @@ from contextlib import suppress
 from hearth.actions.messages.bulk_delete import run_shielded
 from hearth.actions.messages.undo import restore_messages
 from hearth.actions.moderation.undo.commit import UndoCommit
+from hearth.actions.moderation.undo.manual import list_manual_changes
 from hearth.actions.moderation.undo.plan import create_draft, plan_steps
 from hearth.actions.moderation.undo.step import UndoStep
 from hearth.actions.threads.purge import restore_threads
 from hearth.core.errors import UNKNOWN_ACTION, ApiError, invalid_form
+from hearth.core.guilds.audit_log import AuditEntry, audit_entry_object
 from hearth.core.ids import created_ms, first_id
 from hearth.core.moderation.undo.forms import (
     ActionsObject,
@@ -66,12 +68,16 @@ async def list_moderator_actions(scope: GuildScope, query: ActionsQuery) -> Acti
     user_ids = {
         int(item.user_id) for action in result for item in (action, *action.effects) if item.user_id
     }
+    is_overview = not (query.deleted or query.before)
+    manual = await list_manual_changes(scope, query.user_id, after) if is_overview else []
+    user_ids |= {entry.user_id for entry in manual if entry.user_id}
     await runtime.load_users(user_ids)
     return ActionsObject(
         actions=result,
         users=[user_object(user) for id in sorted(user_ids) if (user := runtime.cached_user(id))],
         before=str(page[-1].id) if len(page) == query.limit else None,
         keep_seconds=runtime.settings.keep_deleted_s,
+        manual=[audit_entry_object(entry) for entry in manual],
     )
 
 
@@ -86,6 +92,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
     if (body.action_ids is None) == (body.user_id is None):
         text = "Send either action_ids or user_id."
         raise invalid_form((("action_ids",), "BASE_TYPE_REQUIRED", text))
+    manual: list[AuditEntry] = []
     if body.action_ids is None:
         if body.user_id != caller_id:
             scope.require(P.VIEW_AUDIT_LOG)
@@ -94,6 +101,7 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
             scope.guild.id, MAX_ACTIONS, after=after, user_id=body.user_id
         )
         actions = await _without_corrections(scope, actions, after)
+        manual = await list_manual_changes(scope, body.user_id, after)
         # Otherwise, repeating the request would undo the first undo.
         actions = [
             action for action in actions if action.user_id != caller_id or action.undoes is None
@@ -105,7 +113,11 @@ async def undo_moderator_actions(scope: GuildScope, body: UndoForm) -> UndoneObj
         oldest = retention_cutoff_id(scope)
         if {action.id for action in actions if action.id > oldest} != {*body.action_ids}:
             raise ApiError(UNKNOWN_ACTION)
-    return await _undo(scope, actions, overwrite=body.overwrite)
+    response = await _undo(scope, actions, overwrite=body.overwrite)
+    for entry in manual:
+        effect = UndoEffectObject(kind="audit_entry", outlook="manual", id=str(entry.id))
+        response.left.append(_serialize_action(scope, entry, [effect]))
+    return response
 
 
 @operation("POST", "/guilds/{guild_id}/actions/@me/undo", commits=True, rate=Rate(10, per=10))
@@ -129,8 +141,9 @@ async def undo_my_actions(scope: GuildScope, body: UndoOwnForm) -> UndoneObject:
 
 def retention_cutoff_id(scope: GuildScope, seconds: int | None = None) -> int:
     """Return the ID at the start of the retention period, or of the last `seconds` if shorter."""
-    keep_s = scope.runtime.settings.keep_deleted_s
-    return first_id(scope.runtime.wall_ms() - min(seconds or keep_s, keep_s) * 1000)
+    runtime = scope.runtime
+    oldest_ms = runtime.expiry_clock.now_ms() - runtime.settings.keep_deleted_s * 1000
+    return first_id(max(oldest_ms, runtime.wall_ms() - seconds * 1000 if seconds else 0))
 
 
 async def _without_corrections(
@@ -193,15 +206,18 @@ def _is_restorable(effect: UndoEffectObject) -> bool:
 
 
 def _serialize_step(step: UndoStep) -> ModeratorActionObject:
-    action = step.action
+    return _serialize_action(step.scope, step.action, step.effects)
+
+
+def _serialize_action(
+    scope: GuildScope, action: ModeratorAction | AuditEntry, effects: list[UndoEffectObject]
+) -> ModeratorActionObject:
     return ModeratorActionObject(
         id=str(action.id),
         user_id=None if action.user_id is None else str(action.user_id),
         action_type=action.action_type,
         target_id=None if action.target_id is None else str(action.target_id),
         reason=action.reason,
-        expires_at=timestamp(
-            created_ms(action.id) + step.scope.runtime.settings.keep_deleted_s * 1000
-        ),
-        effects=step.effects,
+        expires_at=timestamp(created_ms(action.id) + scope.runtime.settings.keep_deleted_s * 1000),
+        effects=effects,
     )

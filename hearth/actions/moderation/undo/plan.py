@@ -3,7 +3,12 @@
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 
-from hearth.actions.moderation.undo import revert_channels, revert_members, revert_roles
+from hearth.actions.moderation.undo import (
+    revert_channels,
+    revert_members,
+    revert_retention,
+    revert_roles,
+)
 from hearth.actions.moderation.undo.draft import UndoDraft
 from hearth.actions.moderation.undo.step import LaterChanges, UndoStep, action_conflict_keys
 from hearth.core.guilds.audit_log import AuditAction
@@ -120,6 +125,8 @@ def _affects_icon(effect: Effect) -> bool:
 
 async def _revert_effect(step: UndoStep, effect: Effect) -> None:
     match effect:
+        case FieldChanged(field="retention"):
+            await revert_retention.revert_rule(step, effect)
         case FieldChanged():
             _FIELD_REVERTERS[effect.subject](step, effect)
         case OverwriteChanged():

@@ -250,7 +250,8 @@ async def _save_passkey(
     until = now + 2 * CHALLENGE_TTL_S * 1000  # Outlive the ticket, to allow for clock skew.
     used = UsedChallenge(user_id=passkey.user_id, challenge=challenge, expires_at_ms=until)
     await runtime.write(
-        [passkey, used], [row for row in used_challenges if row.expires_at_ms < now]
+        [passkey, used],
+        [row for row in used_challenges if row.expires_at_ms < runtime.expiry_clock.now_ms()],
     )
 
 

@@ -111,11 +111,12 @@ async def create_one_time_link(
     link = OneTimeLink(
         hash=_hash_code(code), kind=kind, user_id=user_id, expires_at_ms=now + seconds * 1000
     )
+    cutoff_ms = runtime.expiry_clock.now_ms()
     existing = await runtime.metadata.one_time_links(kind)
     obsolete = [
         other
         for other in existing
-        if kind == "claim" or other.user_id == user_id or other.expires_at_ms <= now
+        if kind == "claim" or other.user_id == user_id or other.expires_at_ms <= cutoff_ms
     ]
     save = [link]
     if creator_id:
@@ -123,7 +124,7 @@ async def create_one_time_link(
         obsolete += [
             other
             for other in await runtime.metadata.one_time_links(CREATOR_KIND)
-            if other.expires_at_ms <= now
+            if other.expires_at_ms <= cutoff_ms
         ]
     await runtime.write(save, obsolete)
     page = "reset" if kind == EMAIL_RESET_KIND else kind

@@ -34,7 +34,7 @@ def revocation_rows(runtime: Runtime, tokens: Iterable[Token]) -> list[Entity]:
 
 async def prune_revocations(runtime: Runtime) -> None:
     """Forget sessions that ended long ago."""
-    now_ms = runtime.wall_ms()
+    now_ms = runtime.expiry_clock.now_ms()
     revocations = await runtime.metadata.one_time_links(REVOKED_LINK_KIND)
     if expired := [link for link in revocations if link.expires_at_ms <= now_ms]:
         await runtime.write([], expired)

@@ -71,7 +71,10 @@ async def spend(runtime: Runtime, name: str, seconds: int) -> None:
 
 async def prune_spent_tickets(runtime: Runtime) -> None:
     """Forget the used tickets that have expired."""
-    spent, now_ms = await runtime.metadata.one_time_links(SPENT_LINK_KIND), runtime.wall_ms()
+    spent, now_ms = (
+        await runtime.metadata.one_time_links(SPENT_LINK_KIND),
+        runtime.expiry_clock.now_ms(),
+    )
     if expired := [link for link in spent if link.expires_at_ms < now_ms]:
         await runtime.write([], expired)
 

@@ -100,6 +100,11 @@ def next_event_state(event: ScheduledEvent, snapshot: Snapshot, wall_ms: int) ->
     return replace(start_occurrence(event), stage_id=None if stage is None else stage.id)
 
 
+def is_missed(event: ScheduledEvent, wall_ms: int) -> bool:
+    """Return whether it is too late to start an event's next occurrence."""
+    return event.status == SCHEDULED and wall_ms >= _start_deadline_ms(current_occurrence(event))
+
+
 def is_reminder_due(event: ScheduledEvent, wall_ms: int) -> bool:
     """Return whether attendees have yet to learn that an event starts soon, or has started."""
     if not event.is_open or event.reminded >= event.status:

@@ -13,6 +13,10 @@ from hearth.core.messages.erasure.models import MessageCopy, RetainedTitle
 class ErasureStore(Protocol):
     """Copies of messages, titles and names."""
 
+    async def message_copy(self, channel_id: int, id: int) -> MessageCopy | None:
+        """Return the source of a message that is, or was, a copy."""
+        ...
+
     async def copies_of(self, source_ids: Collection[int]) -> list[MessageCopy]:
         """Return the copies of these messages or threads."""
         ...

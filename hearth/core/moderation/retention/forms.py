@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal
 
-from msgspec import Meta, Struct
+from msgspec import UNSET, Meta, Struct, UnsetType
 from msgspec.structs import asdict
 
 from hearth.core.moderation.retention.models import RetentionLimits, RetentionRule
@@ -16,7 +16,7 @@ MIN_AUDIT_LOG_DAYS = 30
 Days = Annotated[int, Meta(ge=1, le=MAX_DAYS)]
 
 
-class ChannelRetentionForm(StrictForm, kw_only=True):
+class RetentionForm(StrictForm, kw_only=True):
     """Maximum ages in whole days. Null means forever."""
 
     message_days: Days | None
@@ -25,11 +25,16 @@ class ChannelRetentionForm(StrictForm, kw_only=True):
 
     def to_limits(self) -> RetentionLimits:
         """Return the limits to store."""
-        limits = RetentionLimits(**asdict(self))
-        return RetentionLimits() if limits.is_off else limits
+        return RetentionLimits(**asdict(self)).normalized()
 
 
-class GuildRetentionForm(ChannelRetentionForm, kw_only=True):
+class ChannelRetentionForm(RetentionForm, kw_only=True):
+    """Maximum ages in whole days. Null means forever. `exempt` turns off the guild's rule here."""
+
+    exempt: bool = False
+
+
+class GuildRetentionForm(RetentionForm, kw_only=True):
     """Maximum ages in whole days, including the audit log's. Null means forever."""
 
     audit_log_days: Annotated[int, Meta(ge=MIN_AUDIT_LOG_DAYS, le=MAX_DAYS)] | None = None
@@ -52,6 +57,8 @@ class RetentionObject(Struct):
     """All retention rules that apply, broadest first. Content goes as soon as any says so."""
 
     rules: list[RetentionRuleObject]
+    pending_at: str | UnsetType = UNSET
+    """For administrators: when the next grace period in the guild ends."""
 
 
 class RetentionPreview(Struct, kw_only=True):
@@ -69,5 +76,5 @@ def retention_rule_object(rule: RetentionRule, wall_ms: int) -> RetentionRuleObj
     return RetentionRuleObject(
         **asdict(rule.limits),
         level="channel" if rule.channel_id else "guild" if rule.guild_id else "server",
-        starts_at=timestamp(wall_ms + rule.wait_ms) if rule.wait_ms else None,
+        starts_at=timestamp(wall_ms + rule.wait_ms) if rule.is_waiting else None,
     )

@@ -6,7 +6,9 @@ from typing import Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.core.guilds.channels import Channel
 from hearth.core.ids import first_id
+from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.wire_names import wire_name
 
 DAY_MS = 86_400_000
@@ -23,10 +25,11 @@ MIN_WALL_MS = 1_767_225_600_000
 SERVER = 0
 """The target of the server's rule."""
 
-HoldKind = Literal["message", "channel", "guild", "pin", "pinned_post"]
+HoldKind = Literal["message", "channel", "guild", "pin", "pinned_post", "announced"]
 """The subject of a hold. Its ID can't tell, because a thread has the ID of its starter message.
 
-The last two extend a pin that was removed, so they count only under `keep_pins`.
+"pin" and "pinned_post" extend a pin that was removed, so they count only under `keep_pins`.
+"announced" protects nothing: it marks a rule revision that the guild's owner has been told of.
 """
 
 
@@ -43,11 +46,36 @@ class RetentionLimits(Struct, frozen=True, kw_only=True):
     audit_log_days: int | None = None
     keep_pins: bool = True
     include_dms: bool = False
+    exempt: bool = False
+    """Whether a channel ignores its guild's rule. The server's still applies."""
 
     @property
     def is_off(self) -> bool:
         """Whether nothing expires."""
         return not (self.message_days or self.file_days or self.audit_log_days)
+
+    def normalized(self) -> "RetentionLimits":
+        """Return the limits without options that have no effect."""
+        return RetentionLimits(exempt=self.exempt) if self.is_off else self
+
+    def describe(self, target_id: int) -> str:
+        """Return a sentence for the operator."""
+        target = f"channel {-target_id}" if target_id < 0 else f"community {target_id}"
+        ages = {
+            "messages": self.message_days,
+            "files": self.file_days,
+            "audit log entries": self.audit_log_days,
+        }
+        effects = ", ".join(
+            f"{name} after {days} day{'s' * (days > 1)}" for name, days in ages.items() if days
+        )
+        return f"The rule of {target if target_id else 'the server'} deletes {effects}."
+
+
+def diff_limits(before: RetentionLimits, after: RetentionLimits) -> list[FieldChange]:
+    """Return the changed fields, under their keys in the audit log."""
+    changes = diff_fields(before, after, RetentionLimits.__struct_fields__)
+    return [replace(item, key=f"retention_{item.key}") for item in changes if item.is_changed]
 
 
 def loosest(a: RetentionLimits, b: RetentionLimits) -> RetentionLimits:
@@ -62,6 +90,7 @@ def loosest(a: RetentionLimits, b: RetentionLimits) -> RetentionLimits:
         audit_log_days=longer(a.audit_log_days, b.audit_log_days),
         keep_pins=a.keep_pins or b.keep_pins,
         include_dms=a.include_dms and b.include_dms,
+        exempt=a.exempt or b.exempt,
     )
 
 
@@ -80,32 +109,74 @@ class RetentionRule(Struct, frozen=True, kw_only=True):
     wait_ms: int = 0
     """The rest of the grace period."""
     clock_ms: int
-    """The time from which ages count back. It follows the wall clock, but never jumps ahead."""
+    """The time from which ages count back. It starts at the time that the preview used, and never
+    jumps past the expiry clock.
+    """
+    author_id: int | None = None
+    """The member who last edited the rule. None if the operator set or restored it."""
 
     @property
     def enforced(self) -> RetentionLimits:
         """The limits that apply now."""
-        return self.interim if self.wait_ms else self.limits
+        return loosest(self.interim, self.limits) if self.wait_ms else self.limits
 
-    def with_limits(self, limits: RetentionLimits, revision: int) -> "RetentionRule":
+    @property
+    def is_waiting(self) -> bool:
+        """Whether stricter limits are in their grace period."""
+        return self.enforced != self.limits
+
+    def projected(self, limits: RetentionLimits, at_ms: int) -> "RetentionRule":
+        """Return the rule as if it enforced these limits at a given time."""
+        return replace(self, limits=limits, wait_ms=0, clock_ms=at_ms)
+
+    def with_limits(
+        self, limits: RetentionLimits, revision: int, author_id: int | None = None
+    ) -> "RetentionRule":
         """Return the edited rule. Looser limits apply at once, and stricter ones wait."""
         interim = loosest(self.enforced, limits)
-        if limits.is_off or interim == limits:
+        if interim.normalized() == limits.normalized():
             wait_ms = 0
         else:
             wait_ms = self.wait_ms if loosest(self.limits, limits) == limits else GRACE_MS
-        return replace(self, limits=limits, interim=interim, wait_ms=wait_ms, revision=revision)
+        return replace(
+            self,
+            limits=limits,
+            interim=interim,
+            wait_ms=wait_ms,
+            revision=revision,
+            author_id=author_id,
+        )
 
-    def advance(self, uptime_ms: int, wall_ms: int) -> "RetentionRule":
+    def advance(self, uptime_ms: int, wall_ms: int, expiry_ms: int = 0) -> "RetentionRule":
         """Return the rule after the server has run for another `uptime_ms`."""
         if self.clock_ms < MIN_WALL_MS <= wall_ms:
             # The rule was saved before the clock was set, so its preview showed nothing.
-            return replace(self, interim=RetentionLimits(), wait_ms=GRACE_MS, clock_ms=wall_ms)
+            interim = RetentionLimits(exempt=self.enforced.exempt)
+            return replace(self, interim=interim, wait_ms=GRACE_MS, clock_ms=wall_ms)
         step_ms = min(wall_ms - self.clock_ms, MAX_CLOCK_RATE * uptime_ms)
         if wall_ms < MIN_WALL_MS:
             step_ms = 0
         wait_ms = max(self.wait_ms - uptime_ms, 0)
-        return replace(self, wait_ms=wait_ms, clock_ms=self.clock_ms + step_ms)
+        return replace(self, wait_ms=wait_ms, clock_ms=max(self.clock_ms + step_ms, expiry_ms))
+
+
+def rule_targets(channel: Channel) -> set[int]:
+    """Return the targets whose rules can cover a channel. A thread has its parent's."""
+    own_id = channel_target((channel.is_thread and channel.parent_id) or channel.id)
+    return {SERVER, channel.guild_id or SERVER, own_id}
+
+
+def select_rules(rules: Iterable[RetentionRule], channel: Channel) -> list[RetentionRule]:
+    """Return the rules that cover a channel. As its exemption ends, the guild's rule waits."""
+    targets = rule_targets(channel)
+    found = {rule.target_id: rule for rule in rules if rule.target_id in targets}
+    own = next((rule for rule in found.values() if rule.enforced.exempt), None)
+    if own and own.guild_id and (inherited := found.get(own.guild_id)):
+        if own.limits.exempt:
+            del found[own.guild_id]
+        else:
+            found[own.guild_id] = replace(inherited, interim=RetentionLimits(), wait_ms=own.wait_ms)
+    return [rule for rule in found.values() if channel.guild_id or rule.limits.include_dms]
 
 
 class Cutoffs(Struct, frozen=True):

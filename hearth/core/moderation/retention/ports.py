@@ -19,12 +19,22 @@ class RetentionStore(Protocol):
         """Return the rules in these partitions. The server's is in partition 0."""
         ...
 
+    async def guild_retention_rules(self, guild_id: int) -> list[RetentionRule]:
+        """Return the rules of the server, a guild and its channels."""
+        ...
+
     async def save_retention_clocks(self, rules: Sequence[RetentionRule]) -> None:
         """Store clocks and grace periods, except for rules that were edited in the meantime."""
         ...
 
     async def channels_under_rule(
-        self, rule: RetentionRule, partitions: PartitionFilter, after: int, limit: int
+        self,
+        guild_id: int | None,
+        channel_id: int | None,
+        include_dms: bool,
+        partitions: PartitionFilter,
+        after: int,
+        limit: int,
     ) -> list[Channel]:
         """Return a page of a rule's channels and threads, without deleted ones, ascending."""
         ...
@@ -48,9 +58,17 @@ class RetentionStore(Protocol):
         ...
 
     async def save_retention_holds(
-        self, kind: HoldKind, ids: Collection[int], until_ms: int
+        self, kind: HoldKind, ids: Collection[int], until_ms: int, aggregate_id: int = 0
     ) -> None:
-        """Put content on hold until a time."""
+        """Put content on hold until a time, which becomes a deadline of the aggregate."""
+        ...
+
+    async def next_retention_deadline(self, aggregate_id: int, after_ms: int) -> int | None:
+        """Return when the next hold in a guild or DM ends."""
+        ...
+
+    async def hold_deadlines(self, kind: HoldKind, ids: Collection[int]) -> dict[int, int]:
+        """Return when the holds on these IDs end."""
         ...
 
     async def filter_held(self, kind: HoldKind, ids: Collection[int], wall_ms: int) -> set[int]:

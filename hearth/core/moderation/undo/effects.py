@@ -12,6 +12,7 @@ from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild
 from hearth.core.guilds.roles import Role
+from hearth.core.moderation.retention.models import RetentionRule
 from hearth.core.moderation.undo.models import (
     BanChanged,
     ChannelCreated,
@@ -29,7 +30,7 @@ from hearth.core.moderation.undo.models import (
 UndoableEntity = Guild | Channel | Role | Member | Ban
 """The stored types whose changes can be undone."""
 
-EntityChange = tuple[UndoableEntity | None, UndoableEntity | None]
+EntityChange = tuple[UndoableEntity | RetentionRule | None, UndoableEntity | RetentionRule | None]
 """An object before and after a change. None means that it does not exist."""
 
 GUILD_CHANNEL_FIELDS = tuple(
@@ -72,6 +73,10 @@ def compute_effects(pairs: Iterable[EntityChange]) -> tuple[Effect, ...]:
                 last.append(RoleCreated(new.id, new.name))
             case Guild() as old, Guild() as new:
                 changes += _diff_fields("guild", old.id, old, new, GUILD_CHANNEL_FIELDS)
+            case RetentionRule() as old, RetentionRule() as new:
+                subject = "channel" if old.channel_id else "guild"
+                limits = get_json_field(old, "limits"), get_json_field(new, "limits")
+                changes.append(FieldChanged(subject, abs(old.target_id), "retention", *limits))
             case Role() as old, Role() as new:
                 changes += _diff_fields("role", old.id, old, new, Role.__struct_fields__)
             case Channel() as old, Channel() as new:

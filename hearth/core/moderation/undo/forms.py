@@ -4,6 +4,7 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.guilds.audit_log import AuditEntryObject
 from hearth.core.guilds.bans import DAY_S
 from hearth.core.serialization import Snowflake
 from hearth.core.users.models import UserObject
@@ -14,11 +15,11 @@ HOUR_S = 3600
 Period = Annotated[int, Meta(ge=1, le=365 * DAY_S)]
 Ids = Annotated[list[Snowflake], Meta(max_length=1000)]
 
-EffectStatus = Literal["ready", "done", "changed", "gone", "forbidden", "limit"]
+EffectStatus = Literal["ready", "done", "changed", "gone", "forbidden", "limit", "manual"]
 """Whether an effect can be reverted.
 
 In order: it can be, it already was, it has changed since, its subject is gone, the caller lacks a
-permission, or a guild limit prevents it.
+permission, a guild limit prevents it, or undo doesn't cover this kind of change.
 """
 
 
@@ -62,6 +63,8 @@ class ActionsObject(Struct, kw_only=True):
     users: list[UserObject]
     before: str | None
     keep_seconds: int
+    manual: list[AuditEntryObject] = []
+    """On the first page: the audited changes in this period that undo doesn't cover."""
 
 
 class ActionsQuery(Struct, kw_only=True):

@@ -29,13 +29,17 @@ def advance(connection: SqlConnection, cursors: Mapping[str, int]) -> bool:
     stored = read(connection, names)
     if any(row <= stored.get(name, 0) for name, row in cursors.items()):
         return False
-    for chunk in _chunks(names):
+    _write(connection, cursors)
+    return True
+
+
+def _write(connection: SqlConnection, cursors: Mapping[str, int]) -> None:
+    for chunk in _chunks(sorted(cursors)):
         connection.execute(
             f"INSERT INTO cursors (consumer, n) VALUES {','.join(['(?, ?)'] * len(chunk))}"  # noqa: S608
             " ON CONFLICT (consumer) DO UPDATE SET n = excluded.n",
             [value for name in chunk for value in (name, cursors[name])],
         )
-    return True
 
 
 class CursorQueries(BaseQueries):
@@ -46,3 +50,6 @@ class CursorQueries(BaseQueries):
 
     async def cursors(self, names: Sequence[str]) -> dict[str, int]:
         return await self._database.read(lambda c: read(c, names))
+
+    async def set_cursors(self, cursors: Mapping[str, int]) -> None:
+        await self._database.write(lambda c: _write(c, cursors))

@@ -47,6 +47,9 @@ _STALE = (
 class ErasureQueries(BaseQueries):
     """Finds and redacts copies. Each redaction is one transaction, so no update is lost."""
 
+    async def message_copy(self, channel_id: int, id: int) -> MessageCopy | None:
+        return await self._one(COPIES, "channel_id = ? AND id = ?", channel_id, id)
+
     async def copies_of(self, source_ids: Collection[int]) -> list[MessageCopy]:
         return await self._select_in(COPIES, "source_id", source_ids)
 

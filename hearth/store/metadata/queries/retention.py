@@ -39,6 +39,9 @@ class RetentionQueries(BaseQueries):
         led = in_partitions("coalesce(guild_id, 0)", partitions)
         return await self._many(RETENTION_RULES, f"WHERE {led}")
 
+    async def guild_retention_rules(self, guild_id: int) -> list[RetentionRule]:
+        return await self._many(RETENTION_RULES, "WHERE target_id = 0 OR guild_id = ?", guild_id)
+
     async def save_retention_clocks(self, rules: Sequence[RetentionRule]) -> None:
         def write(connection: SqlConnection) -> None:
             for rule in rules:
@@ -52,16 +55,22 @@ class RetentionQueries(BaseQueries):
         await self._database.write(write)
 
     async def channels_under_rule(
-        self, rule: RetentionRule, partitions: PartitionFilter, after: int, limit: int
+        self,
+        guild_id: int | None,
+        channel_id: int | None,
+        include_dms: bool,
+        partitions: PartitionFilter,
+        after: int,
+        limit: int,
     ) -> list[Channel]:
         where, values = in_partitions("coalesce(guild_id, id)", partitions), list[int]()
-        if rule.channel_id:
+        if channel_id:
             where += f" AND (id = ? OR (parent_id = ? AND {IS_THREAD}))"
-            values = [rule.channel_id, rule.channel_id]
-        elif rule.guild_id:
+            values = [channel_id, channel_id]
+        elif guild_id:
             where += " AND guild_id = ?"
-            values = [rule.guild_id]
-        elif not rule.limits.include_dms:
+            values = [guild_id]
+        elif not include_dms:
             where += " AND guild_id IS NOT NULL"
         where += f" AND id > ? AND NOT {is_hidden_sql('channels.id')}"
         clause = f"WHERE {where} ORDER BY id LIMIT ?"
@@ -97,18 +106,29 @@ class RetentionQueries(BaseQueries):
         return await self._value(statement, aggregate_id) is not None
 
     async def save_retention_holds(
-        self, kind: HoldKind, ids: Collection[int], until_ms: int
+        self, kind: HoldKind, ids: Collection[int], until_ms: int, aggregate_id: int = 0
     ) -> None:
         def write(connection: SqlConnection) -> None:
             for id in ids:
                 consumers.advance(connection, {f"{_HOLD_PREFIX}{kind}:{id}": until_ms})
+            if aggregate_id:
+                name = f"{_HOLD_PREFIX}in:{aggregate_id}:{until_ms // 60_000}"
+                consumers.advance(connection, {name: until_ms})
 
         await self._database.write(write)
 
     async def filter_held(self, kind: HoldKind, ids: Collection[int], wall_ms: int) -> set[int]:
+        deadlines = await self.hold_deadlines(kind, ids)
+        return {id for id, until_ms in deadlines.items() if wall_ms < until_ms}
+
+    async def next_retention_deadline(self, aggregate_id: int, after_ms: int) -> int | None:
+        statement = "SELECT min(n) FROM cursors WHERE consumer LIKE ? AND n > ?"
+        return await self._value(statement, f"{_HOLD_PREFIX}in:{aggregate_id}:%", after_ms)
+
+    async def hold_deadlines(self, kind: HoldKind, ids: Collection[int]) -> dict[int, int]:
         names = {f"{_HOLD_PREFIX}{kind}:{id}": id for id in ids}
         holds = await self._database.read(lambda connection: consumers.read(connection, [*names]))
-        return {names[name] for name, until_ms in holds.items() if wall_ms < until_ms}
+        return {names[name]: until_ms for name, until_ms in holds.items()}
 
     async def delete_retention_holds(self, before_ms: int) -> None:
         source = "FROM cursors WHERE consumer LIKE ? AND n < ?"

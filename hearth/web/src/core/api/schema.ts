@@ -16,7 +16,7 @@ export type ActionRequest = { type: 1 | 2 | 3 | 4; metadata?: ActionMetadata | n
 
 export type ActionRow = { id?: number | null; components: Array<Button | StringSelect | UserSelect | RoleSelect | MentionableSelect | ChannelSelect>; type: 1 };
 
-export type ActionsObject = { actions: Array<undo_forms_ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number };
+export type ActionsObject = { actions: Array<undo_forms_ActionObject>; users: Array<UserObject>; before: string | null; keep_seconds: number; manual: Array<AuditEntryObject> };
 
 export type Allowance = { allowed: boolean; most: number };
 
@@ -146,7 +146,7 @@ export type ChannelPatch = { type?: 0 | 2 | 4 | 5 | 13 | 15 | 16 | null; positio
 
 export type ChannelPosition = { id?: string | number | null; position?: number | null; parent_id?: string | number | null; lock_permissions?: boolean | null };
 
-export type ChannelRetentionForm = { message_days: number | null; file_days: number | null; keep_pins?: boolean };
+export type ChannelRetentionForm = { message_days: number | null; file_days: number | null; keep_pins?: boolean; exempt?: boolean };
 
 export type ChannelSelect = { id?: number | null; custom_id: string; placeholder?: string | null; min_values?: number | null; max_values?: number | null; disabled?: boolean | null; required?: boolean | null; default_values?: Array<DefaultValue> | null; channel_types?: Array<number> | null; type: 8 };
 
@@ -760,11 +760,11 @@ export type ResetObject = { token?: string; user_id?: string; mfa?: boolean; tot
 
 export type ResourceObject = { type: number; message: MessageObject };
 
-export type RetentionObject = { rules: Array<RetentionRuleObject> };
+export type RetentionObject = { rules: Array<RetentionRuleObject>; pending_at?: string };
 
 export type RetentionPreview = { messages: number; files: number; file_bytes: number; audit_log_entries: number; partial: boolean };
 
-export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
+export type RetentionRuleObject = { message_days: number | null; file_days: number | null; audit_log_days: number | null; keep_pins: boolean; include_dms: boolean; exempt: boolean; level: "server" | "guild" | "channel"; starts_at: string | null };
 
 export type RevokeForm = { client_id?: string; client_secret?: string; token?: string };
 
@@ -1088,7 +1088,7 @@ export type sight_DryRunObject = { gains: Array<EffectObject>; losses: Array<Eff
 
 export type undo_forms_ActionObject = { id: string; user_id: string | null; action_type: number; target_id: string | null; reason: string | null; expires_at: string; effects: Array<undo_forms_EffectObject> };
 
-export type undo_forms_EffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
+export type undo_forms_EffectObject = { kind: string; outlook: "ready" | "done" | "changed" | "gone" | "forbidden" | "limit" | "manual"; id: string; name?: string; key?: string; count?: number; user_id?: string; channel_type?: number; old_value?: unknown; new_value?: unknown };
 
 export type verification_VerificationObject = { verification_level: number; unmet: Requirement | null; skipped: Array<"email" | "phone"> };
 

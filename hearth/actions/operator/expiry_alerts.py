@@ -1,0 +1,125 @@
+"""Warns operators of deletions that their actions or a wrong clock will cause."""
+
+from datetime import UTC, datetime
+
+from hearth.actions.moderation.retention.exemptions import import_deadlines
+from hearth.actions.moderation.retention.pending import count_pending
+from hearth.actions.moderation.undo.expiry import PERIOD_CURSOR
+from hearth.actions.operator.alerts import clear_alert, raise_alert
+from hearth.actions.operator.operator_log import log_operator_action
+from hearth.core.ids import first_id
+from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE
+from hearth.core.operations import operation
+from hearth.runtime.expiry_clock import MAX_SKEW_MS
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import OperatorScope
+
+POLL_INTERVAL_S = 60.0
+
+MAX_NAMED_RULES, MAX_COUNTED_ACTIONS = 5, 1000
+
+_NEXT_PERIOD_CURSOR, _DEADLINE_CURSOR = f"{PERIOD_CURSOR}-next", f"{PERIOD_CURSOR}-deadline"
+
+
+async def update_expiry_alerts(runtime: Runtime) -> None:
+    """Raise or clear each alert."""
+    await _check_clock(runtime)
+    await _check_rules(runtime)
+    await _check_undo_period(runtime)
+
+
+@operation(name="confirm_clock")
+async def confirm_clock(scope: OperatorScope) -> None:
+    """Accept the system time, so that everything that has expired by then is deleted."""
+    await log_operator_action(scope, "confirm_clock")
+    await scope.runtime.expiry_clock.confirm()
+    await _check_clock(scope.runtime)
+
+
+async def _check_clock(runtime: Runtime) -> None:
+    skew_ms = runtime.expiry_clock.skew_ms()
+    if abs(skew_ms) <= MAX_SKEW_MS:
+        await clear_alert(runtime, "expiry-clock")
+        return
+    text = (
+        "The server was off for more than a day, or its clock jumped ahead. Retention and other"
+        f" deletions by age are behind, and catch up at {MAX_CLOCK_RATE} hours per hour."
+        if skew_ms > 0
+        else "The clock went back by more than a day, which delays retention and other deletions."
+    )
+    remedy = "Check the system time. If it is right, run `hearth admin confirm-clock`."
+    await raise_alert(runtime, "expiry-clock", text, remedy)
+
+
+async def _check_rules(runtime: Runtime) -> None:
+    """Cover the server's rule, restored rules and imports. Guilds get their own warning."""
+    rules = await runtime.metadata.led_retention_rules(None)
+    waiting = [rule for rule in rules if rule.is_waiting and not rule.author_id]
+    imports = await import_deadlines(runtime) if rules else {}
+    # Counting reads the history, and a changed text would show the alert again.
+    causes = (
+        {rule.revision for rule in rules if rule in waiting or imports},
+        {id: (until_ms // DAY_MS) for id, until_ms in imports.items()},
+        {(run.id, run.state) for run in await runtime.metadata.list_import_runs()}
+        if imports
+        else (),
+    )
+    if causes == runtime.messages.retention_alert_causes:
+        return
+    guild_ids = {*imports, *(rule.guild_id for rule in waiting)}
+    counts = await count_pending(runtime, [None] if None in guild_ids else guild_ids)
+    if waiting or counts.messages or counts.files:
+        waits = [rule.wait_ms for rule in waiting]
+        waits += map(runtime.expiry_clock.wait_ms, imports.values())
+        start = _format_time(runtime, min(waits))
+        sentences = [
+            f"Retention will permanently delete content as early as {start}.",
+            f"Messages: {counts.messages}{'+' * counts.partial}.",
+            f"Files: {counts.files}{'+' * counts.partial}.",
+            f"Audit log entries: {counts.audit_log_entries}.",
+            *(rule.limits.describe(rule.target_id) for rule in waiting[:MAX_NAMED_RULES]),
+            *(f"Rules apply to community {id} a day after its import ends." for id in imports),
+        ]
+        remedy = (
+            "To keep it, change the rules under Retention in the console, or in the settings of"
+            " the community or channel."
+        )
+        await raise_alert(runtime, "retention", " ".join(sentences), remedy)
+    else:
+        await clear_alert(runtime, "retention")
+    runtime.messages.retention_alert_causes = causes
+
+
+async def _check_undo_period(runtime: Runtime) -> None:
+    """Let a shorter `moderation.keep_deleted_hours` wait for a day, however it was set."""
+    metadata, clock, keep_s = (
+        runtime.metadata,
+        runtime.expiry_clock,
+        runtime.settings.keep_deleted_s,
+    )
+    stored = await metadata.cursors([PERIOD_CURSOR, _NEXT_PERIOD_CURSOR, _DEADLINE_CURSOR])
+    state = dict(stored)
+    if state.get(_NEXT_PERIOD_CURSOR) != keep_s:
+        state |= {_NEXT_PERIOD_CURSOR: keep_s, _DEADLINE_CURSOR: clock.deadline_ms(GRACE_MS)}
+    deadline_ms, count = state[_DEADLINE_CURSOR], 0
+    if keep_s >= state.get(PERIOD_CURSOR, 0) or clock.now_ms() >= deadline_ms:
+        state[PERIOD_CURSOR] = keep_s
+    else:
+        before = first_id(deadline_ms - max(keep_s * 1000, GRACE_MS))
+        count = len(await metadata.list_expired_actions(before, MAX_COUNTED_ACTIONS))
+    if state != stored:
+        await metadata.set_cursors(state)
+    if count:
+        text = (
+            f"moderation.keep_deleted_hours was lowered to {keep_s // 3600}. Older moderator"
+            " actions, and the content that they deleted, will be erased at"
+            f" {_format_time(runtime, clock.wait_ms(deadline_ms))}."
+            f" Actions: {count}{'+' * (count == MAX_COUNTED_ACTIONS)}."
+        )
+        await raise_alert(runtime, "undo-period", text, "To keep them, raise the setting again.")
+    else:
+        await clear_alert(runtime, "undo-period")
+
+
+def _format_time(runtime: Runtime, wait_ms: int) -> str:
+    return f"{datetime.fromtimestamp((runtime.wall_ms() + wait_ms) / 1000, UTC):%Y-%m-%d %H:%M} UTC"

@@ -1,0 +1,152 @@
+"""No job erases data because of a wrong clock, and operators are warned of what will go."""
+
+from typing import Any
+
+import msgspec
+import pytest
+
+from hearth.actions.moderation.undo.expiry import erase_expired
+from hearth.actions.operator.expiry_alerts import update_expiry_alerts
+from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
+from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
+from hearth.core.imports.models import ImportRun
+from hearth.core.operations import OPERATIONS, OPERATOR
+from hearth.core.serialization import timestamp
+from hearth.core.users.auth.models import OneTimeLink
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.expiry_clock import ExpiryClock
+from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
+from hearth.store.metadata.schema import TABLES
+from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
+from tests.support.actions.retention import DAY_S, post, run_for, set_rule, texts
+
+JOBS = {job.name: job for job in (*LOG_JOBS, *CLEANUP_JOBS, *EMAIL_JOBS)}
+
+# fmt: off
+ERASE_BY_AGE = [
+    "retention-clocks", "retention", "expiry", "scheduled-events", "exports", "old-rows",
+    "import-tokens", "unattached-files", "blobs", "emails",
+]
+OTHER_JOBS = {
+    "never returns; drafts use the expiry clock": ["imports"],
+    "erases what has lost its owner, at any age": [
+        "attachments", "copies", "claims", "objections", "orphaned-messages", "account-deletions",
+        "account-purges", "ban-sweeps", "direct-uploads",
+    ],
+    "counts uptime": ["trim-journal", "temporary-members"],
+    "must be punctual, and keeps the content": [
+        "polls", "threads", "reminders", "scheduled-messages",
+    ],
+    "erases no content": [
+        "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
+        "token-uses", "digests", "report-alert",
+    ],
+}
+# fmt: on
+
+
+def test_every_job_is_classified() -> None:
+    """A new job that erases by age must use `runtime.expiry_clock`."""
+    assert set(ERASE_BY_AGE).union(*OTHER_JOBS.values()) == JOBS.keys()
+
+
+async def restart(app: AppHarness, patch: pytest.MonkeyPatch, days: int) -> None:
+    wall = app.clock.wall
+    patch.setattr(app.clock, "wall", lambda: wall() + days * DAY_S)
+    for leader in app.leaders:
+        leader.expiry_clock = ExpiryClock(app.clock, leader.metadata)
+        await leader.expiry_clock.sync()
+
+
+async def run_jobs(app: AppHarness) -> dict[str, Any]:
+    for name in ERASE_BY_AGE:
+        await app.run_job(JOBS[name].run)
+    return await app.leader.metadata._database.read(
+        lambda sql: {table.name: table.few(sql, "") for table in TABLES}
+    )
+
+
+async def alerts(app: AppHarness) -> dict[str, str]:
+    await update_expiry_alerts(app.coordinator)
+    return {alert.key: alert.text for alert in app.coordinator.alerts.active()}
+
+
+async def test_a_clock_ahead_erases_nothing_until_it_is_confirmed(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pin = await post(app, f"<@{BOB}>", file=b"file")
+    await app.call("create_pin", ANN, channel_id=TEXT, message_id=pin)
+    await set_rule(app, GUILD, message_days=1, audit_log_days=30)
+    await run_for(app, 2)
+    await app.call("delete_pin", ANN, channel_id=TEXT, message_id=pin)
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    soon_ms = app.leader.wall_ms() + 3 * DAY_S * 1000
+    event = {
+        "name": "e",
+        "privacy_level": 2,
+        "entity_type": 3,
+        "entity_metadata": {"location": "x"},
+        "scheduled_start_time": timestamp(soon_ms),
+        "scheduled_end_time": timestamp(soon_ms + 60_000),
+    }
+    await app.call("create_guild_scheduled_event", ANN, event, guild_id=GUILD)
+    await app.coordinator.write(
+        [
+            OneTimeLink(hash=kind.encode(), kind=kind, user_id=ANN, expires_at_ms=soon_ms)
+            for kind in (REVOKED_LINK_KIND, SPENT_LINK_KIND)
+        ]
+    )
+    before = await run_jobs(app)
+    await restart(app, monkeypatch, 400)
+    assert await run_jobs(app) == before
+    assert (await alerts(app)).keys() == {"expiry-clock"}
+    await dispatch(app.entry, OPERATIONS["confirm_clock"], OPERATOR, {})
+    after = await run_jobs(app)
+    for table in ("deleted_channels", "audit_log", "links", "scheduled_events"):
+        assert after[table] != before[table], table
+    assert (await texts(app), await alerts(app)) == ([], {})
+
+
+async def test_a_clock_behind_neither_stalls_rules_nor_ages_messages(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await set_rule(app, GUILD, message_days=2)
+    await run_for(app, 10)
+    await restart(app, monkeypatch, -200)
+    await run_for(app, 0)
+    assert "went back" in (await alerts(app))["expiry-clock"]
+    await post(app, "new")
+    await restart(app, monkeypatch, 200)
+    await run_for(app, 1)
+    assert (await texts(app), await alerts(app)) == (["new"], {})
+    await run_for(app, 1.1)
+    assert await texts(app) == []
+
+
+@pytest.mark.parametrize("cause", ["rule", "import"])
+async def test_an_alert_stays_until_the_deletion(app: AppHarness, cause: str) -> None:
+    await post(app, "old")
+    await run_for(app, 2)
+    await set_rule(app, 0 if cause == "rule" else GUILD, message_days=1)
+    if cause == "import":
+        assert await alerts(app) == {}
+        run = ImportRun(
+            id=1, kind="dce", state="done", guild_id=GUILD, fetched_at_ms=app.leader.wall_ms()
+        )
+        await app.leader.write([run])
+    for days in (0.9, 0.1):
+        assert "2027-01-18 08:16 UTC. Messages: 1." in (await alerts(app))["retention"]
+        await run_for(app, days)
+    assert (await texts(app), await alerts(app)) == ([], {})
+
+
+async def test_a_shorter_undo_period_waits_a_day(app: AppHarness) -> None:
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    assert await alerts(app) == {}
+    for leader in app.leaders:
+        leader.settings = msgspec.structs.replace(leader.settings, keep_deleted_s=3600)
+    for is_waiting in (True, False):
+        await run_for(app, 1)
+        assert ("Actions: 1." in (await alerts(app)).get("undo-period", "")) == is_waiting
+        await app.run_job(erase_expired)
+        assert bool(await app.leader.metadata.list_deleted_channels(GUILD)) == is_waiting
