@@ -50,6 +50,7 @@ async def test_rules_are_previewed_and_shown_to_members(
     await expect(page.get_by_text("Channel rule:")).to_be_visible()
     await page.keyboard.press("Escape")
     await expect(page.get_by_role("note")).to_contain_text("Messages are deleted after 1 day.")
+    await expect(page.get_by_text("Retention will permanently delete")).to_be_visible()
     await look("notice")
     channel = page.url.rpartition("/")[2]
     for path, days, shown in (  # Edits from elsewhere reach the open channel.
@@ -80,4 +81,12 @@ async def test_rules_are_previewed_and_shown_to_members(
     await page.get_by_label("Keep audit log").fill("")
     await page.get_by_role("button", name="Remove rule").click()
     await expect(page.get_by_text("Community rule:")).to_have_count(0)
+
+    await api.patch(f"/guilds/{guild}", {"name": "Renamed"})
+    await page.get_by_role("link", name="Recovery").click()
+    await page.get_by_role("radio", name="Revert a moderator's actions").check(force=True)
+    await page.get_by_label("Member or bot").select_option(index=1)
+    await expect(page.get_by_text("Changed the retention rule of #general")).to_have_count(2)
+    await expect(page.get_by_role("region", name="Fix these yourself")).to_contain_text("Renamed")
+    await look("revert")
     assert inspector.faults == []

@@ -202,6 +202,7 @@ export const audit = texts("audit", {
     retention_message_days: "Keep messages (days)",
     retention_file_days: "Keep files (days)",
     retention_audit_log_days: "Keep audit log entries (days)",
+    retention_exempt: "Exempt from the community rule",
     retention_keep_pins: "Keep pinned messages",
     rate_limit_per_user: "Slowmode",
     archived: "Archived",

@@ -40,6 +40,7 @@ export const consoleRestore = texts("consoleRestore", {
     foreign: "The backup comes from another server, so it replaces all accounts and communities of this one.",
     foreignPlace: "If this server already has backups, it needs a new destination for them afterward.",
     operators: "Operators in the backup: {names}. Afterward, an operator logs in with the password from the time of the backup.",
+    retention: "This backup has retention rules. Those that you haven't removed since will resume deleting old content 24 hours after the restore. An alert will show how much.",
     authors: "Erased imported authors will return, or newer import exclusions will be lost.",
     damaged: { one: "{count} file is damaged and will be missing.", other: "{count} files are damaged and will be missing." },
     damagedMessages: { one: "{count} message is damaged and stays hidden.", other: "{count} messages are damaged and stay hidden." },

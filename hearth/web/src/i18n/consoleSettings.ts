@@ -27,7 +27,7 @@ export const consoleSettings = texts("consoleSettings", {
     "server.name": { label: "Server name", hint: "Shown in emails, passkeys and authenticator apps." },
     "registration.mode": { label: "Registration", options: { open: "Anyone can register", invite: "Invite only", closed: "Closed (operators create accounts)" } },
     "discovery.enabled": { label: "Allow communities in Discover", hint: "Everyone with an account can find and join a listed community." },
-    "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content. Lowering it also purges older deletions." },
+    "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content. Lowering it also purges older deletions, after a day." },
     "limits.scale": { label: "Rate limit multiplier", hint: "2 allows twice as many requests. The minimum is 0.5." },
     "applications.creators": { label: "Who can create bots", options: { everyone: "Everyone", operators: "Operators", nobody: "No one" } },
     "applications.per_person": { label: "Applications per user" },

@@ -17,6 +17,8 @@ export const messages = texts("messages", {
   endPoll: "End poll",
   edit: "Edit",
   pin: "Pin",
+  unpinnedExpires: "A retention rule will permanently delete this message in a day, unless you pin it again.",
+  unpinnedFilesExpire: "A retention rule will permanently delete this message's files in a day, unless you pin it again.",
   unpin: "Unpin",
   removeEmbeds: "Remove embeds",
   showEmbeds: "Show embeds",

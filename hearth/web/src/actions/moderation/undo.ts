@@ -1,6 +1,6 @@
 // Takes actions of moderators back, and deletes a person's recent messages.
 import { request } from "../../api/client.ts";
-import type { Id, User } from "../../core/api/types.ts";
+import type { AuditEntry, Id, User } from "../../core/api/types.ts";
 import { type Action, OWN_ACTIONS, type Undone } from "../../core/moderation/undo.ts";
 import { learn } from "../../store/users/users.ts";
 
@@ -20,6 +20,8 @@ export interface ActionsPage {
   /** Leads to the next page, if there may be one. */
   before: Id | null;
   keep_seconds: number;
+  /** The changes that undo doesn't cover. */
+  manual?: AuditEntry[];
 }
 
 /** Return a page of the actions that can be undone, the newest first, and store the users that they name. */
@@ -30,12 +32,13 @@ export async function listActions(guildId: Id, query: ActionsQuery): Promise<Act
 }
 
 /** Return the actions of all pages. */
-export async function allActions(guildId: Id, query: ActionsQuery): Promise<Action[]> {
-  const all: Action[] = [];
+export async function allActions(guildId: Id, query: ActionsQuery): Promise<{ actions: Action[]; manual: AuditEntry[] }> {
+  const all = { actions: [] as Action[], manual: [] as AuditEntry[] };
   let before: Id | null = null;
   do {
     const page: ActionsPage = await listActions(guildId, { ...query, before });
-    all.push(...page.actions);
+    all.actions.push(...page.actions);
+    all.manual.push(...(page.manual ?? []));
     before = page.before;
   } while (before);
   return all;

@@ -24,6 +24,8 @@ import { open } from "../messages/messages.ts";
 import { keepPictures } from "../messages/media/pictures.ts";
 import { startWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
+import { afterRetention } from "../../core/moderation/retention/rules.ts";
+import { channelRules, setChannelRules } from "../../store/moderation/retention/rules.ts";
 
 /** Maximum channels whose messages are kept: those visited last. */
 const MOST_CHANNELS = 10;
@@ -74,7 +76,7 @@ function keptOf(id: Id): Known["channels"] {
   if (!stretch?.atEnd) return [left.get(id) ?? []].flat();
   const ids = stretch.ids.slice(-MOST_MESSAGES);
   const atStart = stretch.atStart && ids.length === stretch.ids.length;
-  return [{ id, atStart, messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
+  return [{ id, atStart, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
 }
 
 /** Return the pictures of the lists beside the messages, then those of the kept messages, the newest first. */
@@ -152,9 +154,22 @@ async function renew(): Promise<void> {
   await save();
 }
 
+/** Apply each channel's last known retention rules, because an offline device hears of no deletions. */
+async function withoutExpired(known: Known): Promise<Known> {
+  const length = lengthOf(known);
+  for (const channel of known.channels) {
+    const rules = channel.rules;
+    if (!rules?.length) continue;
+    if (!channelRules[channel.id]) setChannelRules(channel.id, structuredClone(rules));
+    channel.messages = JSON.stringify((JSON.parse(channel.messages) as Message[]).flatMap((message) => afterRetention(message, rules, serverNow()) ?? []));
+  }
+  if (lengthOf(known) < length) await keepKnown(known, () => known.userId === read("owner", null));
+  return known;
+}
+
 async function usable(): Promise<Known | undefined> {
   const known = await readKnown();
-  if (!known || (known.userId === read("owner", null) && serverNow() - known.at < MOST_MS)) return known;
+  if (!known || (known.userId === read("owner", null) && serverNow() - known.at < MOST_MS)) return known && withoutExpired(known);
   forgetKnown();
   return undefined;
 }
@@ -184,6 +199,7 @@ export async function prepare(): Promise<void> {
       }, copied === id ? PAUSE_MS : OPENED_MS);
       copied = id;
     });
+    createEffect(on(() => channelRules[place().channel ?? ""]?.length, (count) => count && void save()));
     createEffect(on(() => session.connection === "ready", (ready) => ready || untrack(() => void save()), { defer: true }));
     createEffect(() => {
       if (session.phase !== "out") return;
@@ -208,4 +224,6 @@ export async function recall(): Promise<void> {
     for (const one of known.channels) put(one.id, JSON.parse(one.messages) as Message[], "newest", { atStart: one.atStart, atEnd: true });
     lostSince(known.at);
   });
+  // The pictures of expired messages go too.
+  if (known.channels.some((one) => one.rules?.length)) picturing = keepPictures(pictures(known.channels), () => known.userId === read("owner", null)).catch(() => {});
 }

@@ -1,11 +1,12 @@
 // The panel with the pinned messages of a channel.
 import { createResource, type JSX, Show } from "solid-js";
-import { listPins, pin } from "../../actions/messages/messages.ts";
+import { listPins } from "../../actions/messages/messages.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels, may } from "../../store/guilds/channels.ts";
 import { Button } from "../../ui/Button.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { setPinned } from "../moderation/retention/setPinned.ts";
 import { jumpTo } from "./jump.ts";
 import { CardFoot, MessageCard, MessageList, Panel } from "../shell/Panel.tsx";
 import { againWhenBack } from "../shell/whenBack.ts";
@@ -25,7 +26,7 @@ export default function Pins(props: { channel: Channel }): JSX.Element {
             <CardFoot>
               <Button onClick={() => jumpTo(message)}>{words.pins.jump}</Button>
               <Show when={can()}>
-                <Button kind="quiet" onClick={() => void attempt(() => pin(message, false)).then(() => refetch())}>
+                <Button kind="quiet" onClick={() => void attempt(() => setPinned(message, false)).then(() => refetch())}>
                   {words.unpin}
                 </Button>
               </Show>

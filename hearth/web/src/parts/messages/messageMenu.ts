@@ -13,6 +13,7 @@ import { myId } from "../../store/users/session.ts";
 import { copy } from "../../ui/clipboard.ts";
 import type { MenuItem } from "../../ui/Menu.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { setPinned } from "../moderation/retention/setPinned.ts";
 import { commandHooks } from "../bots/commands/hooks.ts";
 import { focusComposer } from "./composer/active.ts";
 import { openDialog } from "../shell/dialogs.ts";
@@ -94,7 +95,7 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
     found.thread = () => openDialog({ kind: "thread", channelId: of.id, message });
   }
   if (open && own && written && isEditable(message)) found.edit = () => void setEditing(message.channel_id, message.id);
-  if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => actions.pin(message, !message.pinned));
+  if (open && written && may(channel, "PIN_MESSAGES")) found.pin = () => void attempt(() => setPinned(message, !message.pinned));
   const { poll, flags } = message;
   const copiable = written && !poll && !(flags & MessageFlag.LOADING);
   if (copiable && may(channel, "READ_MESSAGE_HISTORY")) found.forward = () => openDialog({ kind: "forward", message });

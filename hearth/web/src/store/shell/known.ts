@@ -1,6 +1,7 @@
 // The browser's copy of what the client last knew, for days without a server. One record, of one person.
 import type { Id } from "../../core/api/types.ts";
 import { KNOWN } from "./kept.ts";
+import type { Rule } from "../../core/moderation/retention/rules.ts";
 
 const STORE = "known";
 
@@ -11,7 +12,7 @@ export interface Known {
   /** Communities, channels and people as JSON, in the form of the event READY. */
   world: string;
   /** Messages as JSON, the channel visited last first. */
-  channels: { id: Id; atStart: boolean; messages: string }[];
+  channels: { id: Id; atStart: boolean; messages: string; rules?: Rule[] }[];
 }
 
 /** Return the size of a copy in characters. */

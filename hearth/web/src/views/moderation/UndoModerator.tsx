@@ -12,6 +12,7 @@ import { today } from "../../store/time/clock.ts";
 import { Button } from "../../ui/Button.tsx";
 import { SelectField, Switch } from "../../ui/Field.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { ManualChanges } from "./ManualChanges.tsx";
 import styles from "./Undo.module.css";
 import { UndoEffects } from "./UndoEffects.tsx";
 
@@ -30,10 +31,12 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
   const [everybody, ofEverybody] = createResource(() => !props.only && { seconds: seconds() }, load);
   const [found, ofPerson] = createResource(() => Boolean(who()) && { user_id: who(), seconds: seconds() }, load);
   const error = () => found.error ?? everybody.error;
-  const actions = () => (who() && found.state === "ready" ? found() : []);
+  const actions = () => (who() && found.state === "ready" ? found().actions : []);
+  const manual = () => (who() && found.state === "ready" ? found().manual : []);
   const people = (): [string, string][] => {
     const counts = new Map<Id, number>(chosen() ? [[chosen(), 0]] : []);
-    for (const { user_id } of (!everybody.error && everybody.latest) || []) if (user_id) counts.set(user_id, (counts.get(user_id) ?? 0) + 1);
+    const all = everybody.error ? undefined : everybody.latest;
+    for (const { user_id } of all ? [...all.actions, ...all.manual] : []) if (user_id) counts.set(user_id, (counts.get(user_id) ?? 0) + 1);
     const busiest = [...counts].sort((a, b) => b[1] - a[1]);
     return [["", text.choose], ...busiest.map(([id, count]): [string, string] => [id, text.option({ name: nameIn(props.guildId, id), count })])];
   };
@@ -92,6 +95,9 @@ export function UndoModerator(props: { guildId: Id; only?: Id }): JSX.Element {
           )}
         </Show>
       </div>
+      <Show when={manual().length}>
+        <ManualChanges entries={manual()} guildId={props.guildId} />
+      </Show>
       <Show when={!error() && empty()}>
         <p class="soft">{loading() ? "…" : text.none}</p>
       </Show>

@@ -28,6 +28,10 @@ export function sentenceOf(effect: Effect, guildId: Id): string {
       return words.channelCreated({ channel });
     case "channel_changed":
       return (key === "parent_id" || key === "position" ? words.channelMoved : words.channelChanged)({ channel });
+    case "channel_retention":
+      return words.channelRetention({ channel });
+    case "guild_retention":
+      return words.guildRetention;
     case "overwrite":
       return words.overwrite({ channel, target: user_id ? people : key ? `@${key.replace(/^@/, "")}` : text.goneRole });
     case "role_deleted":

@@ -2,11 +2,11 @@
 import { request } from "../../../api/client.ts";
 import type { Level, Limits, Preview, Rule } from "../../../core/moderation/retention/rules.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { setChannelRules } from "../../../store/moderation/retention/rules.ts";
+import { setChannelRules, setPendingDeletions, updateCounts } from "../../../store/moderation/retention/rules.ts";
 
 export interface RetentionTarget {
   level: Level;
-  load: () => Promise<{ rules: Rule[] }>;
+  load: () => Promise<{ rules: Rule[]; pending_at?: string }>;
   preview: (limits: Limits) => Promise<Preview>;
   save: (limits: Limits) => Promise<unknown>;
 }
@@ -24,7 +24,25 @@ export function retentionOf(level: "guild" | "channel", id: Id): RetentionTarget
 }
 
 /** Refresh a channel's rules. After a failure, the last known ones stay. */
-export async function loadChannelRules(id: Id): Promise<void> {
+export async function loadChannelRules(id: Id, guildId?: Id | null): Promise<void> {
   const found = await retentionOf("channel", id).load().catch(() => undefined);
-  if (found) setChannelRules(id, found.rules);
+  if (!found) return;
+  setChannelRules(id, found.rules);
+  if (guildId) await loadPending(guildId, found.pending_at);
+}
+
+/** Counting reads a community's history, so switching channels reuses the last result. */
+const RECOUNT_MS = 600_000;
+let counted = "";
+
+async function loadPending(guildId: Id, at: string | undefined): Promise<void> {
+  const key = at ? [guildId, updateCounts[guildId], Math.floor(performance.now() / RECOUNT_MS)].join() : "";
+  if (at && key === counted) return;
+  counted = key;
+  try {
+    const pending = at ? { ...(await request<Preview>("GET", `/guilds/${guildId}/retention/pending`)), at } : undefined;
+    if (key === counted) setPendingDeletions(guildId, pending);
+  } catch {
+    counted = "";
+  }
 }

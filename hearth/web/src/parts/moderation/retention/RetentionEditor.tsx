@@ -39,7 +39,10 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
     audit_log_days: days("audit_log_days") ?? null,
     keep_pins: draft.keep_pins ?? own()?.keep_pins ?? true,
     include_dms: draft.include_dms ?? own()?.include_dms ?? false,
+    exempt: props.target.level === "channel" ? (draft.exempt ?? own()?.exempt ?? false) : undefined,
   });
+  const endsExemption = () => own()?.exempt && !limits().exempt;
+  const keepsAll = () => fields().every((field) => days(field) === null) && !endsExemption();
   const review = async () => {
     const [target, next] = [props.target, limits()];
     const run = async () => {
@@ -48,7 +51,7 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
       props.onSaved();
       say(text.saved);
     };
-    if (!fields().some(days)) return run();
+    if (keepsAll()) return run();
     const preview = await target.preview(next);
     confirm({ title: text.confirm, text: preview.partial ? text.deletesAtLeast : text.deletes, action: text.save, details: () => <Counts preview={preview} />, run });
   };
@@ -63,7 +66,7 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
       <For each={props.rules}>
         {(rule) => (
           <p>
-            <b>{text.levels[rule.level]}</b> {describeRules([rule])} {rule.audit_log_days && text.auditLogExpires({ count: rule.audit_log_days })}
+            <b>{text.levels[rule.level]}</b> {rule.exempt && text.isExempt} {describeRules([rule])} {rule.audit_log_days && text.auditLogExpires({ count: rule.audit_log_days })}
           </p>
         )}
       </For>
@@ -81,12 +84,13 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
         )}
       </For>
       <Switch label={text.keepPins} hint={text.keepPinsHint} checked={limits().keep_pins} onChange={(on) => setDraft("keep_pins", on)} />
+<Show when={props.target.level === "channel"}><Switch label={text.exempt} hint={text.exemptHint} checked={limits().exempt ?? false} onChange={(on) => setDraft("exempt", on)} /></Show>
       <Show when={props.target.level === "server"}>
         <Switch label={text.includeDms} checked={limits().include_dms} onChange={(on) => setDraft("include_dms", on)} />
       </Show>
       <div>
-        <Button kind="primary" busy={busy()} disabled={fields().some(isInvalid) || !(own() || fields().some(days))} onClick={() => void submit()}>
-          {own() && fields().every((field) => days(field) === null) ? text.remove : text.review}
+        <Button kind="primary" busy={busy()} disabled={fields().some(isInvalid) || !(own() || limits().exempt || fields().some(days))} onClick={() => void submit()}>
+          {keepsAll() && limits().exempt ? text.save : keepsAll() && own() ? text.remove : text.review}
         </Button>
       </div>
     </div>

@@ -3,7 +3,7 @@ import { createEffect, createMemo, type JSX, lazy, onCleanup, Show, Suspense } f
 import { loadChannelRules } from "../../../actions/moderation/retention/rules.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { channels } from "../../../store/guilds/channels.ts";
-import { channelRules, ruleEdits, updateCounts } from "../../../store/moderation/retention/rules.ts";
+import { channelRules, pendingDeletions, ruleEdits, updateCounts } from "../../../store/moderation/retention/rules.ts";
 
 const RetentionBanner = lazy(() => import("./RetentionBanner.tsx"));
 
@@ -14,6 +14,10 @@ const REFRESH_MS = 3_600_000;
 
 export function RetentionNotice(props: { channelId: Id }): JSX.Element {
   const rules = createMemo(() => channelRules[props.channelId]?.filter((rule) => rule.message_days || rule.file_days) ?? []);
+  const pending = () => {
+    const found = pendingDeletions[channels[props.channelId]?.guild_id ?? ""];
+    return found && (found.messages || found.files || found.audit_log_entries || found.partial) ? found : undefined;
+  };
   const updates = createMemo(() => {
     const channel = channels[props.channelId];
     return [props.channelId, channel?.parent_id, channel?.guild_id].map((id) => id && updateCounts[id]).join();
@@ -23,16 +27,16 @@ export function RetentionNotice(props: { channelId: Id }): JSX.Element {
     ruleEdits();
     updates();
     const refresh = () => {
-      void loadChannelRules(id);
+      void loadChannelRules(id, channels[id]?.guild_id);
       timer = setTimeout(refresh, REFRESH_MS);
     };
     let timer = setTimeout(refresh, DELAY_MS);
     onCleanup(() => clearTimeout(timer));
   });
   return (
-    <Show when={rules().length}>
+    <Show when={rules().length || pending()}>
       <Suspense>
-        <RetentionBanner rules={rules()} />
+        <RetentionBanner rules={rules()} pending={pending()} />
       </Suspense>
     </Show>
   );

@@ -255,6 +255,7 @@ function Ready(props: { server: Server; prepared: Prepared }): JSX.Element {
       other_server && !new_place && text.ready.foreignPlace,
       text.ready.operators({ names: operators.join(", ") }),
       authors_return && text.ready.authors,
+      props.prepared.has_retention_rules && text.ready.retention,
       damaged_files && text.ready.damaged({ count: damaged_files }),
       damaged_messages && text.ready.damagedMessages({ count: damaged_messages }),
     ];

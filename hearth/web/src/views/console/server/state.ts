@@ -48,6 +48,7 @@ export interface Prepared {
   operators: string[];
   damaged_files: number;
   damaged_messages: number;
+  has_retention_rules?: boolean;
   other_server: boolean;
   new_place: boolean;
   authors_return: boolean;
