@@ -129,11 +129,11 @@ async def _preview(scope: ChannelScope, url: str) -> EmbedObject | None:
     media = EmbedMediaObject(
         url=f"{runtime.settings.origin}/cdn/{link.path}", content_type=file.content_type
     )
-    if (
-        file.channel_id == scope.channel.id
-        and _is_posted(file)
-        and await can_view_file(scope, file)
-    ):
+    is_relayed = scope.caller.kind != "user" and link.is_valid(
+        runtime.settings.key, runtime.wall_ms()
+    )
+    is_here = file.channel_id == scope.channel.id and _is_posted(file)
+    if is_relayed or (is_here and await can_view_file(scope, file)):
         media.url = link.sign(*runtime.link_signer())
     source = file.message_id and await try_fetch_message(runtime, file.channel_id, file.message_id)
     for original in source.attachments if source else ():

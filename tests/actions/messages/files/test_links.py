@@ -113,6 +113,7 @@ def test_the_table_has_every_url_field_of_a_message():
 @pytest.mark.usefixtures("play")
 async def test_a_relayed_link_stays_valid_in_every_field(app):
     url = await upload(app, name="карта (1).png")
+    assert opens(app, (await send(app, BOT, {"content": url}))["embeds"][0]["thumbnail"])
     sent = {
         (base, name): await send(app, BOT, body)
         for base in BASES

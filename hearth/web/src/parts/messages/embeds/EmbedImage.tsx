@@ -43,7 +43,7 @@ export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefine
     setViewing({ pictures: [{ ...image, url, name }], at: 0 });
   };
   return (
-    <Show when={!failed()} fallback={<ExternalImage url={image.url} />}>
+    <Show when={!failed()} fallback={<ExternalImage url={(embed.type === "image" && embed.url) || image.url} />}>
       <div class={small ? styles.thumbnail : styles.image}>
         <GifFrame gif={small ? undefined : embedGif(embed, image)}>
           {(paused) => (
