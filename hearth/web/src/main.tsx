@@ -9,7 +9,7 @@ import { duration } from "./core/time/duration.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { watchUpdates } from "./parts/shell/update.ts";
-import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, Console, Entry, entryOf, GlobalLayer, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
@@ -116,6 +116,11 @@ function App(): JSX.Element {
           </Match>
         </Switch>
       </Suspense>
+      <Show when={session.phase === "in" && !forms()}>
+        <Suspense>
+          <GlobalLayer />
+        </Suspense>
+      </Show>
       <Toasts />
     </>
   );

@@ -1,8 +1,9 @@
 """The web client without a pointer: all daily tasks by keyboard."""
 
+import asyncio
 from collections.abc import Callable
 
-from playwright.async_api import Browser, Locator, Page, expect
+from playwright.async_api import Browser, Locator, Page, Route, expect
 
 from tests.support.e2e.browser import WebUser, wait_indexed
 from tests.support.harness import Client, Server
@@ -140,3 +141,98 @@ async def test_all_daily_tasks_work_by_keyboard(
     await keys.press("Enter")
     await expect(page.get_by_label("Username", exact=True)).to_be_focused()
     assert ann.faults == []
+
+
+async def _switch(page: Page, query: str, message: str = "") -> None:
+    """Use the quick switcher and type on, without waiting for anything."""
+    await page.keyboard.press("Control+k")
+    await page.keyboard.type(f"{query}\n{message}")
+
+
+async def test_typing_continues_in_every_kind_of_conversation(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = clients("ann")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    no_posting = [{"id": guild, "type": 0, "deny": "2048"}]
+    kinds = {
+        "clips": {},
+        "news": {"type": 5},
+        "ideas": {"type": 15},
+        "rules": {"permission_overwrites": no_posting},
+        "adults": {"nsfw": True},
+        "lounge": {"type": 2},
+        "podium": {"type": 13},
+    }
+    ids = {}
+    for name, fields in kinds.items():
+        created = await ann.post(f"/guilds/{guild}/channels", {"name": name, **fields})
+        ids[name] = created.body["id"]
+    await ann.post(f"/channels/{ids['news']}/threads", {"name": "plans", "type": 10})
+    post = await ann.post(
+        f"/channels/{ids['ideas']}/threads", {"name": "raku", "message": {"content": "old"}}
+    )
+    await ann.patch(f"/channels/{post.body['id']}", {"archived": True})
+    await clients("bob").post(f"/channels/{ids['clips']}/messages", {"content": "line\n" * 90})
+    bob = await WebUser.open(
+        browser, server, "bob", viewport={"width": 1440, "height": 400}, service_workers="block"
+    )
+    page, keys = bob.page, bob.page.keyboard
+    focused, composer = page.locator("main :focus"), page.locator("[data-composer]")
+    await bob.go("Den")
+    await expect(composer).to_be_focused()
+    # These wait for a response, which comes only after the typing.
+    requests = {
+        "plans": "threads/active",
+        "raku": f"{ids['ideas']}/threads/search*",
+        "ann": "users/@me/channels",
+        "ideas": "Forum-*.js",
+        "lounge": "VoiceChannel-*.js",
+    }
+    for name in (*requests, "podium", "news", "clips"):
+        held: asyncio.Queue[Route] = asyncio.Queue()
+        if name in requests:
+            await page.route(f"**/{requests[name]}", held.put, times=1)
+        await _switch(page, name, "hi ")
+        if name in requests:
+            await (await asyncio.wait_for(held.get(), 30)).continue_()
+        await keys.type(name)
+        await expect(page.locator("main h1")).to_have_text(name)
+        await expect(focused).to_have_value(f"hi {name}")
+        await expect(page.locator("nav [aria-current]", has_text=name)).to_be_in_viewport()
+    # A space must not press a button, least of all the age gate's.
+    for name in ("rules", "adults"):
+        await _switch(page, name, " ")
+        await expect(focused).to_have_role("heading")
+    await keys.press("Control+,")
+    await expect(page.get_by_role("button", name="Close settings")).to_be_visible()
+    await _switch(page, "clips", "!")
+    await expect(focused).to_have_value("hi clips!")
+    await keys.press("Control+f")
+    await keys.press("Alt+ArrowDown")
+    await expect(focused).to_have_value("hi news")
+    await keys.press("Escape")
+    await _switch(page, "")
+    await expect(focused).to_have_value("hi clips!")
+    # Only an Escape that has nothing to close returns to the end.
+    present = page.get_by_role("button", name="Jump to present")
+    await composer.fill("")
+    await keys.press("PageUp")
+    for shortcut, name in (("Control+p", "Pinned messages"), ("Control+i", "Inbox")):
+        await keys.press(shortcut)
+        await expect(page.get_by_role("complementary", name=name)).to_be_visible()
+        await keys.press("Escape")
+        await expect(present).to_be_visible()
+    await keys.press("Escape")
+    await expect(present).to_be_hidden()
+    await expect(composer).to_be_focused()
+    # Another tab gets the draft with its reply target, and sending clears both here.
+    await page.locator("article").press("r")
+    await keys.type("soon")
+    other = await page.context.new_page()
+    await other.goto(page.url)
+    await expect(other.get_by_text("Replying to bob")).to_be_visible()
+    await other.locator("[data-composer]").press("Enter")
+    await expect(composer).to_have_value("")
+    await expect(page.get_by_text("Replying to bob")).to_be_hidden()
+    assert bob.faults == []

@@ -401,6 +401,12 @@ async def test_a_call_rings_until_it_is_answered(
     ring = bob.page.get_by_role("alertdialog", name="ann is calling you")
     answer = ring.get_by_role("button", name="Answer")
     await expect(answer).to_be_visible()
+    # The card stays usable in the settings, and over a dialog.
+    await bob.page.keyboard.press("Control+,")
+    await bob.page.keyboard.press("Control+/")
+    await expect(bob.page.get_by_role("dialog", name="Keyboard shortcuts")).to_be_visible()
+    await answer.click(trial=True)
+    await bob.page.keyboard.press("Escape")
     while not await answer.evaluate("element => element === document.activeElement"):
         await bob.page.keyboard.press("F6")
     await bob.page.keyboard.press("Enter")
@@ -408,6 +414,15 @@ async def test_a_call_rings_until_it_is_answered(
     await bob.is_in()
     await ann.hears(880)
     await bob.hears(440)
+    # The call bar and the mute shortcut work in the settings.
+    await bob.page.keyboard.press("Control+,")
+    await expect(bob.page.get_by_role("button", name="Close settings")).to_be_visible()
+    await bob.page.keyboard.press("Control+Shift+m")
+    await ann.hears()
+    await bob.page.get_by_role("button", name="Unmute").click()
+    await ann.hears(880)
+    await bob.page.keyboard.press("Control+Alt+Shift+v")
+    await expect(bob.page.locator("[data-composer]")).to_be_focused()
     await ann.page.get_by_role("button", name="Disconnect").click()
     await bob.hears()
     assert ann.faults == bob.faults == []

@@ -7,7 +7,8 @@ export const switcher = texts("switcher", {
   places: "Results",
   nothing: "No results. Try a shorter search.",
   group: "Group",
-  direct: "Direct message",
+  voice: "Voice",
   community: "Community",
-  friend: "Friend",
+  failed: "Couldn't load some members and threads. Search again.",
+  prefixes: "Start with @ for people, # for channels, * for communities or ! to join voice.",
 });

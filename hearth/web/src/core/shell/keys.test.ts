@@ -37,3 +37,22 @@ test("keys that can't work are refused with a reason", () => {
 test("the first keys have no problem", () => {
   for (const command of Object.values(GROUPS).flat()) expect([command, problemOf(command, DEFAULTS[command], {})]).toEqual([command, null]);
 });
+
+test.each([
+  ["Russian", press(".", "c", "Slash"), "list"],
+  ["Russian", press("б", "c", "Comma"), "settings"],
+  ["Arabic", press("ظ", "c", "Slash"), "list"],
+  ["Arabic", press("]", "cs", "KeyD"), "deafen"],
+  ["Arabic", press("لآ", "cs", "KeyB"), "soundboard"],
+  ["Thai", press("?", "cs", "KeyM"), "mute"],
+  ["Dvorak", press("k", "c", "KeyV"), "go"],
+  ["German", press("/", "cs", "Digit7"), "list"],
+  ["German", press("-", "c", "Slash"), undefined],
+  ["AltGr", { ...press("‚", "cas", "KeyV"), getModifierState: () => true }, undefined],
+])("%s layout: %j runs %s", (_, event, command) => {
+  expect(commandOf(event, "everywhere", {})).toBe(command);
+});
+
+test("chosen keys win over another command's default", () => {
+  expect(commandOf(press("p", "c"), "everywhere", { mute: "ctrl p" })).toBe("mute");
+});

@@ -5,7 +5,14 @@ import { fold } from "./words.ts";
 export function fit(name: string, query: string): number {
   // A lone accent would fold to nothing, and match every name.
   const folded = fold(query).trim();
-  const [text, wanted] = folded ? [fold(name), folded] : [name, query.trim()];
+  if (!folded) return literalFit(name, query.trim());
+  // "game night" is all of "🎲┃game-night".
+  const text = fold(name);
+  const words = folded.replace(/[\s_-]+/g, " ").trim();
+  return Math.max(literalFit(text, folded), words ? literalFit(text.replace(/[^\p{L}\p{M}\p{N}]+/gu, " ").trim(), words) : 0);
+}
+
+function literalFit(text: string, wanted: string): number {
   if (!wanted) return 1;
   if (text === wanted) return 5;
   if (text.startsWith(wanted)) return 4;

@@ -17,7 +17,7 @@ const MOST = 8;
 /** Pause after a key before the server is asked for more members of a large community. */
 const ASK_MS = 200;
 
-export function MemberField(props: { label: string; guildId: Id; value?: Id; onChoose: (id: Id) => void }): JSX.Element {
+export function MemberField(props: { label: string; guildId: Id; value?: Id; eligible?: (id: Id) => boolean; onChoose: (id: Id) => void }): JSX.Element {
   const id = createUniqueId();
   const [query, setQuery] = createSignal<string | null>(null);
   const [chosen, setChosen] = createSignal(0);
@@ -28,10 +28,10 @@ export function MemberField(props: { label: string; guildId: Id; value?: Id; onC
   const found = createMemo(() => {
     const wanted = query();
     if (wanted === null) return [];
-    const rank = (one: Id) => Math.max(...[nameIn(props.guildId, one), userName(users[one]), users[one]?.username ?? ""].map((name) => fit(name, wanted)));
+    const rank = (one: Id) => Math.max(...[nameIn(props.guildId, one), userName(users[one]), users[one]?.username ?? ""].map((name) => fit(name, wanted.replace(/^@/, ""))));
     return known()
       .map((one) => ({ one, rank: rank(one), name: nameIn(props.guildId, one) }))
-      .filter((each) => each.rank > 0)
+      .filter((each) => each.rank > 0 && (props.eligible?.(each.one) ?? true))
       .sort((a, b) => b.rank - a.rank || a.name.localeCompare(b.name))
       .slice(0, MOST)
       .map((each) => each.one);
@@ -39,7 +39,7 @@ export function MemberField(props: { label: string; guildId: Id; value?: Id; onC
   createEffect(
     on(query, (wanted) => {
       if (!wanted?.trim() || known().length >= (guilds[props.guildId]?.member_count ?? 0)) return;
-      const timer = setTimeout(() => findMembers(props.guildId, wanted.trim()), ASK_MS);
+      const timer = setTimeout(() => findMembers(props.guildId, wanted.trim().replace(/^@(?=.)/, "")), ASK_MS);
       onCleanup(() => clearTimeout(timer));
     }),
   );

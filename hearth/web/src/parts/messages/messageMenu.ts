@@ -153,6 +153,8 @@ export function runKey(event: KeyboardEvent, message: Message, of: Channel, row:
   const commands: Record<string, (() => void) | undefined> = {
     r: can.reply,
     e: can.edit,
+    f: can.forward,
+    t: can.thread,
     p: can.pin,
     u: can.unread,
     s: can.later,

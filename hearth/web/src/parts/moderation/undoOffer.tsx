@@ -6,6 +6,7 @@ import type { Id } from "../../core/api/types.ts";
 import type { OWN_ACTIONS } from "../../core/moderation/undo.ts";
 import { undoOffer as text } from "../../i18n/undoOffer.ts";
 import { attempt, say } from "../../ui/toast.tsx";
+import { pressed } from "../../core/shell/keys.ts";
 import styles from "./undoOffer.module.css";
 
 /** Time for which the offer stays. It waits while the pointer or the focus is on it. */
@@ -53,7 +54,7 @@ function Offer(props: { done: string; undo: () => Promise<void>; end: () => void
   const key = (event: KeyboardEvent) => {
     // In a field with text, the keys undo typing.
     const typed = (event.target as HTMLInputElement).value;
-    if (event.key !== "z" || !(event.ctrlKey || event.metaKey) || event.shiftKey || typed) return;
+    if (pressed(event) !== "ctrl z" || typed) return;
     event.preventDefault();
     void undo();
   };

@@ -28,6 +28,7 @@ import { firstLine } from "../messages/markup/plainText.ts";
 import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";
 import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
+import { inMainWindow } from "../shell/keyboard/navigation.ts";
 
 /** Pause between two sounds for the same channel. */
 const SOUND_MS = 30_000;
@@ -59,7 +60,7 @@ const plain = new Map<string, Notification>();
 
 /** Return whether the person has a channel before their eyes. */
 const isOpen = (channelId: Id): boolean =>
-  isBeingRead(channelId) || (isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
+  isBeingRead(channelId) || (inMainWindow() && isOnScreen(channelId) && document.hasFocus() && document.visibilityState === "visible");
 
 /** Return the title and text of a channel's notification, for its newest message and the number of unread ones. */
 function wordsOf(message: Message, channel: Channel, kind: "mention" | "message", count: number): { title: string; body: string } {

@@ -43,7 +43,6 @@ const Forward = lazy(() => import("../messages/copies/Forward.tsx"));
 const Follow = lazy(() => import("../messages/copies/Follow.tsx"));
 const Soundboard = lazy(() => import("../voice/soundboard/Soundboard.tsx"));
 const ReportDialog = lazy(() => import("../moderation/reports/ReportDialog.tsx"));
-const Keys = lazy(() => import("./keyboard/Keys.tsx"));
 const Share = lazy(() => import("../messages/share/Share.tsx"));
 
 /** Return the open dialog if it is of this kind. */
@@ -117,9 +116,6 @@ export function Dialogs(): JSX.Element {
         <Match when={of("requests")}>{(asked) => <MyRequests guildId={asked().guildId} onClose={closeDialog} />}</Match>
         <Match when={of("report")} keyed>
           {(asked) => <ReportDialog {...asked} onClose={closeDialog} />}
-        </Match>
-        <Match when={of("keys")}>
-          <Keys onClose={closeDialog} />
         </Match>
         <Match when={doomed()}>{(message) => <DeleteMessage message={message()} onClose={() => setDoomed(null)} />}</Match>
       </Switch>

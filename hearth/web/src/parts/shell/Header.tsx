@@ -32,18 +32,19 @@ import { isAgeGated } from "../../store/moderation/ageGate.ts";
 
 const text = shell.header;
 
+export function toggleMembers(): void {
+  if (tight()) setPane(pane() === "members" ? "none" : "members");
+  else {
+    setMembersOpen(panel() !== "none" || chatting() || Boolean(place().thread) || !membersOpen());
+    if (place().thread) closeThread();
+    setChatting(false);
+  }
+  setPanel("none");
+}
+
 export function Header(props: { title: string; channel?: Channel; icon?: IconName }): JSX.Element {
   const personal = () => (props.channel && isPrivate(props.channel) ? props.channel : undefined);
   const askToFollow = () => props.channel && openDialog({ kind: "follow", channelId: props.channel.id });
-  const toggleMembers = () => {
-    if (tight()) setPane(pane() === "members" ? "none" : "members");
-    else {
-      setMembersOpen(panel() !== "none" || chatting() || Boolean(place().thread) || !membersOpen());
-      if (place().thread) closeThread();
-      setChatting(false);
-    }
-    setPanel("none");
-  };
   return (
     <header class={styles.header}>
       <button type="button" class={styles.menu} aria-label={totalMentions() ? text.openMentions({ count: totalMentions() }) : text.open} aria-expanded={pane() === "nav"} onClick={() => setPane(pane() === "nav" ? "none" : "nav")}>

@@ -15,6 +15,7 @@ import { follow } from "../../ui/router.ts";
 import tree from "../guilds/channels/ChannelTree.module.css";
 import { menuAt } from "./menuAt.tsx";
 import { isSecret, pathOf } from "./rights.ts";
+import { revealSelectedRows } from "../shell/keyboard/focus.ts";
 import styles from "./threads.module.css";
 
 /** Threads below one channel, until the person asks for all. */
@@ -49,6 +50,8 @@ export default function Joined(props: { threads: Channel[] }): JSX.Element {
 
 function Row(props: { thread: Channel }): JSX.Element {
   const menu = menuAt(() => props.thread, tree.more);
+  // This row may load after its thread has opened.
+  if (place().channel === props.thread.id) revealSelectedRows();
   const count = () => mentionsIn(props.thread);
   const spoken = () => {
     const name = channelName(props.thread);

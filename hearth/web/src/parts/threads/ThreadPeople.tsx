@@ -3,7 +3,7 @@ import { createSignal, type JSX } from "solid-js";
 import { addToThread } from "../../actions/threads/threads.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { threads } from "../../i18n/threads.ts";
-import { channelName } from "../../store/guilds/channels.ts";
+import { canRead, channelName } from "../../store/guilds/channels.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -20,7 +20,7 @@ export default function ThreadPeople(props: { thread: Channel; onClose: () => vo
   };
   return (
     <Dialog title={text.title({ name: channelName(props.thread) })} onClose={props.onClose} actions={<Button onClick={props.onClose}>{text.done}</Button>}>
-      <MemberField label={text.field} guildId={guildId} onChoose={(userId) => void add(userId)} />
+      <MemberField label={text.field} guildId={guildId} eligible={(userId) => canRead(props.thread, userId)} onChoose={(userId) => void add(userId)} />
       <p class="soft small" role="status">
         {note()}
       </p>

@@ -5,7 +5,7 @@ import { fold } from "../../core/text/words.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
 import { relationships } from "../../store/users/relationships.ts";
-import { users } from "../../store/users/users.ts";
+import { userName, users } from "../../store/users/users.ts";
 import { TextField } from "../../ui/Field.tsx";
 import { Face } from "./Face.tsx";
 import styles from "./FriendPicker.module.css";
@@ -20,7 +20,7 @@ export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => 
       .map((one) => ({ id: one.id, name: nameIn(undefined, one.id), username: users[one.id]?.username ?? "" }));
   const found = () =>
     all()
-      .filter((one) => [one.name, one.username].some((name) => fold(name).includes(fold(query()))))
+      .filter((one) => [one.name, `@${one.username}`, userName(users[one.id])].some((name) => fold(name).includes(fold(query().trim()))))
       .sort((a, b) => a.name.localeCompare(b.name))
       .map((one) => one.id);
   const toggle = (id: Id) => props.onChange(props.chosen.includes(id) ? props.chosen.filter((one) => one !== id) : [...props.chosen, id]);

@@ -1,22 +1,40 @@
 // An incoming call, with buttons to answer or decline it.
-import { For, type JSX } from "solid-js";
-import { call, decline } from "../../actions/voice/voice.ts";
+import { createSignal, For, type JSX, onCleanup, Show } from "solid-js";
+import { Portal } from "solid-js/web";
+import { decline } from "../../actions/voice/voice.ts";
 import type { Id } from "../../core/api/types.ts";
 import { ringing as text } from "../../i18n/ringing.ts";
 import { channelName, channels } from "../../store/guilds/channels.ts";
-import { setPane } from "../../store/shell/place.ts";
 import { ringing, voicesIn } from "../../store/voice/voice.ts";
 import { Button } from "../../ui/Button.tsx";
-import { navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Face } from "../users/Face.tsx";
+import { answerCall } from "./showCall.ts";
 import styles from "./Ringing.module.css";
 
 export default function Ringing(): JSX.Element {
+  // Everything outside a modal dialog or a full-screen element is inert, so the cards move into it.
+  const topmost = () => [...document.querySelectorAll(":modal")].at(-1) ?? document.body;
+  const [host, setHost] = createSignal(topmost());
+  const update = () => setHost(topmost());
+  const observer = new MutationObserver(update);
+  observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["open"] });
+  document.addEventListener("fullscreenchange", update);
+  onCleanup(() => {
+    observer.disconnect();
+    document.removeEventListener("fullscreenchange", update);
+  });
+  const show = (cards: HTMLElement) => queueMicrotask(() => cards.isConnected && cards.showPopover());
   return (
-    <div class={styles.calls}>
-      <For each={ringing()}>{(id) => <Card id={id} />}</For>
-    </div>
+    <Show when={host()} keyed>
+      {(mount) => (
+        <Portal mount={mount} ref={(wrapper) => (wrapper.style.display = "contents")}>
+          <div ref={show} popover="manual" data-ringing class={styles.calls}>
+            <For each={ringing()}>{(id) => <Card id={id} />}</For>
+          </div>
+        </Portal>
+      )}
+    </Show>
   );
 }
 
@@ -32,10 +50,7 @@ function Card(props: { id: Id }): JSX.Element {
   };
   const answer = () => {
     const one = channel();
-    if (!one) return;
-    setPane("none");
-    navigate(`/channels/@me/${one.id}`);
-    void attempt(() => call(one, false));
+    if (one) answerCall(one);
   };
   return (
     <section class={styles.call} data-region role="alertdialog" aria-label={text.label({ name: name() })}>

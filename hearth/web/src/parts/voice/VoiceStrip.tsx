@@ -13,15 +13,16 @@ import { Bars } from "./Quality.tsx";
 import { roomInSight, stayWords } from "./VoiceNotes.tsx";
 import styles from "./VoiceStrip.module.css";
 
-export default function VoiceStrip(): JSX.Element {
+/** A `standalone` strip is the call bar outside the main window, at any width. */
+export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element {
   const muted = () => own.selfMute || own.selfDeaf;
   return (
-    <Show when={narrow()}>
+    <Show when={props.standalone || narrow()}>
       {/* For screen readers: the panel that announces changes is hidden on narrow screens. */}
       <p class="unseen" role="status">
         {stayWords()}
       </p>
-      <Show when={!roomInSight()}>
+      <Show when={props.standalone || !roomInSight()}>
         <section class={styles.strip} aria-label={text.strip}>
           <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={own.phase}>
             <Show when={own.phase === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>

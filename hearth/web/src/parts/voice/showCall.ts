@@ -3,6 +3,8 @@ import type { Channel } from "../../core/api/types.ts";
 import { setChatting, setPane } from "../../store/shell/place.ts";
 import { narrow } from "../../ui/media.ts";
 import { navigate } from "../../ui/router.ts";
+import { call } from "../../actions/voice/voice.ts";
+import { attempt } from "../../ui/toast.tsx";
 
 /** Close whatever hides the call on a phone. */
 export function uncoverCall(): void {
@@ -13,4 +15,10 @@ export function uncoverCall(): void {
 export function showCall(channel: Channel): void {
   navigate(`/channels/${channel.guild_id ?? "@me"}/${channel.id}`);
   uncoverCall();
+}
+
+/** Answer an incoming call. An open dialog stays, with what was typed into it. */
+export function answerCall(channel: Channel): void {
+  if (!document.querySelector("dialog:modal")) showCall(channel);
+  void attempt(() => call(channel, false));
 }

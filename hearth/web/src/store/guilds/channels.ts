@@ -152,6 +152,17 @@ export function hasMessageAccess(channel: Channel | undefined): boolean {
   return (permissionsIn(channel.guild_id, channel, myId(), Infinity) & P.CONNECT) !== 0n;
 }
 
+/** Return whether a member can read a channel. Threads count as their parent, because a mention adds the member. */
+export function canRead(channel: Channel, userId: Id): boolean {
+  const source = (isThread(channel) && channels[channel.parent_id ?? ""]) || channel;
+  return (permissionsIn(channel.guild_id, source, userId, Infinity) & (isVoice(source) ? P.CONNECT : P.VIEW_CHANNEL)) !== 0n;
+}
+
+/** Return whether lists may suggest a channel: "View as" doesn't hide it, and the age gate doesn't hide its name. */
+export function isSuggestible(channel: Channel): boolean {
+  return keptWhileViewing(channel.guild_id, channel) !== 0n && (!isThread(channel) || channelName(channel) === channel.name);
+}
+
 /** Return whether the person has a permission in the whole guild. */
 export function mayIn(guildId: Id | undefined, permission: Permission): boolean {
   return (permissionsIn(guildId, undefined, myId()) & keptWhileViewing(guildId) & P[permission]) !== 0n;

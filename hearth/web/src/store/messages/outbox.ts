@@ -3,7 +3,7 @@ import { createStore, produce } from "solid-js/store";
 import type { Id, Message, StickerItem } from "../../core/api/types.ts";
 import { composer } from "../../i18n/composer.ts";
 import type { Reducers } from "../events.ts";
-import { keep, readAll } from "../shell/kept.ts";
+import { keep, readAll, watchOtherTabs } from "../shell/kept.ts";
 import { myId } from "../users/session.ts";
 import { hasUploads, leaveUploads, restoreUploads } from "./uploads.ts";
 
@@ -127,6 +127,8 @@ export function draft(channelId: Id, text: string): void {
   else setDrafts(produce((all) => void delete all[channelId]));
   keep(`draft.${myId()}.${channelId}`, text || null);
 }
+
+watchOtherTabs<string>(() => `draft.${myId()}.`, (channelId, text) => setDrafts({ [channelId]: text ?? undefined }));
 
 export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {

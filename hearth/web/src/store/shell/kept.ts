@@ -40,6 +40,18 @@ export function readAll<T>(begin: string): Record<string, T> {
   return found;
 }
 
+/** Another tab's value is read after this pause, which skips values that it replaces at once. */
+const SYNC_DELAY_MS = 100;
+
+/** Report the values under `begin()` that other tabs change, by the rest of their names. Null means removed. */
+export function watchOtherTabs<T>(begin: () => string, onChange: (rest: string, value: T | null) => void): void {
+  globalThis.addEventListener?.("storage", ({ key }) => {
+    if (!key?.startsWith(PREFIX + begin())) return;
+    const rest = key.slice((PREFIX + begin()).length);
+    setTimeout(() => onChange(rest, read<T | null>(begin() + rest, null)), SYNC_DELAY_MS);
+  });
+}
+
 /** Functions that restore the first value of each stored signal. */
 const resets = new Map<string, () => void>();
 

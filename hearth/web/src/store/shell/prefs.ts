@@ -24,6 +24,15 @@ export const [openFolders, setOpenFolders] = remembered<number[]>("folders", [])
 /** The last visited channel by guild. The key "" has the last path. */
 export const [places, setPlaces] = remembered<Record<string, string>>("places", {});
 
+const MAX_RECENT_CHANNELS = 6;
+/** IDs of the last visited conversations, the latest first. */
+const [recentChannels, setRecentChannels] = remembered<string[]>("recentChannels", []);
+export { recentChannels };
+
+export function noteVisit(channelId: string): void {
+  setRecentChannels([...new Set([channelId, ...recentChannels()])].slice(0, MAX_RECENT_CHANNELS));
+}
+
 /** Hints that this device does not show again. */
 export const [pastHints, setPastHints] = remembered<string[]>("hints", []);
 

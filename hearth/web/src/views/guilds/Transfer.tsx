@@ -8,6 +8,7 @@ import { confirm } from "../../parts/shell/dialogs.ts";
 import { MemberField } from "../../parts/guilds/MemberField.tsx";
 import { guilds, nameIn } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
+import { users } from "../../store/users/users.ts";
 import styles from "../settings/Settings.module.css";
 
 const text = community.transfer;
@@ -16,7 +17,6 @@ addFieldWords({ USER_IS_DISABLED: text.disabled });
 export function Transfer(props: { guildId: Id }): JSX.Element {
   const owner = () => guilds[props.guildId]?.owner_id ?? "";
   const ask = (id: Id) => {
-    if (id === myId()) return;
     const name = nameIn(props.guildId, id);
     const title = guilds[props.guildId]?.name ?? "";
     confirm({
@@ -32,7 +32,7 @@ export function Transfer(props: { guildId: Id }): JSX.Element {
       <h1>{text.title}</h1>
       <Show when={owner() === myId()} fallback={<p class="soft" role="status">{text.owner({ name: nameIn(props.guildId, owner()) })}</p>}>
         <p class="soft">{text.intro}</p>
-        <MemberField label={text.member} guildId={props.guildId} onChoose={ask} />
+        <MemberField label={text.member} guildId={props.guildId} eligible={(id) => id !== myId() && !users[id]?.bot} onChoose={ask} />
       </Show>
     </div>
   );

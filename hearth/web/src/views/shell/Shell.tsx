@@ -1,5 +1,5 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
-import { createEffect, createSignal, on, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
+import { createEffect, createMemo, createSignal, on, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
 import { lookForCall } from "../../actions/voice/voice.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
@@ -22,8 +22,7 @@ import { guildPath, Rail } from "../../parts/guilds/Rail.tsx";
 import { tellOfRemovals } from "../../parts/guilds/removals.ts";
 import { AgeGate } from "../../parts/moderation/AgeGate.tsx";
 import { SelfBar } from "../../parts/users/SelfBar.tsx";
-import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
-import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
+import { setSwitching } from "../../parts/shell/keyboard/switcher.ts";
 import { EarlySearch } from "../../parts/messages/search/EarlySearch.tsx";
 import { Timeline } from "../../parts/messages/timeline/Timeline.tsx";
 import { RetentionNotice } from "../../parts/moderation/retention/RetentionNotice.tsx";
@@ -32,13 +31,13 @@ import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { channelName, channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
-import { membersOpen, places, setPlaces } from "../../store/shell/prefs.ts";
+import { membersOpen, noteVisit, places, setPlaces } from "../../store/shell/prefs.ts";
 import { totalMentions } from "../../store/notifications/reads.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { search } from "../../store/messages/search.ts";
 import { session } from "../../store/users/session.ts";
 import { painted, whenSettled } from "../../store/shell/settled.ts";
-import { calls, own, ringing } from "../../store/voice/voice.ts";
+import { calls, own } from "../../store/voice/voice.ts";
 import { backCloses } from "../../ui/back.ts";
 import { Button } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
@@ -47,7 +46,11 @@ import { narrow, tight, touch } from "../../ui/media.ts";
 import { OPEN } from "../../ui/open.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { onSwipe } from "../../ui/swipe.ts";
+import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/focus.ts";
 import styles from "./Shell.module.css";
+
+// Shortcuts must work as soon as the main window shows, so both load as one file.
+export { GlobalLayer } from "./GlobalLayer.tsx";
 
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
@@ -69,10 +72,8 @@ const Room = lazy(() => import("../../parts/voice/room/Room.tsx"));
 const VoiceChannel = lazy(() => import("../../parts/voice/VoiceChannel.tsx"));
 const FloatingVideo = lazy(() => import("../../parts/voice/FloatingVideo.tsx"));
 const VoicePanel = lazy(() => import("../../parts/voice/VoicePanel.tsx"));
-const Ringing = lazy(() => import("../../parts/voice/Ringing.tsx"));
 const Discover = lazy(() => import("../community/discovery/Discover.tsx"));
 const EventLink = lazy(() => import("../../parts/community/events/EventLink.tsx"));
-const Switcher = lazy(() => import("../../parts/shell/keyboard/Switcher.tsx"));
 
 // The friends load while the connection is made if they are the first page.
 if (/^\/channels\/@me\/?$/.test(path())) loadFriends().catch(() => {});
@@ -138,7 +139,11 @@ export default function Shell(): JSX.Element {
   const showMembers = () => loadMembers().then(() => setMembersLoaded(true));
   createEffect(() => painted() && showMembers().catch(() => {}));
   whenSettled(showMembers);
-  useShortcuts(guildId, channel);
+  const openId = createMemo(() => channel()?.id);
+  const gated = createMemo(() => isAgeGated(openId() ?? ""));
+  createEffect(on(openId, (id) => id && noteVisit(id)));
+  createEffect(on([openId, gated, chatting], ([id]) => id && queueMicrotask(focusOnArrival)));
+  createEffect(on([openId, pane], () => (!narrow() || pane() === "nav") && revealSelectedRows()));
   trackActiveConversation();
   tellOfRemovals();
 
@@ -342,16 +347,6 @@ export default function Shell(): JSX.Element {
       <EmojiPickerHost />
       <ViewerHost />
       <ModalHost />
-      <Show when={ringing().length}>
-        <Suspense>
-          <Ringing />
-        </Suspense>
-      </Show>
-      <Show when={switching()}>
-        <Suspense>
-          <Switcher onClose={() => setSwitching(false)} />
-        </Suspense>
-      </Show>
     </div>
   );
 }

@@ -64,7 +64,7 @@ export function directoryOf(scope: Scope): Directory {
   return createDirectory(usernames, names);
 }
 
-async function searchMembers(guildId: Id, query: string): Promise<Member[]> {
+export async function searchMembers(guildId: Id, query: string): Promise<Member[]> {
   const key = `${myId()} ${guildId} ${query}`;
   let search = searches.get(key);
   if (!search) {

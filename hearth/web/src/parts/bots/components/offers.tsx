@@ -3,13 +3,14 @@ import type { JSX } from "solid-js";
 import type { Select } from "../../../core/bots/components.ts";
 import { fit } from "../../../core/text/fit.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
-import { channelName, channels, channelTree, isVoice } from "../../../store/guilds/channels.ts";
+import { channelName, channels, channelTree, isSuggestible, isVoice } from "../../../store/guilds/channels.ts";
 import { members, nameIn, roles, rolesOf } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
 import { users } from "../../../store/users/users.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import { Face } from "../../users/Face.tsx";
 import { Emoji } from "./Signs.tsx";
+import { isThread } from "../../../core/threads/threads.ts";
 
 export interface Offer {
   name: string;
@@ -61,5 +62,6 @@ export function offered(select: Select, place: Channel | undefined, query: strin
 
 function channelsOf(place: Channel, types: number[] | undefined): Id[] {
   const all = place.guild_id ? channelTree(place.guild_id).flatMap((one) => [...(one.category ? [one.category] : []), ...one.channels]) : [place];
-  return all.filter((one) => !types || types.includes(one.type)).map((one) => one.id);
+  const threads = Object.values(channels).filter((one) => one.guild_id === place.guild_id && isThread(one) && isSuggestible(one));
+  return [...all, ...threads].filter((one) => !types || types.includes(one.type)).map((one) => one.id);
 }

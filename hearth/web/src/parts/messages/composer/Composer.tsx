@@ -6,7 +6,7 @@ import { send, type Written } from "../../../actions/messages/send.ts";
 import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
 import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import { FIXED, pressed } from "../../../core/shell/keys.ts";
-import { type Channel, ChannelType, type Id, type Message } from "../../../core/api/types.ts";
+import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { editor as labels } from "../../../i18n/editor.ts";
@@ -14,7 +14,7 @@ import { gifs } from "../../../i18n/gifs.ts";
 import { messages as words } from "../../../i18n/messages.ts";
 import { carried } from "../../../store/shell/carried.ts";
 import { channels, hasMessageAccess, isPrivate, may, signedName, stickerGuilds } from "../../../store/guilds/channels.ts";
-import { editing, replyingTo, replyPings, setEditing, setReplyingTo } from "../../../store/messages/targets.ts";
+import { editing, replyingTo, replyPings, type ReplyTarget, setEditing, setReplyingTo } from "../../../store/messages/targets.ts";
 import { hasStickerPacks } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { draft, draftOf } from "../../../store/messages/outbox.ts";
@@ -66,7 +66,7 @@ const small = () => narrow() && touch();
 /** The reply and the edit that are open in a channel. */
 interface Open {
   id: Id;
-  reply: Message | null;
+  reply: ReplyTarget | null;
   ping: boolean;
   editing: Id | null;
 }
@@ -126,6 +126,12 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   onShortcut(FIXED.gifs, () => togglePicker("gifs"));
   onShortcut(FIXED.emoji, () => togglePicker("emoji"));
+  onShortcut(FIXED.stickers, () => togglePicker("stickers"));
+  onShortcut(FIXED.upload, () => {
+    if (!isActive() || !canAttach()) return false;
+    picker.click();
+    return true;
+  });
 
   const add = (files: File[]) => {
     if (commandHooks()?.takeFile(files[0])) return;

@@ -1,6 +1,6 @@
 // Runs the composer's shorthand that sends no message: +:emoji:, s/old/new, /nick and /thread.
 import { nameAllEmoji } from "../../../actions/messages/emojiNames.ts";
-import { edit, newest, react } from "../../../actions/messages/messages.ts";
+import { edit, getMessage, newest, react } from "../../../actions/messages/messages.ts";
 import { type ActionIntent, type BuiltinCommand, substitute } from "../../../core/messages/editor/shorthand.ts";
 import { parse } from "../../../core/messages/markup/markdown.ts";
 import { compare } from "../../../core/api/snowflake.ts";
@@ -8,6 +8,7 @@ import { type Channel, ChannelType, type Emoji, type Message } from "../../../co
 import { editor } from "../../../i18n/editor.ts";
 import { may, mayIn } from "../../../store/guilds/channels.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
+import type { ReplyTarget } from "../../../store/messages/targets.ts";
 import { myId } from "../../../store/users/session.ts";
 import { say } from "../../../ui/toast.tsx";
 import { openDialog } from "../../shell/dialogs.ts";
@@ -61,9 +62,9 @@ async function runCommand(command: "nick" | "thread", name: string, channel: Cha
 }
 
 /** Run an action, or throw an error for the user. A reaction goes to the message being replied to, if any. */
-export async function runAction(action: ActionIntent, channel: Channel, replyTo?: Message): Promise<void> {
+export async function runAction(action: ActionIntent, channel: Channel, replyTo?: ReplyTarget): Promise<void> {
   if (action.kind === "react") {
-    const message = replyTo ?? (await latestMessages(channel, 1))[0];
+    const message = replyTo ? await getMessage(channel.id, replyTo.id) : (await latestMessages(channel, 1))[0];
     if (!message) throw new Error(editor.errors.nothingToReactTo);
     await react(message, await findEmoji(action.emoji, channel), true);
   } else if (action.kind === "replace") {

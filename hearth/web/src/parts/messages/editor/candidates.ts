@@ -8,12 +8,12 @@ import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { editor } from "../../../i18n/editor.ts";
-import { allowedEmojis, channelName, channels, emojiGuilds, isVoice, may } from "../../../store/guilds/channels.ts";
+import { allowedEmojis, canRead, channelName, channels, emojiGuilds, isSuggestible, isVoice, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";
 import { skinTone } from "../../../store/shell/prefs.ts";
 import { myId } from "../../../store/users/session.ts";
-import { userName, users } from "../../../store/users/users.ts";
+import { isDeleted, userName, users } from "../../../store/users/users.ts";
 
 export interface Candidate {
   wire: string;
@@ -44,7 +44,8 @@ function keyword(name: string, note: string): Candidate {
 function mentions(scope: Scope, offerSilent: boolean): Candidate[] {
   // A message that arrives must not reorder the open list.
   const authors = untrack(() => stretches[scope.channel?.id ?? ""]?.ids.map((id) => messages[id]?.author.id) ?? []);
-  const candidates = mentionableUsers(scope).map((userId): Candidate => {
+  const readers = mentionableUsers(scope).filter((userId) => !isDeleted(users[userId]) && (!scope.channel || canRead(scope.channel, userId)));
+  const candidates = readers.map((userId): Candidate => {
     const label = nameIn(scope.guildId, userId);
     const note = users[userId]?.username ?? label;
     const priority = userId === myId() ? 0 : authors.lastIndexOf(userId) + 1;
@@ -53,7 +54,7 @@ function mentions(scope: Scope, offerSilent: boolean): Candidate[] {
   for (const { id, name } of mentionableRoles(scope)) {
     candidates.push({ wire: `<@&${id}>`, label: `@${name}`, names: [name], note: composer.notes.role, priority: -1 });
   }
-  if (scope.guildId && may(scope.channel, "MENTION_EVERYONE")) {
+  if (may(scope.channel, "MENTION_EVERYONE")) {
     candidates.push(keyword("everyone", composer.notes.everyone), keyword("here", composer.notes.online));
   }
   if (offerSilent) candidates.push(keyword("silent", editor.silent));
@@ -61,7 +62,7 @@ function mentions(scope: Scope, offerSilent: boolean): Candidate[] {
 }
 
 function channelLinks(scope: Scope): Candidate[] {
-  return mentionableChannels(scope).map((channel) => ({
+  return mentionableChannels(scope).filter(isSuggestible).map((channel) => ({
     wire: `<#${channel.id}>`,
     label: `#${channelName(channel)}`,
     names: [channelName(channel)],
@@ -70,8 +71,9 @@ function channelLinks(scope: Scope): Candidate[] {
   }));
 }
 
-function customEmoji({ guildId }: Scope): Candidate[] {
-  return emojiGuilds(guildId).flatMap((guild) =>
+function customEmoji({ guildId, channel }: Scope): Candidate[] {
+  const allowsExternal = !channel || may(channel, "USE_EXTERNAL_EMOJIS");
+  return emojiGuilds(guildId).filter((guild) => allowsExternal || guild.id === guildId).flatMap((guild) =>
     allowedEmojis(guild)
       .filter((emoji) => emoji.available !== false)
       .map((emoji) => ({

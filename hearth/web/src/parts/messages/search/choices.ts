@@ -4,9 +4,9 @@ import { begunFilter, dayAt, dayIn, type Filter, type Kind, KINDS } from "../../
 import { isForum } from "../../../core/threads/threads.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { longDate } from "../../../core/time/time.ts";
-import { type Channel, ChannelType, type Id, isWebhook } from "../../../core/api/types.ts";
+import { type Channel, type Id, isWebhook } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
-import { channelName, channels, isPrivate, isWritten, may } from "../../../store/guilds/channels.ts";
+import { channelName, channels, hasMessageAccess, isPrivate, isSuggestible, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
 import { members, nameIn } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -79,13 +79,13 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
       if (kind === "from" && guildId) ids.push(...othersIn(guildId));
-      const found = bestMatches(ids, typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
+      const found = bestMatches([...new Set(ids)], typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
       return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
     }
     case "in": {
-      const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && one.type !== ChannelType.VOICE && may(one, "READ_MESSAGE_HISTORY"));
+      const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));
       const parent = (one: Channel) => (one.parent_id && channels[one.parent_id] ? channelName(channels[one.parent_id] as Channel) : "");
-      return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)]).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
+      return bestMatches(all, typed.replace(/^#/, ""), (one) => [channelName(one)], (one) => -Number(isVoice(one))).map((one) => made(one.id, `#${channelName(one)}`, parent(one)));
     }
     case "has":
       return HAS.filter(([value]) => value.startsWith(typed)).map(([value, note]) => made(value, value, note));

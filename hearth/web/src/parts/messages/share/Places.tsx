@@ -1,40 +1,23 @@
 // A search among the channels and conversations in which the person can write.
-import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
-import { fit } from "../../../core/text/fit.ts";
-import { compare, newer } from "../../../core/api/snowflake.ts";
+import { createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { app } from "../../../i18n/app.ts";
-import { channelName, channels, isPrivate, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
-import { guilds } from "../../../store/guilds/guilds.ts";
-import { places } from "../../../store/shell/prefs.ts";
+import { channelName, hasMessageAccess, isPrivate, isWritten, may } from "../../../store/guilds/channels.ts";
 import { TextField } from "../../../ui/Field.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { PrivateFace } from "../../users/Face.tsx";
+import { listPlaces, rankDestinations } from "../../shell/keyboard/destinations.ts";
 import styles from "./Share.module.css";
 
 const text = app.share;
 
-/** Maximum channels in the list. The search finds the others. */
-const MOST = 12;
-
-const lastOf = (channel: Channel) => newer(channel.last_message_id, channel.id) as Id;
-
 /** With `files`, only channels that take files are listed. With `chosen`, each channel is a switch. */
 export function Places(props: { files: boolean; chosen?: Id[]; onChoose: (channel: Channel) => void }): JSX.Element {
   const [query, setQuery] = createSignal("");
-  const takes = (one: Channel) => isWritten(one) && !isVoice(one) && may(one, "SEND_MESSAGES") && (!props.files || may(one, "ATTACH_FILES"));
-  /** Conversations and the channels that the person visited last come before all others. */
-  const near = (one: Channel) => isPrivate(one) || Object.values(places()).includes(one.id);
-  const found = createMemo(() =>
-    Object.values(channels)
-      .filter(takes)
-      .map((one) => ({ one, fit: fit(channelName(one), query()) }))
-      .filter((each) => each.fit > 0)
-      .sort((a, b) => b.fit - a.fit || Number(near(b.one)) - Number(near(a.one)) || compare(lastOf(b.one), lastOf(a.one)))
-      .slice(0, MOST)
-      .map((each) => each.one),
-  );
+  const takes = (one: Channel) => isWritten(one) && hasMessageAccess(one) && may(one, "SEND_MESSAGES") && (!props.files || may(one, "ATTACH_FILES"));
+  const destinations = createMemo(() => listPlaces().filter(({ channel }) => channel && takes(channel)));
+  const found = createMemo(on([destinations, query], ([all, typed]) => rankDestinations(all, typed, undefined).flatMap(({ channel }) => channel ?? [])));
   const first = (event: KeyboardEvent) => {
     if (event.key !== "Enter") return;
     event.preventDefault();
@@ -55,7 +38,7 @@ export function Places(props: { files: boolean; chosen?: Id[]; onChoose: (channe
                   </Show>
                 </Show>
                 <span class="cut">{channelName(one)}</span>
-                <span class="cut soft small">{guilds[one.guild_id ?? ""]?.name}</span>
+                <span class="cut soft small">{destinations().find(({ channel }) => channel === one)?.note}</span>
               </button>
             </li>
           )}

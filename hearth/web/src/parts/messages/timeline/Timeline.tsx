@@ -33,6 +33,7 @@ import { rememberSpot, spotIn } from "./spots.ts";
 import { unreadNews } from "./unread.ts";
 import styles from "./Timeline.module.css";
 import { Waiting } from "./Waiting.tsx";
+import { timelines } from "./controls.ts";
 
 /** Rows that one frame makes at each end, before another frame shows them. */
 const MADE = 5;
@@ -42,6 +43,8 @@ const SHOWN = 60;
 const PART = 17;
 /** Rows in the first frame of a channel: about what fills the screen of a phone. */
 const FIRST = 10;
+/** Page Up and Page Down leave a few lines of the last page in view. */
+const PAGE_FRACTION = 0.85;
 
 export function Timeline(props: { channel: Channel; name: string }): JSX.Element {
   const id = props.channel.id;
@@ -173,7 +176,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     if (readable()) void guard(actions.open(id));
   };
 
-  const jump = async (messageId: string) => {
+  const jump = async (messageId: string, focus = true) => {
     try {
       await actions.around(id, messageId);
     } catch (error) {
@@ -185,14 +188,14 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     setStuck(false);
     setMarked(messageId);
     setTimeout(() => setMarked((was) => (was === messageId ? null : was)), 2500);
-    rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });
+    if (focus) rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });
   };
 
   /** Go to the first unread message, wherever it is. */
-  const toFirstNew = async () => {
+  const toFirstNew = async (focus = true) => {
     await guard(news.load());
     const first = news.first();
-    if (first) await jump(first);
+    if (first) await jump(first, focus);
   };
 
   /** Show the channel where the reader left it, or from the first unread message on. */
@@ -239,12 +242,22 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     view(id);
     onCleanup(oneStopEach(feed));
     rememberSpot(id, anchor);
+    timelines.set(id, {
+      scrollPage(step) {
+        anchor.release();
+        scroller.scrollBy(0, step * scroller.clientHeight * PAGE_FRACTION);
+        anchor.scrolled();
+      },
+      jumpToPresent: present,
+      jumpToUnread: async () => (newAfter() ? toFirstNew(false) : undefined),
+    });
     readingIs(id, () => stuck() && focused() && !isIdle());
     const sizes = new ResizeObserver(() => anchor.settle());
     sizes.observe(content);
     sizes.observe(scroller);
     onCleanup(() => {
       sizes.disconnect();
+      timelines.delete(id);
       readingIs(id, null);
       view(id, false);
     });

@@ -23,6 +23,7 @@ import { systemText } from "../../messages/system.ts";
 import { againWhenBack } from "../../shell/whenBack.ts";
 import styles from "./Inbox.module.css";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
+import { pressed } from "../../../core/shell/keys.ts";
 
 const text = later.inbox;
 
@@ -46,7 +47,7 @@ export default function Unread(): JSX.Element {
   };
   const keys = (event: KeyboardEvent) => {
     const at = cards().indexOf(event.target as HTMLElement);
-    const isDone = event.key.toLowerCase() === DONE;
+    const isDone = pressed(event) === DONE;
     const id = ids()[isDone ? Math.max(at, 0) : at];
     if (!id || event.ctrlKey || event.metaKey || event.altKey) return;
     if (event.key === "ArrowDown") cards()[at + 1]?.focus();

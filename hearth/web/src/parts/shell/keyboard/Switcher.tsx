@@ -1,100 +1,144 @@
-// The quick switcher: finds channels, people and communities by a few letters.
-import { createMemo, createSignal, createUniqueId, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+// The quick switcher. It loads with the main window, so that it catches the first key after its shortcut.
+import {
+  batch,
+  createEffect,
+  createMemo,
+  createSignal,
+  createUniqueId,
+  Index,
+  type JSX,
+  on,
+  onCleanup,
+  onMount,
+  Show,
+} from "solid-js";
+import { loadActiveThreads, loadArchivedThreads, loadMembersNamed } from "../../../actions/shell/switcher.ts";
 import { openDm } from "../../../actions/users/social.ts";
-import { fit } from "../../../core/text/fit.ts";
-import { isForum } from "../../../core/threads/threads.ts";
-import { ChannelType, RelationshipType } from "../../../core/api/types.ts";
+import { join } from "../../../actions/voice/voice.ts";
+import { ChannelType } from "../../../core/api/types.ts";
+import { common } from "../../../i18n/common.ts";
 import { switcher as text } from "../../../i18n/switcher.ts";
-import { channelName, channels, isPrivate, isVoice, isWritten } from "../../../store/guilds/channels.ts";
-import { guildList, guilds, nameIn } from "../../../store/guilds/guilds.ts";
-import { setPane } from "../../../store/shell/place.ts";
+import { channels, may } from "../../../store/guilds/channels.ts";
 import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
-import { relationships } from "../../../store/users/relationships.ts";
+import { place } from "../../../store/shell/place.ts";
 import { backCloses } from "../../../ui/back.ts";
+import { Badge } from "../../../ui/Badge.tsx";
 import offered from "../../../ui/Choices.module.css";
-import { Icon, type IconName } from "../../../ui/Icon.tsx";
-import { navigate } from "../../../ui/router.ts";
+import { Icon } from "../../../ui/Icon.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { channelIcon } from "../../guilds/channels/ChannelTree.tsx";
 import { guildPath } from "../../guilds/Rail.tsx";
+import { Face } from "../../users/Face.tsx";
+import { type Destination, isClearMatch, listPeople, listPlaces, parseQuery, rankDestinations } from "./destinations.ts";
+import { channelPath, inMainWindow, openPath } from "./navigation.ts";
 import styles from "./Switcher.module.css";
 
-interface Aim {
-  key: string;
-  name: string;
-  note: string;
-  icon: IconName;
-  /** Places with mentions come first, then unread ones. */
-  weight: number;
-  go: () => void;
-}
+const SEARCH_DELAY_MS = 300;
+const MIN_ARCHIVE_QUERY_LENGTH = 2;
+const MAX_QUERY_LENGTH = 100;
 
-const MOST = 10;
+const keyOf = (destination: Destination | undefined) => destination && destination.prefix + destination.id;
 
-function aims(): Aim[] {
-  const found: Aim[] = [];
-  for (const channel of Object.values(channels)) {
-    if (!(isWritten(channel) || isForum(channel)) || isVoice(channel)) continue;
-    const direct = isPrivate(channel);
-    const group = channel.type === ChannelType.GROUP_DM;
-    found.push({
-      key: channel.id,
-      name: channelName(channel),
-      note: group ? text.group : direct ? text.direct : (guilds[channel.guild_id ?? ""]?.name ?? ""),
-      icon: group ? "people" : direct ? "user" : channelIcon(channel),
-      weight: mentionsIn(channel) ? 2 : isUnread(channel) ? 1 : 0,
-      go: () => navigate(`/channels/${channel.guild_id ?? "@me"}/${channel.id}`),
-    });
-  }
-  for (const guild of guildList()) {
-    found.push({ key: guild.id, name: guild.name, note: text.community, icon: "home", weight: 0, go: () => navigate(guildPath(guild.id)) });
-  }
-  const known = new Set(Object.values(channels).flatMap((one) => (one.type === ChannelType.DM ? (one.recipient_ids ?? []) : [])));
-  for (const one of Object.values(relationships)) {
-    if (one.type !== RelationshipType.FRIEND || known.has(one.id)) continue;
-    found.push({
-      key: `friend${one.id}`,
-      name: nameIn(undefined, one.id),
-      note: text.friend,
-      icon: "user",
-      weight: 0,
-      go: () => void attempt(async () => navigate(`/channels/@me/${await openDm([one.id])}`)),
-    });
-  }
-  return found;
-}
-
-export default function Switcher(props: { onClose: () => void }): JSX.Element {
+export function Switcher(props: { onClose: () => void }): JSX.Element {
   const id = createUniqueId();
-  const [query, setQuery] = createSignal("");
-  const [chosen, setChosen] = createSignal(0);
   let dialog!: HTMLDialogElement;
-  const found = createMemo(() => {
-    const seen = new Set<string>();
-    return aims()
-      .map((aim) => ({ aim, fit: fit(aim.name, query()) }))
-      .filter((one) => one.fit > 0)
-      .sort((a, b) => b.fit - a.fit || b.aim.weight - a.aim.weight || a.aim.name.localeCompare(b.aim.name))
-      .map((one) => one.aim)
-      .filter((aim) => !seen.has(aim.name + aim.note) && seen.add(aim.name + aim.note))
-      .slice(0, MOST);
-  }, undefined, { equals: (a, b) => a.length === b.length && a.every((one, at) => one.key === b[at]?.key && one.name === b[at]?.name && one.weight === b[at]?.weight) });
-  onMount(() => dialog.showModal());
-  onCleanup(() => dialog.close());
-  backCloses(() => true, props.onClose);
-  const go = (aim: Aim | undefined) => {
-    if (!aim) return;
+  let field!: HTMLInputElement;
+  const [query, setQuery] = createSignal("");
+  /** An index would point at another result when the server's results arrive. */
+  const [selectedKey, setSelectedKey] = createSignal<string>();
+  const [search, setSearch] = createSignal<"pending" | "done" | "failed">("done");
+  /** Whether Enter waits for the server. The field meanwhile collects the start of the message. */
+  const [opening, setOpening] = createSignal(false);
+
+  const current = inMainWindow() ? channels[place().channel ?? ""] : undefined;
+  const hasQuery = createMemo(() => query().trim() !== "");
+  const places = createMemo(listPlaces);
+  const people = createMemo(() => (hasQuery() ? listPeople() : []));
+  // A message that arrives must not reorder the open list.
+  const results = createMemo(on([places, people, query], () => rankDestinations([...places(), ...people()], query(), current)));
+  const selected = createMemo(() =>
+    Math.max(
+      0,
+      results().findIndex((result) => keyOf(result) === selectedKey()),
+    ),
+  );
+
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  async function searchServer(): Promise<void> {
+    clearTimeout(timer);
+    const asked = query();
+    const { prefix, name } = parseQuery(asked);
+    const loadThreads = async () => {
+      await loadActiveThreads();
+      if (name.length >= MIN_ARCHIVE_QUERY_LENGTH && !isClearMatch(results()[0], asked)) await loadArchivedThreads(name);
+    };
+    const loads: Promise<void>[] = [];
+    if (name && (!prefix || prefix === "@")) loads.push(loadMembersNamed(name));
+    if (name && (!prefix || prefix === "#")) loads.push(loadThreads());
+    const outcomes = await Promise.allSettled(loads);
+    if (asked === query()) setSearch(outcomes.some(({ status }) => status === "rejected") ? "failed" : "done");
+  }
+
+  function onInput(): void {
+    if (opening()) return;
+    batch(() => {
+      setQuery(field.value.slice(0, MAX_QUERY_LENGTH));
+      setSelectedKey(undefined);
+      setSearch("pending");
+    });
+    clearTimeout(timer);
+    timer = setTimeout(() => void searchServer(), SEARCH_DELAY_MS);
+  }
+
+  async function open(destination: Destination | undefined): Promise<void> {
+    if (!destination || !dialog.open) return;
+    const { channel, prefix } = destination;
+    let to: string;
+    if (channel) to = channelPath(channel);
+    else to = prefix === "*" ? guildPath(destination.id) : `/channels/@me/${await openDm([destination.id])}`;
+    if (!dialog.open) return;
+    const joins = prefix === "!" && parseQuery(query()).prefix === "!" && may(channel, "CONNECT");
     props.onClose();
-    setPane("none");
-    aim.go();
-  };
-  const keys = (event: KeyboardEvent) => {
-    const step = event.key === "ArrowDown" ? 1 : event.key === "ArrowUp" ? -1 : 0;
-    if (step) setChosen((chosen() + step + found().length) % Math.max(1, found().length));
-    else if (event.key === "Enter") go(found()[chosen()]);
-    else return;
+    openPath(to, field.value);
+    if (channel && joins) join(channel);
+  }
+
+  /** Open a result, by default the best one after the server has answered. */
+  async function submit(destination?: Destination): Promise<void> {
+    if (opening()) return;
+    const typed = field.value;
+    setOpening(true);
+    field.value = "";
+    if (!destination) await searchServer();
+    await attempt(() => open(destination ?? results()[0]));
+    setOpening(false);
+    field.value = `${typed} ${field.value}`.trim();
+  }
+
+  function onKeyDown(event: KeyboardEvent): void {
+    const step = { ArrowDown: 1, ArrowUp: -1, Tab: event.shiftKey ? -1 : 1 }[event.key];
+    const choice = results()[selected()];
+    if (step) setSelectedKey(keyOf(results().at((selected() + step) % results().length)));
+    else if (event.key !== "Enter") return;
+    else void submit(selectedKey() || search() !== "pending" || isClearMatch(choice, query()) ? choice : undefined);
     event.preventDefault();
+  }
+
+  const status = () => {
+    if (search() === "failed") return text.failed;
+    if (results().length) return "";
+    return search() === "pending" ? common.loading : text.nothing;
   };
+
+  onMount(() => dialog.showModal());
+  onCleanup(() => {
+    clearTimeout(timer);
+    dialog.close();
+  });
+  backCloses(() => true, props.onClose);
+  createEffect(
+    on(selected, (index) => document.getElementById(`${id}-${index}`)?.scrollIntoView({ block: "nearest" }), { defer: true }),
+  );
   return (
     <dialog
       ref={dialog}
@@ -109,45 +153,69 @@ export default function Switcher(props: { onClose: () => void }): JSX.Element {
       <label class={styles.line}>
         <Icon name="search" />
         <input
+          ref={field}
           role="combobox"
-          aria-expanded="true"
+          aria-expanded={results().length > 0}
           aria-controls={id}
-          aria-activedescendant={found().length ? `${id}-${chosen()}` : undefined}
+          aria-activedescendant={results().length ? `${id}-${selected()}` : undefined}
           aria-label={text.field}
-          placeholder={text.field}
+          placeholder={opening() ? common.loading : text.field}
           autocomplete="off"
+          spellcheck={false}
+          enterkeyhint="go"
           autofocus
-          value={query()}
-          onInput={(event) => {
-            setQuery(event.currentTarget.value);
-            setChosen(0);
-          }}
-          onKeyDown={keys}
+          onInput={onInput}
+          onKeyDown={onKeyDown}
         />
       </label>
-      <div role="listbox" id={id} aria-label={text.places} class={styles.list}>
-        <For each={found()}>
-          {(aim, index) => (
+      <div
+        role="listbox"
+        id={id}
+        aria-label={text.places}
+        class={styles.list}
+        hidden={!results().length}
+        onMouseDown={(event) => event.preventDefault()}
+      >
+        <Index each={results()}>
+          {(result, index) => (
             <div
               role="option"
-              id={`${id}-${index()}`}
-              aria-selected={index() === chosen()}
+              id={`${id}-${index}`}
+              aria-selected={index === selected()}
               class={offered.choice}
-              onPointerMove={() => setChosen(index())}
-              onClick={() => go(aim)}
+              onPointerMove={() => setSelectedKey(keyOf(result()))}
+              onClick={() => void submit(result())}
             >
-              <Icon name={aim.icon} size={18} />
-              <span class="cut" data-new={aim.weight > 0 || undefined}>
-                {aim.name}
-              </span>
-              <span class="cut grow soft small">{aim.note}</span>
+              <Result {...result()} />
             </div>
           )}
-        </For>
+        </Index>
       </div>
-      <Show when={!found().length}>
-        <p class={styles.none}>{text.nothing}</p>
-      </Show>
+      <p class={styles.status} role="status">
+        {status()}
+      </p>
+      <p class={`${styles.hint} soft small`}>{text.prefixes}</p>
     </dialog>
+  );
+}
+
+function Result(props: Destination): JSX.Element {
+  const isGroup = () => props.channel?.type === ChannelType.GROUP_DM;
+  const icon = () => (props.channel ? channelIcon(props.channel) : "home");
+  return (
+    <>
+      <Show
+        when={props.prefix === "@" && !isGroup() && props.id}
+        keyed
+        fallback={<Icon name={isGroup() ? "people" : icon()} size={20} />}
+      >
+        {(userId) => <Face id={userId} size={20} />}
+      </Show>
+      <bdi class="cut" data-new={(props.channel && isUnread(props.channel)) || undefined}>
+        {props.name}
+      </bdi>
+      <Badge count={props.channel ? mentionsIn(props.channel) : 0} />
+      <span class="cut grow soft small">{props.note}</span>
+    </>
   );
 }

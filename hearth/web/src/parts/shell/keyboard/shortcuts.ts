@@ -1,91 +1,196 @@
-// Keyboard shortcuts that work everywhere in the main window.
-import { onCleanup, onMount } from "solid-js";
+// Runs the keyboard shortcuts, on every screen.
+import { onCleanup } from "solid-js";
 import { read, readGuild } from "../../../actions/messages/messages.ts";
-import { setDeafened, setMuted } from "../../../actions/voice/voice.ts";
-import { type Command, commandOf } from "../../../core/shell/keys.ts";
-import type { Channel, Id } from "../../../core/api/types.ts";
+import { call, decline, setDeafened, setMuted } from "../../../actions/voice/voice.ts";
+import { ChannelType } from "../../../core/api/types.ts";
+import { parsePlace } from "../../../core/guilds/channels/route.ts";
+import { type Command, commandOf, FIXED, type GlobalCommand, pressed } from "../../../core/shell/keys.ts";
+import { isForum } from "../../../core/threads/threads.ts";
 import { claimToggle } from "../../../core/voice/remotes/duplicates.ts";
-import { channelTree, isVoice, privateList } from "../../../store/guilds/channels.ts";
+import { channels, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { chosenKeys } from "../../../store/shell/keys.ts";
 import { pane, panel, place, setPane, setPanel } from "../../../store/shell/place.ts";
-import { isUnread } from "../../../store/notifications/reads.ts";
-import { railOrder } from "../../../store/users/settings.ts";
+import { places } from "../../../store/shell/prefs.ts";
+import { calls, own, ringing } from "../../../store/voice/voice.ts";
 import { deafened, muted } from "../../../store/voice/voiceDevice.ts";
+import { touch } from "../../../ui/media.ts";
 import { OPEN } from "../../../ui/open.ts";
-import { navigate } from "../../../ui/router.ts";
+import { navigate, path } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
-import { isPanelActive } from "../../messages/composer/active.ts";
-import { openDialog } from "../dialogs.ts";
-import { guildPath } from "../../guilds/Rail.tsx";
+import { focusComposer, isPanelActive } from "../../messages/composer/active.ts";
+import { timelines } from "../../messages/timeline/controls.ts";
+import { answerCall, showCall } from "../../voice/showCall.ts";
+import { closeDialog, dialog, openDialog } from "../dialogs.ts";
+import { toggleMembers } from "../Header.tsx";
+import { FIELDS, focusConversation, focusNextRegion, printableTalkKey } from "./focus.ts";
+import {
+  adjacentChannel,
+  adjacentCommunity,
+  type ChannelFilter,
+  inMainWindow,
+  lastDmOrCommunity,
+  openPath,
+} from "./navigation.ts";
 import { setSwitching, switching } from "./switcher.ts";
 
-/** F6 puts the focus on the first of these that a region has. */
-const ENTRANCES = ["[data-entrance]", '[aria-current="page"]', "[data-composer]", '[role="combobox"]', 'article[tabindex="0"]', "a[href]", "button:enabled", '[tabindex="0"]'];
-const entrance = (region: HTMLElement) => ENTRANCES.map((one) => region.querySelector<HTMLElement>(one)).find((one) => one);
+/** Returns false if it doesn't apply, which leaves the keys to the browser. */
+type Handler = () => boolean | void;
 
-/** Go to the next or previous channel in the list. */
-function step(guildId: Id | null, by: 1 | -1, unreadOnly: boolean): void {
-  const list = guildId
-    ? channelTree(guildId).flatMap((branch) => branch.channels).filter((one) => !isVoice(one))
-    : privateList();
-  const at = list.findIndex((one) => one.id === place().channel);
-  for (let i = 1; i <= list.length; i += 1) {
-    const next = list[(((at + by * i) % list.length) + list.length) % list.length];
-    if (next && (!unreadOnly || isUnread(next))) return navigate(`/channels/${next.guild_id ?? "@me"}/${next.id}`);
-  }
+/** These also work over a dialog. Any other command could discard what was typed there. */
+const OVER_DIALOGS = new Set<Command>(["go", "list", "mute", "deafen", "answer"]);
+/** These share their keys with the editor, and take them in an empty message box. */
+const BEFORE_EDITOR = new Set<Command>(["inbox", "members", "answer"]);
+
+const lastPath = () => places()[""] ?? "/channels/@me";
+const origin = () => (inMainWindow() ? place() : parsePlace(lastPath(), () => true));
+const openChannel = () => (inMainWindow() ? channels[place().channel ?? ""] : undefined);
+const activeChannelId = () => (isPanelActive() ? place().thread : place().channel) ?? "";
+const isModalOpen = () => document.querySelector("dialog:modal") !== null;
+const focusedField = () => document.activeElement?.closest<HTMLInputElement>(FIELDS);
+const regions = () => (inMainWindow() ? "[data-region]" : "[data-region], nav, main");
+
+function move(to: string | undefined): boolean {
+  // In forms, Alt and an arrow key open a list or move the caret.
+  if (!inMainWindow() && focusedField()) return false;
+  if (to) openPath(to);
+  return true;
 }
 
-/** Put the focus into the next region of the window. Regions without anything to focus are skipped. */
-function nextRegion(back: boolean): void {
-  const all = [...document.querySelectorAll<HTMLElement>("[data-region]")].filter((one) => one.offsetParent !== null);
-  if (back) all.reverse();
-  const next = all.findIndex((one) => one === document.activeElement?.closest("[data-region]")) + 1;
-  [...all.slice(next), ...all.slice(0, next)].map(entrance).find((one) => one)?.focus();
+const stepChannel = (step: 1 | -1, filter: ChannelFilter) => () => move(adjacentChannel(origin(), step, filter));
+
+function togglePanel(name: ReturnType<typeof panel>): void {
+  setPanel(panel() === name ? "none" : name);
+  if (document.activeElement === document.body && !touch()) focusConversation();
 }
 
-/** Go to the next or previous community in the rail. */
-function stepCommunity(guildId: Id | null, by: 1 | -1): void {
-  const all = [null, ...railOrder().flatMap((one) => one.guild_ids)];
-  const next = all[(all.indexOf(guildId) + by + all.length) % all.length];
-  navigate(next ? guildPath(next) : "/channels/@me");
+function markRead(): boolean {
+  if (!openChannel()) return false;
+  void read(activeChannelId());
+  void timelines.get(activeChannelId())?.jumpToPresent();
+  if (!touch() && !printableTalkKey()) focusComposer();
+  return true;
 }
 
-/** Listen for shortcuts while the calling component is on screen. */
-export function useShortcuts(guildId: () => Id | null, channel: () => Channel | undefined): void {
-  const commands: { [name in Command]?: () => void } = {
-    go: () => setSwitching(!switching()),
-    list: () => openDialog({ kind: "keys" }),
-    mute: () => claimToggle("mute", "shortcut") && setMuted(!(muted() || deafened())),
-    deafen: () => claimToggle("deafen", "shortcut") && setDeafened(!deafened()),
-    search: () => {
-      setPanel("search");
-      document.querySelector<HTMLElement>("[data-search] input")?.focus();
-    },
-    previous: () => step(guildId(), -1, false),
-    next: () => step(guildId(), 1, false),
-    previousUnread: () => step(guildId(), -1, true),
-    nextUnread: () => step(guildId(), 1, true),
-    previousCommunity: () => stepCommunity(guildId(), -1),
-    nextCommunity: () => stepCommunity(guildId(), 1),
-    read: () => channel() && void read((isPanelActive() ? place().thread : channel()?.id) as string),
-    readAll: () => void (guildId() ? attempt(() => readGuild(guildId() as string)) : commands.read?.()),
-    region: () => nextRegion(false),
-    regionBack: () => nextRegion(true),
-  };
-  const keys = (event: KeyboardEvent) => {
-    const open = document.querySelector(OPEN);
+const GLOBAL_HANDLERS: Record<GlobalCommand, Handler> = {
+  go() {
+    if (dialog()?.kind === "keys") closeDialog();
+    setSwitching(!switching() && !isModalOpen());
+  },
+  list() {
+    if (dialog()?.kind === "keys") closeDialog();
+    else if (!isModalOpen()) openDialog({ kind: "keys" });
+  },
+  settings: () => navigate("/settings"),
+  search() {
+    if (!openChannel()) return false;
+    setPanel("search");
+    document.querySelector<HTMLElement>("[data-search] input")?.focus();
+    return true;
+  },
+  previous: stepChannel(-1, "listed"),
+  next: stepChannel(1, "listed"),
+  previousUnread: stepChannel(-1, "unread"),
+  nextUnread: stepChannel(1, "unread"),
+  previousMention: stepChannel(-1, "mentioned"),
+  nextMention: stepChannel(1, "mentioned"),
+  previousCommunity: () => move(adjacentCommunity(origin(), -1)),
+  nextCommunity: () => move(adjacentCommunity(origin(), 1)),
+  toggleDms: () => move(lastDmOrCommunity(origin())),
+  pins: () => Boolean(openChannel()) && !isForum(openChannel()) && togglePanel("pins"),
+  members: () => Boolean(openChannel()) && toggleMembers(),
+  inbox() {
+    if (inMainWindow()) togglePanel("inbox");
+    else if (move(lastPath())) setPanel("inbox");
+  },
+  read: markRead,
+  readAll() {
+    const guildId = openChannel()?.guild_id;
+    return guildId ? void attempt(() => readGuild(guildId)) : markRead();
+  },
+  mute() {
+    if (claimToggle("mute", "shortcut")) setMuted(!(muted() || deafened()));
+  },
+  deafen() {
+    if (claimToggle("deafen", "shortcut")) setDeafened(!deafened());
+  },
+  answer() {
+    const channel = channels[ringing()[0] ?? ""];
+    return channel !== undefined && !focusedField()?.value && answerCall(channel);
+  },
+  call() {
+    const channel = openChannel();
+    if (!channel || !isPrivate(channel) || !may(channel, "CONNECT") || own.channelId === channel.id) return false;
+    return void attempt(() => call(channel, !calls[channel.id]));
+  },
+  showCall() {
+    const channel = channels[own.channelId ?? ""];
+    return channel !== undefined && showCall(channel);
+  },
+  soundboard() {
+    const channel = channels[own.channelId ?? ""];
+    if (channel?.type !== ChannelType.VOICE || !may(channel, "SPEAK") || !may(channel, "USE_SOUNDBOARD")) return false;
+    if (!inMainWindow()) showCall(channel);
+    return openDialog({ kind: "soundboard" });
+  },
+  region: () => focusNextRegion(regions(), 1),
+  regionBack: () => focusNextRegion(regions(), -1),
+};
+const HANDLERS: Partial<Record<Command, Handler>> = GLOBAL_HANDLERS;
+
+function run(command: Command | undefined): boolean {
+  return command !== undefined && (OVER_DIALOGS.has(command) || !isModalOpen()) && HANDLERS[command]?.() !== false;
+}
+
+/** Dismiss the topmost thing, and return whether there was one. */
+function dismiss(): boolean {
+  const [incoming] = ringing();
+  if (path().startsWith("/console") && !focusedField()) navigate(lastPath());
+  else if (!inMainWindow()) return false;
+  else if (pane() !== "none") setPane("none");
+  else if (panel() !== "none") togglePanel("none");
+  else if (incoming) void attempt(() => decline(incoming));
+  else return false;
+  return true;
+}
+
+/** Page through the active conversation, unless the focus is in something that scrolls by itself. */
+function scrollTimeline(keys: string): boolean {
+  const timeline = timelines.get(activeChannelId());
+  if (!timeline || !keys.includes("page") || document.activeElement?.closest("aside:not([data-thread])")) return false;
+  const field = focusedField();
+  if (field && (!field.matches("[data-composer]") || field.scrollHeight > field.clientHeight + 1)) return false;
+  if (keys === FIXED.firstUnread) void timeline.jumpToUnread();
+  else if (keys === "pageup" || keys === "pagedown") timeline.scrollPage(keys === "pageup" ? -1 : 1);
+  else return false;
+  return true;
+}
+
+/** Listen for shortcuts while the calling component lives. */
+export function useShortcuts(): void {
+  // Other handlers run in between. An Escape that closed a menu or the settings has done its job.
+  let before = { path: "", covered: false };
+  const onCapture = (event: KeyboardEvent) => {
+    before = { path: path(), covered: /^(Escape|Page)/.test(event.key) && document.querySelector(OPEN) !== null };
+    const field = focusedField();
     const command = commandOf(event, "everywhere", chosenKeys());
-    if (event.key === "Escape" && !open && (pane() !== "none" || panel() !== "none")) {
-      if (pane() !== "none") setPane("none");
-      else setPanel("none");
-    } else if (!command || (command === "search" && (!channel() || open))) return;
-    // Escape closes what is open, and only then marks as read.
-    else if (open && (command === "read" || command === "readAll")) return;
-    else commands[command]?.();
+    const beatsEditor =
+      command && BEFORE_EDITOR.has(command) && field?.matches("[data-composer]") && !field.value && !event.repeat;
+    // Lists would take these for plain arrow keys.
+    const beatsLists = /alt .*arrow/.test(pressed(event)) && inMainWindow();
+    if (!(beatsEditor || beatsLists) || !run(command)) return;
     event.preventDefault();
+    event.stopPropagation();
   };
-  onMount(() => {
-    addEventListener("keydown", keys);
-    onCleanup(() => removeEventListener("keydown", keys));
-  });
+  const onBubble = (event: KeyboardEvent) => {
+    if (event.defaultPrevented || before.covered || before.path !== path()) return;
+    const keys = pressed(event);
+    const command = commandOf(event, "everywhere", chosenKeys());
+    // A held key keeps stepping, but must not flip the microphone back on.
+    const isRepeat = event.repeat && command && !/^(previous|next|region)/.test(command);
+    if (isRepeat || (keys === "escape" && dismiss()) || run(command) || scrollTimeline(keys)) event.preventDefault();
+  };
+  const listeners = new AbortController();
+  addEventListener("keydown", onCapture, { capture: true, signal: listeners.signal });
+  addEventListener("keydown", onBubble, { signal: listeners.signal });
+  onCleanup(() => listeners.abort());
 }

@@ -9,7 +9,7 @@ import { roleSettings as text } from "../../../i18n/roleSettings.ts";
 import { givableRoles } from "../../../parts/moderation/members/rights.ts";
 import { Face } from "../../../parts/users/Face.tsx";
 import { MemberField } from "../../../parts/guilds/MemberField.tsx";
-import { nameIn } from "../../../store/guilds/guilds.ts";
+import { memberOf, nameIn } from "../../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { attempt } from "../../../ui/toast.tsx";
@@ -42,7 +42,7 @@ export function RoleMembers(props: { guildId: Id; roleId: Id }): JSX.Element {
   return (
     <>
       <Show when={canAssign()}>
-        <MemberField label={text.addMember} guildId={props.guildId} onChoose={(id) => void assign(id, true)} />
+        <MemberField label={text.addMember} guildId={props.guildId} eligible={(id) => !memberOf(props.guildId, id)?.roles.includes(props.roleId)} onChoose={(id) => void assign(id, true)} />
       </Show>
       <TextField
         type="search"

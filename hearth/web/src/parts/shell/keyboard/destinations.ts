@@ -1,0 +1,146 @@
+// The places and people that the quick switcher offers, and their ranking.
+import { compare } from "../../../core/api/snowflake.ts";
+import { type Channel, ChannelType, type Id, RelationshipType } from "../../../core/api/types.ts";
+import { fit } from "../../../core/text/fit.ts";
+import { isArchived, isAside, isForum, isThread } from "../../../core/threads/threads.ts";
+import { switcher as text } from "../../../i18n/switcher.ts";
+import { channelName, channels, isSuggestible, isVoice, isWritten } from "../../../store/guilds/channels.ts";
+import { guildList, guilds, members, nameIn } from "../../../store/guilds/guilds.ts";
+import { isUnread, mentionsIn } from "../../../store/notifications/reads.ts";
+import { recentChannels } from "../../../store/shell/prefs.ts";
+import { isBlocked, relationships } from "../../../store/users/relationships.ts";
+import { myId } from "../../../store/users/session.ts";
+import { isDeleted, userName, users } from "../../../store/users/users.ts";
+
+export interface Destination {
+  /** The ID of the user, community or channel. */
+  id: Id;
+  /** The prefix that limits a search to destinations like this one. */
+  prefix: "@" | "#" | "!" | "*";
+  name: string;
+  /** Other names that find it. */
+  aliases: string[];
+  /** Tells it apart from others of the same name. */
+  note: string;
+  /** Communities have none, nor do users without an open DM. */
+  channel?: Channel;
+}
+
+const MAX_RESULTS = 20;
+const MAX_RECENT_RESULTS = 8;
+/** The `fit` of a query that starts a word of the name. */
+const WORD_MATCH = 3;
+
+const joinNote = (...parts: (string | false | null | undefined)[]) => parts.filter(Boolean).join(" · ");
+const accountNames = (id: Id) => [users[id]?.username ?? "", userName(users[id])];
+
+function ofUser(id: Id, channel?: Channel): Destination {
+  const name = nameIn(undefined, id);
+  const nicknames = new Set(Object.values(members).flatMap((list) => list[id]?.nick ?? []));
+  nicknames.delete(name);
+  const note = joinNote(`@${users[id]?.username ?? name}`, ...nicknames);
+  return { id, prefix: "@", name, aliases: [...accountNames(id), ...nicknames], note, channel };
+}
+
+function ofChannel(channel: Channel): Destination {
+  const { id, type, recipient_ids: recipients = [] } = channel;
+  if (type === ChannelType.DM && recipients[0]) return ofUser(recipients[0], channel);
+  const name = channelName(channel);
+  if (!channel.guild_id) {
+    const note = joinNote(text.group, channel.name && recipients.map((userId) => nameIn(undefined, userId)).join(", "));
+    return { id, prefix: "@", name, aliases: recipients.flatMap(accountNames), note, channel };
+  }
+  const parent = channels[channel.parent_id ?? ""]?.name;
+  const note = joinNote(
+    guilds[channel.guild_id]?.name,
+    isThread(channel) ? `#${parent}` : parent,
+    isVoice(channel) && text.voice,
+  );
+  return { id, prefix: isVoice(channel) ? "!" : "#", name, aliases: [], note, channel };
+}
+
+/** Return all conversations and communities. Those that would look the same are numbered by age. */
+export function listPlaces(): Destination[] {
+  const conversations = Object.values(channels).filter(
+    (channel) => (isWritten(channel) || isForum(channel)) && isSuggestible(channel),
+  );
+  const communities = guildList().map(({ id, name }): Destination => ({
+    id,
+    prefix: "*",
+    name,
+    aliases: [],
+    note: text.community,
+  }));
+  const all = [...conversations.map(ofChannel), ...communities].toSorted((a, b) => compare(a.id, b.id));
+  const counts = new Map<string, number>();
+  for (const destination of all) {
+    const label = `${destination.name}\n${destination.note}`;
+    const count = (counts.get(label) ?? 0) + 1;
+    counts.set(label, count);
+    if (count > 1) destination.note += ` (${count})`;
+  }
+  return all;
+}
+
+/** Return the friends and members with whom no DM is open. */
+export function listPeople(): Destination[] {
+  const conversations = Object.values(channels);
+  const ids = new Set([
+    ...Object.keys(relationships),
+    ...Object.values(members).flatMap((list) => Object.keys(list)),
+    ...conversations.flatMap((channel) => channel.recipient_ids ?? []),
+  ]);
+  for (const channel of conversations) if (channel.type === ChannelType.DM) ids.delete(channel.recipient_ids?.[0] ?? "");
+  return [...ids].filter((id) => id !== myId() && users[id] && !isDeleted(users[id]) && !isBlocked(id)).map((id) => ofUser(id));
+}
+
+/** Split a query into its prefix, which may be empty, and the name. Input methods type full-width prefixes. */
+export function parseQuery(query: string): { prefix: string; name: string } {
+  const typed = query.trim();
+  const prefix = typed.charAt(0).normalize("NFKC");
+  return /^[@#!*]$/.test(prefix) ? { prefix, name: typed.slice(1).trim() } : { prefix: "", name: typed };
+}
+
+function score(destination: Destination, query: string): number {
+  const { prefix, name } = parseQuery(query);
+  const best = (wanted: string) => Math.max(...[destination.name, ...destination.aliases].map((alias) => fit(alias, wanted)));
+  // A name can itself start with a prefix, as in "#1 fans".
+  if (prefix && prefix !== destination.prefix) return name && best(query) > WORD_MATCH ? WORD_MATCH : 0;
+  const direct = best(name);
+  const words = name.split(/\s+/);
+  if (direct >= WORD_MATCH || words.length < 2) return direct;
+  // "general den" finds #general in the community Den.
+  const rest = words.filter((word) => best(word) < WORD_MATCH);
+  return rest.length < words.length && rest.every((word) => fit(destination.note, word) >= WORD_MATCH) ? WORD_MATCH : direct;
+}
+
+/** Return whether a destination matches so well that Enter needn't wait for the server's results. */
+export const isClearMatch = (destination: Destination | undefined, query: string): boolean =>
+  destination !== undefined && score(destination, query) >= WORD_MATCH;
+
+/** Order equal matches: recent conversations, mentions, unread ones, the open community's, and the rest. */
+function priority({ id, channel }: Destination, current: Channel | undefined): number {
+  if (!channel) return guilds[id] || relationships[id]?.type === RelationshipType.FRIEND ? 0 : -1;
+  if (channel.id === current?.id) return 0;
+  const recency = recentChannels().indexOf(channel.id);
+  if (recency >= 0) return 5 + 1 / (recency + 1);
+  if (mentionsIn(channel)) return 4;
+  if (isUnread(channel)) return 3;
+  if (isAside(channel)) return isArchived(channel) ? -3 : -2;
+  return channel.guild_id === current?.guild_id ? 2 : 1;
+}
+
+/** Return the best destinations for a query. `current` is the conversation on screen. */
+export function rankDestinations(all: Destination[], query: string, current: Channel | undefined): Destination[] {
+  // A text channel comes before a voice channel of the same name, and a person before their groups.
+  const penalty = ({ prefix, channel }: Destination) =>
+    query.trim() && (prefix === "!" || channel?.type === ChannelType.GROUP_DM) ? 0.5 : 0;
+  return all
+    .flatMap((destination) => {
+      const match = score(destination, query);
+      return match ? { destination, match: match - penalty(destination), priority: priority(destination, current) } : [];
+    })
+    .toSorted((a, b) => b.match - a.match || b.priority - a.priority || a.destination.name.localeCompare(b.destination.name))
+    .slice(0, query.trim() ? MAX_RESULTS : MAX_RECENT_RESULTS)
+    .map(({ destination }) => destination);
+}

@@ -1,0 +1,42 @@
+// What a logged-in user has on every screen: shortcuts, the quick switcher, incoming calls and the call bar.
+import { type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
+import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
+import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
+import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
+import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
+import { Switcher } from "../../parts/shell/keyboard/Switcher.tsx";
+import { own, ringing } from "../../store/voice/voice.ts";
+import styles from "./GlobalLayer.module.css";
+
+const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
+const Ringing = lazy(() => import("../../parts/voice/Ringing.tsx"));
+const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
+
+export function GlobalLayer(): JSX.Element {
+  useShortcuts();
+  onCleanup(() => setSwitching(false));
+  return (
+    <>
+      <Show when={own.phase !== "none" && !inMainWindow()}>
+        <div class={styles.callBar} data-region>
+          <Suspense>
+            <VoiceStrip standalone />
+          </Suspense>
+        </div>
+      </Show>
+      <Show when={ringing().length}>
+        <Suspense>
+          <Ringing />
+        </Suspense>
+      </Show>
+      <Show when={dialog()?.kind === "keys"}>
+        <Suspense>
+          <Keys onClose={closeDialog} />
+        </Suspense>
+      </Show>
+      <Show when={switching()}>
+        <Switcher onClose={() => setSwitching(false)} />
+      </Show>
+    </>
+  );
+}

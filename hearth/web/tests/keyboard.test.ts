@@ -1,0 +1,124 @@
+// @vitest-environment happy-dom
+// Where the quick switcher and the navigation shortcuts lead, and what the suggestion lists offer.
+import { beforeEach, expect, test, vi } from "vitest";
+import { loadMembersNamed } from "../src/actions/shell/switcher.ts";
+import { findCandidates } from "../src/parts/messages/editor/candidates.ts";
+import { choicesFor } from "../src/parts/messages/search/choices.ts";
+import { listPeople, listPlaces, rankDestinations } from "../src/parts/shell/keyboard/destinations.ts";
+import { adjacentChannel } from "../src/parts/shell/keyboard/navigation.ts";
+import { forget } from "../src/store/shell/kept.ts";
+import { noteVisit, setFolded } from "../src/store/shell/prefs.ts";
+import {
+  ann,
+  bob,
+  cat,
+  channel,
+  FORUM,
+  GROUP,
+  GUILD,
+  guild,
+  logIn,
+  M1,
+  member,
+  message,
+  NEW,
+  OTHER_GUILD,
+  OTHER_TEXT,
+  receive,
+  storedChannel,
+  TEXT,
+  THREAD,
+  thread,
+  user,
+  VOICE,
+} from "./support/session.ts";
+
+const find = (query: string) => rankDestinations([...listPlaces(), ...listPeople()], query, storedChannel(TEXT));
+const ids = (query: string) => find(query).map(({ id }) => id);
+const suggest = (sigil: string, channelId: string) =>
+  findCandidates({ sigil, query: "", from: 0, to: 1 }, { guildId: GUILD, channel: storedChannel(channelId) }, false).map(
+    ({ wire }) => wire,
+  );
+const at = (channelId: string) => ({ guild: GUILD, channel: channelId, message: null });
+
+beforeEach(() => {
+  forget();
+  logIn();
+  receive("CHANNEL_CREATE", channel("31", { type: 4, name: "Hobbies" }));
+  receive("CHANNEL_CREATE", channel(NEW, { name: "🎲┃game-night", parent_id: "31" }));
+  receive("GUILD_MEMBER_ADD", member({ ...cat, global_name: "Hérisson" }, { nick: "#1 Лиса" }));
+});
+
+test.each([
+  ["Game Night", [NEW]],
+  ["＃game", [NEW]],
+  ["🎲", [NEW]],
+  ["night hobbies", [NEW]],
+  ["@game", []],
+  ["!general", [VOICE]],
+  ["*", [GUILD, OTHER_GUILD]],
+  ["HERISSON", [cat.id]],
+  ["@cat", [cat.id]],
+  ["лиса", [cat.id]],
+  ["#1", [cat.id]],
+  ["bob", [bob.id, GROUP]],
+  ["@ann", []],
+])("the switcher finds %s", (query, expected) => {
+  expect(ids(query)).toEqual(expected);
+});
+
+test("equal names get different notes", () => {
+  expect(new Set(find("general").map(({ note }) => note)).size).toBe(5);
+});
+
+test("the previous conversation comes first", () => {
+  for (const id of [GROUP, VOICE, TEXT]) noteVisit(id);
+  expect(ids("").slice(0, 2)).toEqual([VOICE, GROUP]);
+});
+
+test("members of large communities come from the server", async () => {
+  receive("GUILD_CREATE", guild("40", { large: true }));
+  vi.stubGlobal("fetch", () => Promise.resolve(Response.json([member(user("4", "otter"))])));
+  expect(ids("otter")).toEqual([]);
+  await loadMembersNamed("otter");
+  expect(ids("otter")).toEqual(["4"]);
+});
+
+test.each([
+  [TEXT, 1, THREAD],
+  [THREAD, 1, FORUM],
+  [THREAD, -1, TEXT],
+  [VOICE, -1, FORUM],
+  [FORUM, 1, NEW],
+  [TEXT, -1, NEW],
+] as const)("from %s, a step of %i leads to %s", (from, step, to) => {
+  expect(adjacentChannel(at(from), step, "listed")).toBe(`/channels/${GUILD}/${to}`);
+});
+
+test("steps skip collapsed categories", () => {
+  setFolded(["31"]);
+  expect(adjacentChannel(at(FORUM), 1, "listed")).toBe(`/channels/${GUILD}/${TEXT}`);
+});
+
+test("the next unread channel can be in another community", () => {
+  receive("MESSAGE_CREATE", message(M1, { channel_id: OTHER_TEXT, guild_id: OTHER_GUILD }));
+  expect(adjacentChannel(at(TEXT), 1, "unread")).toBe(`/channels/${OTHER_GUILD}/${OTHER_TEXT}`);
+  expect(adjacentChannel(at(TEXT), 1, "mentioned")).toBeUndefined();
+});
+
+test.each([TEXT, THREAD, "32"])("@ in channel %s suggests only those whom a mention reaches", (channelId) => {
+  receive("THREAD_CREATE", thread("32", { type: 12 }));
+  receive("CHANNEL_UPDATE", channel(TEXT, { permission_overwrites: [{ id: bob.id, type: 1, allow: "0", deny: "1024" }] }));
+  expect(suggest("@", channelId).toSorted()).toEqual([`<@${ann.id}>`, `<@${cat.id}>`]);
+});
+
+test("no list offers a thread behind the age gate", () => {
+  const offered = () => [
+    ids("#").includes(THREAD),
+    suggest("#", NEW).includes(`<#${THREAD}>`),
+    choicesFor("in:", storedChannel(NEW)).some(({ filter }) => filter?.value === THREAD),
+  ];
+  expect(offered()).toEqual([true, true, true]);
+  receive("CHANNEL_UPDATE", channel(TEXT, { nsfw: true }));
+  expect(offered()).toEqual([false, false, false]);
+});
