@@ -26,6 +26,7 @@ from hearth.config.values import (
     ClientSecret,
     ContactAddress,
     Domain,
+    ExpressionCount,
     FileBackend,
     FilePath,
     FileType,
@@ -36,6 +37,7 @@ from hearth.config.values import (
     KeyFile,
     ListenAddress,
     MediaIp,
+    MessageLength,
     NodeAddress,
     NodeName,
     NodeRoles,
@@ -268,13 +270,26 @@ class LogConfig(Struct, frozen=True, kw_only=True):
 
 
 class LimitsConfig(Struct, frozen=True, kw_only=True):
-    """Rate limits."""
+    """Rate limits, and limits on content. Lowering one removes nothing that exists."""
 
     scale: Annotated[
         float, Meta(gt=0, le=1_000_000, description="a number above 0 and at most 1000000")
     ] = 1.0
     """Factor for every rate limit. `2.0` allows twice as many requests in the same time, and `0.5`
     half as many."""
+
+    message_length: MessageLength = 4000
+    """Maximum characters in a user's message. Bots and webhooks always have 2,000, which their
+    libraries expect."""
+
+    emojis: ExpressionCount = 250
+    """Maximum static emojis per community. It can have as many animated ones."""
+
+    stickers: ExpressionCount = 60
+    """Maximum stickers per community."""
+
+    sounds: ExpressionCount = 48
+    """Maximum soundboard sounds per community."""
 
 
 class RegistrationConfig(Struct, frozen=True, kw_only=True):

@@ -45,6 +45,7 @@ EDITABLE_SETTINGS = (
     *_qualify("previews", "enabled refused_domains"),
     *GIF_SETTINGS,
     "gifs.rating",
+    *_qualify("limits", "message_length emojis stickers sounds"),
     "interactions.answer_seconds",
     "moderation.keep_deleted_hours",
     *SMTP_SETTINGS,

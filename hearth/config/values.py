@@ -401,6 +401,10 @@ Fingerprint = Annotated[
 
 RequestRate = Annotated[int, Meta(ge=1, le=10_000, description="a number from 1 to 10000")]
 
+MessageLength = Annotated[int, Meta(ge=100, le=16_000, description="a number from 100 to 16000")]
+
+ExpressionCount = Annotated[int, Meta(ge=0, le=1000, description="a number from 0 to 1000")]
+
 ResponseSeconds = Annotated[int, Meta(ge=1, le=120, description="a number from 1 to 120")]
 
 RetentionHours = Annotated[int, Meta(ge=1, le=8760, description="a number from 1 to 8760")]

@@ -248,9 +248,7 @@ MAX_ROLES = ErrorSpec(
     30005, 400, "Maximum number of guild roles reached (250)", "Delete a role first."
 )
 MAX_WEBHOOKS = ErrorSpec(30007, 400, "Maximum number of webhooks reached (15)", "Delete one first.")
-MAX_EMOJIS = ErrorSpec(
-    30008, 400, "Maximum number of emojis reached (50)", "Delete an emoji first."
-)
+MAX_EMOJIS = ErrorSpec(30008, 400, "Maximum number of emojis reached", "Delete an emoji first.")
 MAX_REACTIONS = ErrorSpec(
     30010,
     400,
@@ -264,7 +262,7 @@ MAX_INVITES = ErrorSpec(
     30016, 400, "Maximum number of invites reached (1000)", "Revoke an invite first."
 )
 MAX_ANIMATED_EMOJIS = ErrorSpec(
-    30018, 400, "Maximum number of animated emojis reached (50)", "Delete an animated emoji first."
+    30018, 400, "Maximum number of animated emojis reached", "Delete an animated emoji first."
 )
 MAX_MEMBERS = ErrorSpec(
     30019,
@@ -294,9 +292,9 @@ MAX_SCHEDULED_EVENTS = ErrorSpec(
     30038, 400, "Maximum number of scheduled events reached (100)", "Delete an event first."
 )
 MAX_STICKERS = ErrorSpec(
-    30039, 400, "Maximum number of stickers reached (60)", "Delete a sticker first."
+    30039, 400, "Maximum number of stickers reached", "Delete a sticker first."
 )
-MAX_SOUNDS = ErrorSpec(30045, 400, "Maximum number of sounds reached (48)", "Delete a sound first.")
+MAX_SOUNDS = ErrorSpec(30045, 400, "Maximum number of sounds reached", "Delete a sound first.")
 MAX_PINNED_THREADS = ErrorSpec(
     30047, 400, "Maximum number of pinned threads in a forum channel reached (5)", "Unpin a post."
 )

@@ -7,6 +7,7 @@ from msgspec import Struct, field
 
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.gifs.direct import DirectGifsObject
+from hearth.core.messages.limits import ContentLimits
 
 
 class RuntimeSettings(Struct, kw_only=True):
@@ -44,6 +45,8 @@ class RuntimeSettings(Struct, kw_only=True):
     """The disk budget of a lazy search index."""
     media: MediaLimits = field(default_factory=MediaLimits)
     """Limits for uploaded files."""
+    limits: ContentLimits = field(default_factory=ContentLimits)
+    """Limits for messages and expressions."""
     gif_provider: str | None = None
     """The name of the GIF provider, if search is on."""
     direct_gifs: DirectGifsObject | None = None

@@ -15,6 +15,7 @@ from hearth.actions.imports.tasks import supervise_imports
 from hearth.actions.messages import scheduled
 from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.copy_sync import run_copy_sync
+from hearth.actions.messages.expressions.availability import apply_expression_limits
 from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
 from hearth.actions.messages.polls.votes import end_due_polls
@@ -105,6 +106,8 @@ LOG_JOBS = (
     Job("expiry-alerts", _COORDINATOR, expiry_alerts.update_expiry_alerts,
         expiry_alerts.POLL_INTERVAL_S, wakeup=lambda runtime: runtime.messages.expiry_changed),
     Job("retention", _PARTITIONS, retention.delete_expired, HOUR_S),
+    Job("expression-limits", _PARTITIONS, apply_expression_limits, DAY_S,
+        wakeup=lambda runtime: runtime.messages.limits_changed),
     # Work that a restart or a handover may have interrupted.
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
     Job("objections", _COORDINATOR, apply_objections),

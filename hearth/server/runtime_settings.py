@@ -6,6 +6,7 @@ from yarl import URL
 from hearth.config import Config
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.gifs.direct import PROVIDER_SITES, DirectGifsObject
+from hearth.core.messages.limits import ContentLimits
 from hearth.runtime.settings import RuntimeSettings
 from hearth.server.notifications.push import get_push_contact
 
@@ -28,6 +29,12 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         search_bytes=config.storage.search_bytes,
         origin=_origin(config),
         media=_media_limits(config),
+        limits=ContentLimits(
+            message_length=config.limits.message_length,
+            emojis=config.limits.emojis,
+            stickers=config.limits.stickers,
+            sounds=config.limits.sounds,
+        ),
         gif_provider=_gif_provider(config),
         direct_gifs=_direct_gifs(config),
         push_contact=get_push_contact(config),

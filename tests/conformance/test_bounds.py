@@ -17,7 +17,6 @@ assert MODULES
 
 REFUSED = {
     "Discord's reference has a lower limit than its description": (
-        r"\w+\.content 4000 characters",
         r"PollMediaCreateRequest\.text 300 characters",
         r"ApplicationCommandOptionStringChoice\.value 6000 characters",
         r"\w*Modal\w+\.components \d+ items",

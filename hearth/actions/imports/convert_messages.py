@@ -25,7 +25,6 @@ from hearth.core.guilds.channels import TEXT_CHANNELS, Channel, ChannelType
 from hearth.core.guilds.models import Snapshot
 from hearth.core.imports.foreign import ForeignAttachment, ForeignMessage, ForeignSticker
 from hearth.core.imports.messages import (
-    MAX_CONTENT_LENGTH,
     NO_MEDIA,
     ImportedMessageBuilder,
     MessageMedia,
@@ -98,6 +97,7 @@ async def convert_page(
     builder = ImportedMessageBuilder(
         channel=channel,
         user_ids=user_ids,
+        max_length=runtime.settings.limits.import_length,
         excluded=excluded,
         roles=snapshot.roles,
         threads=await _find_thread_starters(converter, channel, foreign),
@@ -115,7 +115,12 @@ async def convert_page(
     ]
     losses.add("author_stays_out", count=len(foreign) - len(importable))
     parts = await copier.copy_page(
-        [message for message in importable if not _is_plain(message)], forwards
+        [
+            message
+            for message in importable
+            if not _is_plain(message, runtime.settings.limits.import_length)
+        ],
+        forwards,
     )
     for message in importable:
         await runtime.load.yield_if_due()
@@ -175,14 +180,14 @@ async def _find_thread_starters(
     }
 
 
-def _is_plain(foreign: ForeignMessage) -> bool:
+def _is_plain(foreign: ForeignMessage, max_length: int) -> bool:
     extras = foreign.attachments or foreign.embeds or foreign.components or foreign.sticker_items
     extras = extras or foreign.emojis or foreign.application_id
     return not (
         extras
         or foreign.webhook_id
         or foreign.message_snapshots
-        or len(foreign.content) > MAX_CONTENT_LENGTH
+        or len(foreign.content) > max_length
     )
 
 
@@ -228,7 +233,7 @@ class _MediaCopier:
         parts = MessageMedia(
             await self._build_via(foreign) if is_webhook_message(foreign) else None, forward, files
         )
-        if len(foreign.content) > MAX_CONTENT_LENGTH:
+        if len(foreign.content) > self._converter.runtime.settings.limits.import_length:
             self._losses.add("message_cut", self._channel.name)
             full_text = sanitize_text(foreign.content).encode()
             if upload := await self._converter.copy_file("message.txt", full_text, None):

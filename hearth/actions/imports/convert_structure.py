@@ -81,7 +81,9 @@ async def predict_losses(
             guild=guild, roles={guild.id: everyone}, channels={}, members={}, users={}, presences={}
         )
     taken = await find_conflicting_ids(runtime, foreign.id, collect_ids(foreign))
-    builder = StructureBuilder(snapshot, taken, min_future_id(runtime), losses)
+    builder = StructureBuilder(
+        snapshot, taken, min_future_id(runtime), losses, runtime.settings.limits
+    )
     builder.build_roles(foreign.roles)
     builder.build_channels(foreign.channels, opened=opened)
     builder.build_emojis(foreign.emojis)
@@ -119,7 +121,9 @@ async def prepare_structure(
     taken = await find_conflicting_ids(runtime, guild_id, collect_ids(foreign))
 
     def build_change(snapshot: Snapshot) -> ImportChange:
-        builder = StructureBuilder(snapshot, taken, min_future_id(runtime), converter.losses)
+        builder = StructureBuilder(
+            snapshot, taken, min_future_id(runtime), converter.losses, runtime.settings.limits
+        )
         change, roles = ImportChange(), builder.build_roles(foreign.roles)
         for role in roles:
             if (icon := images.get(path := f"role-icons/{role.id}")) is not None:
@@ -172,13 +176,19 @@ async def _copy_images(
         return images.get(path)
 
     # A dry run determines which images are needed.
-    dry_run = StructureBuilder(snapshot, taken, min_future_id(runtime), LossTracker())
+    dry_run = StructureBuilder(
+        snapshot, taken, min_future_id(runtime), LossTracker(), runtime.settings.limits
+    )
     role_ids = {other.id for other in dry_run.build_roles(foreign.roles)}
     for role in foreign.roles:
         if role.id in role_ids and role.icon_url:
             await copy(f"role-icons/{role.id}", role.icon_url, role.name)
     dry_run = StructureBuilder(
-        snapshot, taken, min_future_id(runtime), trial_losses := LossTracker()
+        snapshot,
+        taken,
+        min_future_id(runtime),
+        trial_losses := LossTracker(),
+        runtime.settings.limits,
     )
     emojis = {other.id: other for other in reversed(foreign.emojis)}
     stickers = {sticker.id: sticker for sticker in reversed(foreign.stickers)}
@@ -213,7 +223,9 @@ async def prepare_threads(
     existing = await runtime.metadata.existing_channels(ids) - taken
 
     def build_change(snapshot: Snapshot) -> ImportChange:
-        builder = StructureBuilder(snapshot, taken, min_future_id(runtime), losses)
+        builder = StructureBuilder(
+            snapshot, taken, min_future_id(runtime), losses, runtime.settings.limits
+        )
         change, capacity = ImportChange(), MAX_ACTIVE_PER_GUILD - len(snapshot.threads)
         for thread in builder.build_threads(page, existing.union(snapshot.threads), user_ids):
             is_post = snapshot.channels[thread.parent_id or 0].type in FORUM_TYPES

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from hearth.actions.imports.converter import ImportConverter
 from hearth.core.guilds.channels import Channel
 from hearth.core.imports.foreign import ForeignMessage
-from hearth.core.imports.messages import MAX_CONTENT_LENGTH, NO_MEDIA, MessageMedia
+from hearth.core.imports.messages import NO_MEDIA, MessageMedia
 from hearth.core.imports.sanitize import as_text, valid_id
 
 _URL = re.compile(r"```.+?```|`[^`]+`|(https?://[^\s<>()|*~]*[\w&=/-])", re.DOTALL | re.ASCII)
@@ -33,8 +33,9 @@ async def rewrite_links(
     if not (message.permalinks or "/attachments/" in message.content):
         return message
     base = f"{converter.runtime.settings.origin}/channels/{converter.guild_id}"
+    max_length = converter.runtime.settings.limits.import_length
     targets: dict[str, str] = {}
-    for url in set(_URL.findall(message.content, 0, MAX_CONTENT_LENGTH)):
+    for url in set(_URL.findall(message.content, 0, max_length)):
         location = next((link[1:] for link in message.permalinks if link[0] == url), None)
         if link := _ATTACHMENT.match(url):
             location = await _find_file(converter, channel, link, page)
@@ -47,7 +48,7 @@ async def rewrite_links(
         if location:
             targets[url] = f"{base}/{location[0]}/{location[1]}"
     content = _URL.sub(lambda match: targets.get(match[0], match[0]), message.content)
-    if len(message.content) <= MAX_CONTENT_LENGTH < len(content):
+    if len(message.content) <= max_length < len(content):
         converter.losses.add("link_expires", channel.name, len(targets))
         return message
     # A spoiler hides the preview whose URL it contains, but Discord signs the two separately.

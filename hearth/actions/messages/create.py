@@ -108,6 +108,7 @@ _USER_MENTIONS_ONLY = AllowedMentions(parse=["users"])
 )
 async def create_message(scope: MessageScope, body: MessageCreateForm) -> MessageObject:
     """Send a message. It is durably stored before the response is returned."""
+    scope.runtime.settings.limits.check_message(scope.caller, body.content)
     return await write_message(scope, body)
 
 

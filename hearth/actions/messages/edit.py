@@ -147,6 +147,7 @@ def _validate_edit(
         reject_voice_message_edit(message)
         if message.poll is not None:
             raise ApiError(POLL_STAYS)
+    scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
     require_bot_for_components(scope, body)
     if body.embeds:
         scope.require(P.EMBED_LINKS)

@@ -119,6 +119,7 @@ async def schedule_message(scope: HumanScope, body: ScheduleCreate) -> Scheduled
         return render_scheduled_message(
             runtime, duplicates[0] if duplicates else _from_form(earlier, caller_id, body)
         )
+    runtime.settings.limits.check_message(scope.caller, body.content)
     if len(pending) >= MAX_SCHEDULED_MESSAGES:
         text = f"Must be {MAX_SCHEDULED_MESSAGES} or fewer scheduled messages."
         raise invalid_form((("content",), "BASE_TYPE_MAX_LENGTH", text))
@@ -160,6 +161,7 @@ async def update_scheduled_message(
     """Update a scheduled message's text or time. This also clears a send error."""
     message = await _require_pending(scope, scheduled_id)
     if body.content is not UNSET:
+        scope.runtime.settings.limits.check_message(scope.caller, body.content, message.content)
         message = replace(message, content=body.content.strip())
         if not (message.content or message.files or message.stickers):
             raise invalid_form(EMPTY_CONTENT_PROBLEM)

@@ -40,6 +40,9 @@ async def compose_post(
     scope.require(P.SEND_MESSAGES)
     if body.message is None:
         raise invalid_form((("message",), "BASE_TYPE_REQUIRED", "This field is required"))
+    scope.runtime.settings.limits.check_message(
+        scope.caller, body.message.content, path=("message",)
+    )
     tags = validate_tags(scope, scope.channel, body.applied_tags or [])
     thread = new_thread(
         scope, scope.runtime.make_id(), ChannelType.PUBLIC_THREAD, body, applied_tags=tags

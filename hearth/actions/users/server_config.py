@@ -3,6 +3,7 @@
 from msgspec import Struct
 
 from hearth.core.messages.gifs.direct import DirectGifsObject
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.operations import operation
 from hearth.runtime.scopes import HumanScope
 from hearth.runtime.settings import RuntimeSettings
@@ -13,11 +14,14 @@ class ServerConfigObject(Struct, kw_only=True):
 
     gif_provider: str | None
     direct_gifs: DirectGifsObject | None
+    limits: ContentLimits
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
     """Return the settings that every user may read."""
-    return ServerConfigObject(gif_provider=settings.gif_provider, direct_gifs=settings.direct_gifs)
+    return ServerConfigObject(
+        gif_provider=settings.gif_provider, direct_gifs=settings.direct_gifs, limits=settings.limits
+    )
 
 
 @operation("GET", "/users/@me/server-config", anywhere=True)

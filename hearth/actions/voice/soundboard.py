@@ -20,6 +20,7 @@ from hearth.core.guilds.channels import ChannelType
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.images import data_uri_size, parse_data_uri
 from hearth.core.messages.files.media_headers import HEAD_BYTES, sniff_audio_type
+from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.patch import FieldChange, diff_fields
 from hearth.core.permissions import P
@@ -29,7 +30,6 @@ from hearth.core.voice.default_sounds import DEFAULT_SOUNDS
 from hearth.core.voice.events import SoundCreated, SoundDeleted, SoundPlayed, SoundUpdated
 from hearth.core.voice.soundboard import (
     FULL_VOLUME,
-    MAX_GUILD_SOUNDS,
     MAX_SOUND_BYTES,
     MAX_SOUND_DURATION_MS,
     SOUND_TYPES,
@@ -73,8 +73,7 @@ async def get_guild_soundboard_sound(scope: GuildScope, sound_id: int) -> SoundO
 @operation("POST", PATH, needs=P.CREATE_GUILD_EXPRESSIONS, commits=True, status=201)
 async def create_guild_soundboard_sound(scope: GuildScope, body: SoundCreate) -> SoundObject:
     """Create a sound from an MP3, Ogg or WAV file of up to 512 KiB and 5.2 seconds."""
-    if len(scope.snapshot.sounds) >= MAX_GUILD_SOUNDS:
-        raise ApiError(MAX_SOUNDS)
+    require_free_slot(len(scope.snapshot.sounds), scope.runtime.settings.limits.sounds, MAX_SOUNDS)
     user_id = scope.caller.user_id or None
     blank = Sound(
         id=scope.runtime.make_id(), guild_id=scope.guild.id, name=body.name, user_id=user_id

@@ -59,6 +59,12 @@ class GuildStore(Protocol):
         """Return an emoji image that an earlier version stored in SQL."""
         ...
 
+    async def guilds_with_unavailable_expressions(
+        self, partitions: PartitionFilter = None
+    ) -> list[int]:
+        """Return the guilds that have an unavailable emoji or sticker."""
+        ...
+
     async def emoji_images(self, limit: int) -> list[EmojiImage]:
         """Return up to `limit` images that an earlier version stored here, by emoji ID."""
         ...

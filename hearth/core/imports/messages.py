@@ -44,6 +44,7 @@ from hearth.core.imports.structure import sanitize_emoji_name
 from hearth.core.messages.expressions.stickers import StickerItem
 from hearth.core.messages.files.attachments import IS_SPOILER
 from hearth.core.messages.forwards import Forward
+from hearth.core.messages.limits import MAX_MESSAGE_LENGTH
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.messages.mentions import MAX_MENTIONED_USERS
 from hearth.core.messages.models import (
@@ -63,9 +64,6 @@ from hearth.core.messages.polls.models import vote_mark
 from hearth.core.messages.reactions import MAX_MESSAGE_REACTIONS, ReactionEmoji
 from hearth.core.text.emoji import normalize_emoji
 from hearth.core.text.markdown_writer import escape
-
-MAX_CONTENT_LENGTH = 4000
-"""Maximum length of imported content. This is Discord's limit for Nitro subscribers."""
 
 _M = MessageType
 _MESSAGE_TYPES = {
@@ -152,7 +150,7 @@ def referenced_users(message: ForeignMessage) -> Iterator[ForeignUser]:
     """Yield every user that a message references, except its author."""
     yield from message.mentions[:MAX_MENTIONED_USERS]
     if "<@" in message.content:
-        mentioned = _MENTION.findall(message.content, 0, MAX_CONTENT_LENGTH)
+        mentioned = _MENTION.findall(message.content, 0, MAX_MESSAGE_LENGTH)
         yield from (ForeignUser(id=int(id)) for id in mentioned if int(id) <= MAX_ID)
     for reaction in message.reactions:
         yield from reaction.users
@@ -190,6 +188,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
     pins: int
     wall_ms: int
     losses: LossTracker
+    max_length: int
     marks: list[LogEntry] = []
 
     def build(self, foreign: ForeignMessage, parts: MessageMedia) -> Message | None:
@@ -252,7 +251,7 @@ class ImportedMessageBuilder(Struct, kw_only=True):
 
     def _convert_text(self, text: str) -> str:
         """Sanitize text, and rewrite its mentions to local IDs."""
-        text = sanitize_text(text[:MAX_CONTENT_LENGTH])
+        text = sanitize_text(text[: self.max_length])
         return _MENTION.sub(self._rewrite_mention, text) if "<@" in text else text
 
     def _rewrite_mention(self, found: re.Match[str]) -> str:

@@ -45,7 +45,7 @@ REASONS: dict[str, str] = {
     "message_type_unknown": "System messages were left out, because Hearth lacks their type.",
     "message_empty": "Messages were left out, because none of their content is usable.",
     "message_invalid": "Messages were left out, because they are malformed.",
-    "message_cut": "Messages above 4,000 characters were cut. A file has their whole text.",
+    "message_cut": "Messages above the length limit were cut. A file has their whole text.",
     "reply_elsewhere": "Replies to messages in other channels became ordinary messages.",
     "embed_unfit": "Embeds lost parts that are too long, or unsafe URLs.",
     "components_invalid": "Buttons or layouts were left out, because Hearth cannot show them.",

@@ -38,8 +38,9 @@ from hearth.core.imports.foreign import (
     ForeignThreadState,
 )
 from hearth.core.imports.sanitize import LossTracker, as_timestamp_ms, clamp, valid_id
-from hearth.core.messages.expressions.emojis import MAX_GUILD_EMOJIS, Emoji
-from hearth.core.messages.expressions.stickers import MAX_GUILD_STICKERS, Sticker
+from hearth.core.messages.expressions.emojis import Emoji
+from hearth.core.messages.expressions.stickers import Sticker
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.permissions import ALL_PERMISSIONS, DEFAULT_PERMISSIONS, P
 from hearth.core.text.emoji import normalize_emoji
 from hearth.core.threads.forums import MAX_APPLIED_TAGS, MAX_TAGS, ChannelFlag, ForumTag, TagSetting
@@ -132,7 +133,9 @@ class StructureBuilder:
         taken: Collection[int],
         future: int,
         losses: LossTracker,
+        limits: ContentLimits,
     ) -> None:
+        self._limits = limits
         self._snapshot, self._guild_id = snapshot, snapshot.required_guild.id
         self._taken, self._future, self._losses = taken, future, losses
         self._role_ids = set(snapshot.roles)
@@ -359,7 +362,7 @@ class StructureBuilder:
                     name=sanitize_emoji_name(emoji.name),
                     roles=tuple(sorted(self._role_ids.intersection(emoji.roles))),
                     animated=emoji.animated,
-                    available=self._check_available(counts[emoji.animated], MAX_GUILD_EMOJIS),
+                    available=self._check_available(counts[emoji.animated], self._limits.emojis),
                 )
             )
         return result
@@ -382,7 +385,7 @@ class StructureBuilder:
                     description=losses.clean_text(sticker.description, 100, name),
                     format_type=sticker.format_type,
                     available=self._check_available(
-                        len(existing) + len(result) + 1, MAX_GUILD_STICKERS
+                        len(existing) + len(result) + 1, self._limits.stickers
                     ),
                 )
             )
@@ -391,7 +394,7 @@ class StructureBuilder:
     def _limit_expressions(self, candidates: Sequence[F], existing: Collection[int]) -> list[F]:
         new, capacity = (
             list(self._filter_new(candidates, existing)),
-            max(MAX_EXPRESSIONS - len(existing), 0),
+            max(max(MAX_EXPRESSIONS, 2 * self._limits.emojis) - len(existing), 0),
         )
         self._losses.add("too_many_expressions", count=len(new) - capacity)
         return new[:capacity]

@@ -40,6 +40,7 @@ from hearth.core.messages.files.attachments import (
     AttachmentRequest,
 )
 from hearth.core.messages.forwards import Forward, ForwardedObject, SnapshotObject
+from hearth.core.messages.limits import BOT_MESSAGE_LENGTH, MAX_MESSAGE_LENGTH
 from hearth.core.messages.polls.models import Poll, PollCreate, PollObject, poll_object
 from hearth.core.messages.reactions import ReactionObject
 from hearth.core.serialization import (
@@ -464,7 +465,9 @@ def add_event_fields(
 
 # Requests
 
-Content = Annotated[str, Meta(max_length=2000)]
+Content = Annotated[str, Meta(max_length=BOT_MESSAGE_LENGTH)]
+UserContent = Annotated[str, Meta(max_length=MAX_MESSAGE_LENGTH)]
+"""Its limit depends on the author, so handlers must call `ContentLimits.check_message`."""
 Embeds = Annotated[list[Embed], Meta(max_length=MAX_EMBEDS)]
 Ids = Annotated[list[Snowflake], skipping_null(100)]
 AttachmentRequests = Annotated[list[AttachmentRequest], Meta(max_length=MAX_ATTACHMENTS)]
@@ -529,6 +532,7 @@ class FieldsWithPoll(MessageFields, kw_only=True):
 class MessageCreateForm(FieldsWithPoll, kw_only=True):
     """Request body for create_message."""
 
+    content: UserContent | UnsetType | None = UNSET
     nonce: Nonce | UnsetType | None = UNSET
     enforce_nonce: bool | None = None
     tts: bool | None = None
@@ -538,6 +542,8 @@ class MessageCreateForm(FieldsWithPoll, kw_only=True):
 
 class MessageEdit(MessageFields, kw_only=True):
     """Request body for update_message. Omitted fields are unchanged."""
+
+    content: UserContent | UnsetType | None = UNSET
 
 
 class BulkDelete(Form, kw_only=True):

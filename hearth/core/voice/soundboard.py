@@ -9,8 +9,6 @@ from hearth.core.serialization import Snowflake
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
-MAX_GUILD_SOUNDS = 48
-
 MAX_SOUND_BYTES = 512 << 10
 
 MAX_SOUND_DURATION_MS = 5200

@@ -38,5 +38,6 @@ class MessageState:
         """The state for which the operators' retention alert was last computed."""
         self.preview_links: Callable[[Aggregate, Message], None] = lambda aggregate, message: None
         """Add link previews to a message in the background, unless the operator turned them off."""
+        self.limits_changed = asyncio.Event()
         self.gif_search: GifSearch | None = None
         self.gif_proxy: GifProxy | None = None

@@ -37,7 +37,7 @@ RETRY_DELAY_S = 5.0
 _LIVE_FIELDS = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
     "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
-    "gif_provider", "direct_gifs",
+    "gif_provider", "direct_gifs", "limits",
 )  # fmt: skip
 """The runtime settings that change without a restart."""
 
@@ -168,6 +168,8 @@ class LiveSettings:
         fresh = build_runtime_settings(self.config, settings.key)
         for name in _LIVE_FIELDS:
             setattr(settings, name, getattr(fresh, name))
+        if before.limits != self.config.limits:
+            self._runtime.messages.limits_changed.set()
         for hook in self.hooks:
             try:
                 hook(before, self.config)

@@ -47,6 +47,7 @@ ADMITTED = {
 """The scopes that admit each set of callers. The user owns the guild and the bot."""
 
 SYSTEM_ONLY = (
+    "enable_expressions",
     "archive_idle_threads", "delete_guild_messages_of", "delete_messages_of", "enter_thread",
     "announce_retention_rules", "cancel_retention_rules",
     "erase_actions", "erase_deletions", "expire_messages", "expire_thread", "finish_restoring",

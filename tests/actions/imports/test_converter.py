@@ -21,6 +21,7 @@ from hearth.core.imports.foreign import (
     ForeignUser,
 )
 from hearth.core.messages.files.attachments import MediaLimits
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, MODS, TEXT
 from tests.support.actions.attachments import uploaded_file
@@ -55,6 +56,8 @@ async def test_a_structure_is_cut_to_fit_and_fails_closed(move: ImportEnv) -> No
         ForeignChannel(id=TALK, type=11, name="as its channel", parent_id=TALK),
     ]
     old.files = {"png": still(), "torn": b"no picture"}
+    for leader in move.app.leaders:
+        leader.settings.limits = ContentLimits(emojis=50)
     received.emojis = [ForeignEmoji(id=OLD + 3000 + n, name="é", url="png") for n in range(52)]
     received.emojis += [ForeignEmoji(id=OLD + 70, name="torn", url="torn")]
     received.stickers = [ForeignSticker(id=OLD + 71, name="lottie", format_type=3, url="png")]

@@ -168,10 +168,8 @@ async def test_a_key_from_the_console_applies_at_once(app: AppHarness, site: Gif
     assert API_KEY not in str(live.show())
     with pytest.raises(ApiError):  # The key must not go to another provider.
         await live.change({"gifs.provider": "giphy"})
-    assert await app.call("get_server_config", BOB) == {
-        "gif_provider": "KLIPY",
-        "direct_gifs": None,
-    }
+    shared = await app.call("get_server_config", BOB)
+    assert (shared["gif_provider"], shared["direct_gifs"]) == ("KLIPY", None)
     assert "approval" in check_gifs(live.config)[0].text
 
     await live.change({"gifs.client_key": "public"})

@@ -15,9 +15,10 @@ from hearth.core.errors import (
     UNKNOWN_SOUND,
     WRONG_CHANNEL_TYPE,
 )
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.permissions import P
 from hearth.core.voice.default_sounds import DEFAULT_SOUNDS, render_default_sound
-from hearth.core.voice.soundboard import MAX_GUILD_SOUNDS, Sound
+from hearth.core.voice.soundboard import Sound
 from tests.conformance.facts import schema_errors
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.interactions import InteractionEnv
@@ -90,7 +91,8 @@ async def test_limits_of_files_and_sounds(app: AppHarness) -> None:
         assert error.extra["errors"][field]["_errors"][0]["code"] == code
     for file in (opus(), wav(5.2)):
         await app.call(CREATE, ANN, {"name": "honk", "sound": data_uri(file)}, guild_id=GUILD)
-    await put(app, GUILD, *range(5002, 5000 + MAX_GUILD_SOUNDS))
+    app.leader.settings.limits = ContentLimits(sounds=3)
+    await put(app, GUILD, 5002)
     await app.expect_error(MAX_SOUNDS, CREATE, ANN, {"name": "honk", "sound": ""}, guild_id=GUILD)
 
 

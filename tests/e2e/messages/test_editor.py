@@ -96,6 +96,8 @@ async def test_enter_paste_and_shorthand(
     reader = await WebUser.open(browser, server, "ann")
     page = reader.page
     await reader.go("Den")
+    # The long paste below fits the default length, so it shows that an open page follows.
+    server.admin_call("change_server_settings", {"values": {"limits.message_length": 2400}})
     composer = page.locator("[data-composer]")
     await composer.press_sequentially("at :30")
     await expect(page.get_by_role("option").first).to_be_visible()

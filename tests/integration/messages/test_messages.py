@@ -71,10 +71,10 @@ async def test_empty_messages_are_rejected(guild_env: GuildEnv, body: dict[str, 
     assert (response.status, response.code) == (400, 50006)
 
 
-async def test_content_has_up_to_2000_characters(guild_env: GuildEnv) -> None:
+async def test_content_has_up_to_4000_characters(guild_env: GuildEnv) -> None:
     # A code point counts as one character, regardless of its size in bytes.
-    assert (await send(guild_env, content="🔥" * 2000)).status == 200
-    assert (await send(guild_env, content="🔥" * 2001)).code == 50035
+    assert (await send(guild_env, content="🔥" * 4000)).status == 200
+    assert (await send(guild_env, content="🔥" * 4001)).code == 50035
 
 
 async def test_nonces_are_validated(guild_env: GuildEnv) -> None:
@@ -360,7 +360,7 @@ async def test_editing_a_message(guild_env: GuildEnv) -> None:
     only = (await guild_env.bob.patch(path, {"content": None})).body
     assert (only["content"], len(only["embeds"])) == ("", 1)
     assert (await guild_env.bob.patch(path, {"embeds": None})).code == 50006
-    assert (await guild_env.bob.patch(path, {"content": "x" * 2001})).code == 50035
+    assert (await guild_env.bob.patch(path, {"content": "x" * 4001})).code == 50035
 
 
 async def test_an_edit_without_changes_sends_no_event(guild_env: GuildEnv) -> None:

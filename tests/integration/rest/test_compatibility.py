@@ -381,7 +381,7 @@ def codes(tree: dict[str, Any], path: str = "") -> dict[str, list[str]]:
 
 async def test_an_error_lists_all_invalid_fields(guild_env: GuildEnv) -> None:
     body = {
-        "content": "x" * 2001,
+        "content": "x" * 16_001,
         "tts": "maybe",
         "embeds": [
             {"title": "fine"},

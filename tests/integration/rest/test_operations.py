@@ -187,6 +187,7 @@ INTERNAL = {
     "advance_event",
     "count_template_use",
     "archive_idle_threads",
+    "enable_expressions",
     "end_call",
     "restrict_guild",
     "enter_thread",

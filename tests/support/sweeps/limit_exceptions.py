@@ -20,7 +20,7 @@ UNTRIED = {
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
     r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",
     r"imports.(authors|convert\w+|link_rewriting) \w+ _?MAX_(REASON_LENGTH|ASSET_BYTES|STICKERS"
-    r"|CONTENT_LENGTH|ATTACHMENTS|EMBEDDED_FILES|EMBEDS|COMPONENTS|FILE_TEXT_LENGTH"
+    r"|ATTACHMENTS|EMBEDDED_FILES|EMBEDS|COMPONENTS|FILE_TEXT_LENGTH"
     r"|ACTIVE_PER_GUILD)": "It truncates an import, which no single request runs.",
     r".* MAX_(HOURLY_PER_\w+|GUESSES|RESETS_PER_EMAIL|KNOWN_DEVICES)"
     r"|messages.previews.fetch \w+ MAX_((PAGE|VIDEO|IMAGE)_BYTES|IMAGE_SIDE)"

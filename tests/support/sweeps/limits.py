@@ -226,19 +226,14 @@ LIMITS = [
         5000,
         R("update_self_voice_state", {"request_to_speak_timestamp": PAST}, given="on_stage"),
     ),
-    twice("voice.soundboard create_guild_soundboard_sound MAX_GUILD_SOUNDS", SOUND),
     Limit("voice.soundboard _store_file MAX_SOUND_BYTES", len(wav(1)), SOUND),
     Limit("voice.soundboard _store_file MAX_SOUND_DURATION_MS", 1000, SOUND),
     # Messages
-    twice(
-        "messages.expressions.emojis create_guild_emoji MAX_GUILD_EMOJIS", R("create_guild_emoji")
-    ),
     Limit(
         "messages.expressions.emojis create_guild_emoji MAX_EMOJI_BYTES",
         IMAGE_BYTES,
         R("create_guild_emoji"),
     ),
-    twice("messages.expressions.stickers create_guild_sticker MAX_GUILD_STICKERS", STICKER),
     Limit("messages.expressions.stickers _validate_upload MAX_STICKER_BYTES", 4, STICKER),
     Limit("messages.expressions.stickers _validate_upload MAX_STICKER_SIDE", 320, STICKER),
     Limit(

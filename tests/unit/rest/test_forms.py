@@ -63,7 +63,7 @@ def wrong(form: type[Any], **values: Any) -> dict[str, list[str]]:
 REQUIRED, LENGTH, MAX = ["BASE_TYPE_REQUIRED"], ["BASE_TYPE_BAD_LENGTH"], ["BASE_TYPE_MAX_LENGTH"]
 
 REFUSED: list[tuple[type[Any], dict[str, Any], dict[str, list[str]]]] = [
-    (MessageCreateForm, {"content": "x" * 2001}, {"content": MAX}),
+    (MessageCreateForm, {"content": "x" * 16_001}, {"content": MAX}),
     (MessageCreateForm, {"content": []}, {"content": ["STRING_TYPE_CONVERT"]}),
     (MessageCreateForm, {"nonce": "x" * 26}, {"nonce": ["NONCE_TYPE_TOO_LONG"]}),
     (MessageCreateForm, {"tts": "maybe"}, {"tts": ["BOOLEAN_TYPE_CONVERT"]}),

@@ -1,9 +1,11 @@
 """Rules that a guild's emojis, stickers and sounds share. Discord calls them expressions."""
 
+from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from typing import Generic, TypeVar
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from hearth.actions.messages.automod import screen_texts
 from hearth.core.errors import ApiError, ErrorSpec
@@ -13,6 +15,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.expressions.emojis import Emoji
 from hearth.core.messages.expressions.stickers import Sticker
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.patch import diff_fields
 from hearth.core.permissions import P
 from hearth.core.users.models import User
@@ -20,6 +23,7 @@ from hearth.core.voice.soundboard import Sound
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 E = TypeVar("E", Emoji, Sticker, Sound)
+M = TypeVar("M", Emoji, Sticker)
 
 
 class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
@@ -58,7 +62,7 @@ class ExpressionRules(Struct, Generic[E], frozen=True, kw_only=True):
         return {user_id: scope.aggregate.user(user_id) for user_id in ids}
 
 
-class ExpressionManager(ExpressionRules[E], frozen=True, kw_only=True):
+class ExpressionManager(ExpressionRules[M], frozen=True, kw_only=True):
     """An expression type whose update event carries the guild's full list.
 
     `audited` names the audited fields, `actions` holds the create, update and delete audit actions,
@@ -68,9 +72,22 @@ class ExpressionManager(ExpressionRules[E], frozen=True, kw_only=True):
     audited: Sequence[str]
     actions: tuple[AuditAction, AuditAction, AuditAction]
     event: Callable[[int], Event]
+    get_limit: Callable[[ContentLimits], int]
+
+    def fill_free_slots(self, scope: GuildScope, deleted_id: int = 0) -> list[M]:
+        """Return available copies of the oldest unavailable expressions that fit the limit."""
+        limit, used = self.get_limit(scope.runtime.settings.limits), Counter[bool]()
+        kept = [item for item in self.get_all(scope.snapshot).values() if item.id != deleted_id]
+        enabled: list[M] = []
+        for item in sorted(kept, key=lambda item: (not item.available, item.id)):
+            is_animated = isinstance(item, Emoji) and item.animated
+            used[is_animated] += 1
+            if not item.available and used[is_animated] <= limit:
+                enabled.append(replace(item, available=True))
+        return enabled
 
     async def commit(
-        self, scope: GuildScope, before: E | None, after: E | None, image: Asset | None = None
+        self, scope: GuildScope, before: M | None, after: M | None, image: Asset | None = None
     ) -> None:
         """Store a change, with its entry in the audit log and its event.
 
@@ -86,7 +103,7 @@ class ExpressionManager(ExpressionRules[E], frozen=True, kw_only=True):
         )
         await screen_texts(scope, None, *new, old=old)
         await scope.commit(
-            save=[] if after is None else [after],
+            save=self.fill_free_slots(scope, changed.id) if after is None else [after],
             delete=[changed] if after is None else [],
             store_only=[] if image is None else [image],
             audit=[AuditDraft(action, changed.id, diff_fields(before, after, self.audited))],

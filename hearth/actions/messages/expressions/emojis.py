@@ -13,14 +13,12 @@ from hearth.core.errors import (
     MAX_ANIMATED_EMOJIS,
     MAX_EMOJIS,
     UNKNOWN_EMOJI,
-    ApiError,
     invalid_form,
 )
 from hearth.core.guilds.audit_log import AuditAction
 from hearth.core.guilds.events import GuildEmojisUpdate
 from hearth.core.messages.expressions.emojis import (
     MAX_EMOJI_BYTES,
-    MAX_GUILD_EMOJIS,
     Emoji,
     EmojiCreate,
     EmojiObject,
@@ -29,6 +27,7 @@ from hearth.core.messages.expressions.emojis import (
 )
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.images import sniff_image_type
+from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.runtime.runtime import Runtime
@@ -37,6 +36,7 @@ from hearth.runtime.scopes import GuildScope
 EMOJIS = ExpressionManager[Emoji](
     get_all=lambda snapshot: snapshot.emojis,
     not_found_error=UNKNOWN_EMOJI,
+    get_limit=lambda limits: limits.emojis,
     audited=("name",),
     actions=(AuditAction.EMOJI_CREATE, AuditAction.EMOJI_UPDATE, AuditAction.EMOJI_DELETE),
     event=GuildEmojisUpdate,
@@ -84,8 +84,11 @@ async def create_guild_emoji(scope: GuildScope, body: EmojiCreate) -> EmojiObjec
     """Create an emoji from a PNG, JPEG, GIF, WebP or AVIF of up to 256 KiB."""
     blob, image = await store_image(scope.runtime, "image", body.image, MAX_EMOJI_BYTES)
     count = sum(e.animated == image.animated for e in scope.snapshot.emojis.values())
-    if count >= MAX_GUILD_EMOJIS:
-        raise ApiError(MAX_ANIMATED_EMOJIS if image.animated else MAX_EMOJIS)
+    require_free_slot(
+        count,
+        scope.runtime.settings.limits.emojis,
+        MAX_ANIMATED_EMOJIS if image.animated else MAX_EMOJIS,
+    )
     emoji = Emoji(
         id=scope.runtime.make_id(),
         guild_id=scope.guild.id,

@@ -18,7 +18,6 @@ from hearth.core.guilds.events import GuildStickersUpdate
 from hearth.core.messages.expressions.stickers import (
     APNG,
     GIF,
-    MAX_GUILD_STICKERS,
     MAX_STICKER_BYTES,
     MAX_STICKER_SIDE,
     PNG,
@@ -31,6 +30,7 @@ from hearth.core.messages.expressions.stickers import (
 )
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import Upload
+from hearth.core.messages.limits import require_free_slot
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.runtime.runtime import Runtime
@@ -39,6 +39,7 @@ from hearth.runtime.scopes import ChannelScope, GuildScope, UserScope
 STICKERS = ExpressionManager[Sticker](
     get_all=lambda snapshot: snapshot.stickers,
     not_found_error=UNKNOWN_STICKER,
+    get_limit=lambda limits: limits.stickers,
     audited=("name", "tags", "description", "format_type"),
     actions=(AuditAction.STICKER_CREATE, AuditAction.STICKER_UPDATE, AuditAction.STICKER_DELETE),
     event=GuildStickersUpdate,
@@ -77,8 +78,9 @@ async def get_sticker(scope: UserScope, sticker_id: int) -> StickerObject:
 async def create_guild_sticker(scope: GuildScope, body: StickerCreate) -> StickerObject:
     """Create a sticker from a `file`: a PNG, APNG or GIF of up to 512 KiB and 320 pixels a side."""
     upload, format_type = _validate_upload(scope.uploads)
-    if len(scope.snapshot.stickers) >= MAX_GUILD_STICKERS:
-        raise ApiError(MAX_STICKERS)
+    require_free_slot(
+        len(scope.snapshot.stickers), scope.runtime.settings.limits.stickers, MAX_STICKERS
+    )
     sticker = Sticker(
         id=scope.runtime.make_id(),
         guild_id=scope.guild.id,

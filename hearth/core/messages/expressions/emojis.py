@@ -8,9 +8,6 @@ from hearth.core.serialization import Snowflake
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
-MAX_GUILD_EMOJIS = 50
-"""Applies separately to static and animated emojis."""
-
 MAX_EMOJI_BYTES = 256 * 1024
 
 

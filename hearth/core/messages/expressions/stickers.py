@@ -8,9 +8,6 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.users.models import User, UserObject, user_json
 from hearth.core.wire_names import wire_name
 
-MAX_GUILD_STICKERS = 60
-"""Maximum stickers per guild."""
-
 MAX_STICKER_BYTES = 512 << 10
 MAX_STICKER_SIDE = 320
 

@@ -1,13 +1,12 @@
 """Messages that the server sends at a later time."""
 
 from collections.abc import Iterable
-from typing import Annotated
 
-from msgspec import UNSET, Meta, Struct, UnsetType
+from msgspec import UNSET, Struct, UnsetType
 
 from hearth.core.messages.expressions.stickers import StickerItem, StickerItemObject, sticker_item
 from hearth.core.messages.files.attachments import Attachment, AttachmentObject
-from hearth.core.messages.models import AttachmentRequests, StickerIds
+from hearth.core.messages.models import AttachmentRequests, StickerIds, UserContent
 from hearth.core.serialization import Form, Nonce, Snowflake, parse_timestamp, timestamp
 from hearth.core.validation import FormProblem
 from hearth.core.wire_names import wire_name
@@ -17,8 +16,6 @@ MAX_SCHEDULED_MESSAGES = 100
 
 NONCES_SETTING = 17
 """The kind of `UserSetting` with a user's recent nonces of scheduled messages."""
-
-Text = Annotated[str, Meta(max_length=2000)]
 
 
 @wire_name("ScheduledMessage")
@@ -82,7 +79,7 @@ class ScheduleCreate(Form, kw_only=True):
 
     channel_id: Snowflake
     scheduled_at: str
-    content: Text = ""
+    content: UserContent = ""
     reply_to: Snowflake | None = None
     ping: bool = True
     attachments: AttachmentRequests | None = None
@@ -101,7 +98,7 @@ class ScheduleEdit(Form, kw_only=True):
     """Request body for update_scheduled_message. Omitted fields are unchanged."""
 
     scheduled_at: str | UnsetType = UNSET
-    content: Text | UnsetType = UNSET
+    content: UserContent | UnsetType = UNSET
 
     def problems(self) -> Iterable[FormProblem]:
         """Check the time."""

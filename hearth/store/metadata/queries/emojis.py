@@ -1,7 +1,8 @@
 """Emojis in SQL, and the images that earlier versions stored here."""
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.tables import Table
 
 EMOJIS = Table(Emoji, "emojis", ids=["id"])
@@ -16,6 +17,14 @@ class EmojiQueries(BaseQueries):
 
     async def emoji_image(self, emoji_id: int) -> EmojiImage | None:
         return await self._one(EMOJI_IMAGES, "emoji_id = ?", emoji_id)
+
+    async def guilds_with_unavailable_expressions(
+        self, partitions: PartitionFilter = None
+    ) -> list[int]:
+        where = f"WHERE available = 0 AND {in_partitions('guild_id', partitions)} GROUP BY guild_id"
+        emojis = await self._ids("guild_id", f"FROM emojis {where}")
+        stickers = await self._ids("guild_id", f"FROM stickers {where}")
+        return sorted({*emojis, *stickers})
 
     async def emoji_images(self, limit: int) -> list[EmojiImage]:
         return await self._few(EMOJI_IMAGES, "ORDER BY emoji_id LIMIT ?", limit)

@@ -12,7 +12,8 @@ from hearth.core.errors import (
     UNKNOWN_EMOJI,
     ApiError,
 )
-from hearth.core.messages.expressions.emojis import MAX_GUILD_EMOJIS, Emoji, EmojiImage
+from hearth.core.messages.expressions.emojis import Emoji, EmojiImage
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.permissions import P
 from hearth.core.wire_names import get_wire_name
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, AppHarness
@@ -110,9 +111,10 @@ async def test_changing_own_emojis_needs_fewer_permissions(app: AppHarness) -> N
     )
 
 
-async def test_a_guild_has_up_to_fifty_emojis_of_each_kind(app: AppHarness) -> None:
+async def test_a_guild_has_a_limit_for_each_kind_of_emoji(app: AppHarness) -> None:
+    app.leader.settings.limits = ContentLimits(emojis=2)
     for error, image in ((MAX_EMOJIS, IMAGE), (MAX_ANIMATED_EMOJIS, MOVING)):
-        for _ in range(MAX_GUILD_EMOJIS):
+        for _ in range(2):
             app.clock.seconds += 1
             created = await make(app, image=image)
             assert created["animated"] == (image is MOVING)

@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from hearth.actions.messages.expressions import stickers
 from hearth.actions.messages.render import try_decode_message
 from hearth.core.errors import (
     EMPTY_MESSAGE,
@@ -17,6 +16,7 @@ from hearth.core.errors import (
     ApiError,
 )
 from hearth.core.messages.expressions.stickers import MAX_STICKER_BYTES
+from hearth.core.messages.limits import ContentLimits
 from hearth.core.messages.search.index import build_document
 from hearth.core.permissions import P
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, MODS, TEXT, AppHarness
@@ -116,11 +116,12 @@ async def test_the_number_of_stickers_is_limited(
     assert caught.value.error is FILE_TOO_LARGE
     few = {"name": "no file", "tags": "x"}
     await app.expect_error(INVALID_FORM, "create_guild_sticker", ANN, few, guild_id=GUILD)
-    monkeypatch.setattr(stickers, "MAX_GUILD_STICKERS", 1)
+    monkeypatch.setattr(app.leader.settings, "limits", ContentLimits(stickers=1))
     await make(app)
     with pytest.raises(ApiError) as caught:
         await make(app)
     assert caught.value.error is MAX_STICKERS
+    assert caught.value.body["message"].endswith("reached (1)")
 
 
 async def test_only_creators_and_managers_change_stickers(app: AppHarness) -> None:

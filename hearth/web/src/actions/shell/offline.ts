@@ -26,6 +26,7 @@ import { startWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { afterRetention } from "../../core/moderation/retention/rules.ts";
 import { channelRules, setChannelRules } from "../../store/moderation/retention/rules.ts";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 
 /** Maximum channels whose messages are kept: those visited last. */
 const MOST_CHANNELS = 10;
@@ -67,6 +68,8 @@ function world(most: number): string {
     read_state: Object.entries(reads).map(([id, one]) => ({ id, last_message_id: one.last, mention_count: one.mentions })),
     user_guild_settings: Object.values(notifications),
     user_settings: settings,
+    // The GIF provider is left out, because the consent may be withdrawn on another device.
+    server_config: { limits: serverConfig().limits },
   });
 }
 

@@ -208,6 +208,8 @@ export type ConsoleReply = { value: unknown };
 
 export type Container = { id?: number | null; components: Array<ActionRow | Section | TextDisplay | MediaGallery | FileDisplay | Separator>; accent_color?: number | null; spoiler?: boolean | null; type: 17 };
 
+export type ContentLimits = { message_length: number; emojis: number; stickers: number; sounds: number };
+
 export type ConvertedImage = { image: string };
 
 export type CountDetailsObject = { normal: number; burst: number };
@@ -828,7 +830,7 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits };
 
 export type SessionStartLimit = { total: number; remaining: number; reset_after: number; max_concurrency: number };
 

@@ -3,13 +3,21 @@ import { createSignal } from "solid-js";
 import type { ServerConfigObject } from "../../core/api/schema.ts";
 import type { Reducers } from "../events.ts";
 
-/** These apply offline, and on a node that runs an older version. */
-const DEFAULTS: ServerConfigObject = { gif_provider: null, direct_gifs: null };
+/** These fill in for the offline copy, and for a node that runs an older version. */
+const DEFAULTS: ServerConfigObject = {
+  gif_provider: null,
+  direct_gifs: null,
+  limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
+};
 
 const [serverConfig, setServerConfig] = createSignal(DEFAULTS, {
   equals: (a, b) => JSON.stringify(a) === JSON.stringify(b),
 });
 export { serverConfig };
+
+/** Return a message's maximum length. An edit may keep the length of the `previous` text. */
+export const maxMessageLength = (previous = ""): number =>
+  Math.max(serverConfig().limits.message_length, Array.from(previous).length);
 
 const replace = (config?: ServerConfigObject) => setServerConfig({ ...DEFAULTS, ...config });
 

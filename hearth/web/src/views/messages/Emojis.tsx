@@ -20,11 +20,10 @@ import { attempt, say } from "../../ui/toast.tsx";
 import { EmojiRoles } from "./EmojiRoles.tsx";
 import styles from "../settings/Settings.module.css";
 import own from "./Emojis.module.css";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 
 const text = community.emoji;
 
-/** Maximum static emoji per community, and maximum animated emoji. */
-const MOST = 50;
 const LONGEST_PX = 128;
 const MOST_BYTES = 256 * 1024;
 const NAME = "[A-Za-z0-9_]{2,32}";
@@ -50,7 +49,7 @@ export default function Emojis(props: { guildId: Id }): JSX.Element {
     <div class={styles.section}>
       <h1>{text.title}</h1>
       <p class="soft">
-        {text.intro({ code: <code>{text.example}</code> })} {text.used({ fixed: emojis().length - moving(), animated: moving(), limit: MOST })}
+        {text.intro({ code: <code>{text.example}</code> })} {text.used({ fixed: emojis().length - moving(), animated: moving(), limit: serverConfig().limits.emojis })}
       </p>
       <EmojiEditor
         list={list}

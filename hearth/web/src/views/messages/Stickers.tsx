@@ -17,11 +17,10 @@ import { Rows, steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import own from "./Stickers.module.css";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 
 const text = community.stickers;
 
-/** Maximum stickers per community. */
-const MOST = 60;
 const LONGEST_PX = 320;
 const MOST_BYTES = 512 * 1024;
 
@@ -75,12 +74,12 @@ export default function Stickers(props: { guildId: Id }): JSX.Element {
     <div class={styles.section}>
       <h1>{text.title}</h1>
       <p class="soft">
-        {text.intro} {text.used({ count: stickers().length, limit: MOST })}
+        {text.intro} {text.used({ count: stickers().length, limit: serverConfig().limits.stickers })}
       </p>
       <Show when={canAdd()}>
         <div>
           <input ref={input} class="unseen" type="file" accept={IMAGE_TYPES} tabindex="-1" aria-label={text.picture} onChange={() => void choose()} />
-          <Button icon="plus" kind={fresh() ? "plain" : "primary"} disabled={stickers().length >= MOST} onClick={() => input.click()}>
+          <Button icon="plus" kind={fresh() ? "plain" : "primary"} disabled={stickers().length >= serverConfig().limits.stickers} onClick={() => input.click()}>
             {fresh() ? text.another : text.add}
           </Button>
         </div>

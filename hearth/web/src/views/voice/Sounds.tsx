@@ -22,11 +22,10 @@ import { Rows, steady } from "../../ui/Rows.tsx";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
+import { serverConfig } from "../../store/shell/serverConfig.ts";
 
 const text = soundboard.page;
 
-/** Maximum sounds per community. */
-const MOST = 48;
 const MOST_BYTES = 512 * 1024;
 
 addFieldWords({ SOUND_TOO_LONG: text.tooLong, SOUND_INVALID: text.invalid, EMOJI_INVALID: text.foreignEmoji });
@@ -50,12 +49,12 @@ export default function Sounds(props: { guildId: Id }): JSX.Element {
     <div class={styles.section}>
       <h1>{soundboard.title}</h1>
       <p class="soft">
-        {text.intro} {text.used({ count: sounds().length, limit: MOST })}
+        {text.intro} {text.used({ count: sounds().length, limit: serverConfig().limits.sounds })}
       </p>
       <Show when={canAdd()}>
         <div>
           <input ref={input} class="unseen" type="file" accept=".mp3,.ogg,.oga,.opus,.wav" tabindex="-1" aria-label={text.file} onChange={choose} />
-          <Button icon="plus" kind="primary" disabled={sounds().length >= MOST} onClick={() => input.click()}>
+          <Button icon="plus" kind="primary" disabled={sounds().length >= serverConfig().limits.sounds} onClick={() => input.click()}>
             {text.add}
           </Button>
         </div>

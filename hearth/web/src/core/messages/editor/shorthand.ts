@@ -1,9 +1,6 @@
 // Shorthand in a new message: built-in commands, @silent, +:emoji:, s/old/new and emoticons.
 import { overlaps, scan } from "./syntax.ts";
 
-/** Maximum code points in the wire text of a message. */
-export const MAX_MESSAGE_LENGTH = 2000;
-
 const TEXT_COMMANDS = {
   shrug: (text: string) => `${text} ¯\\\\\\_(ツ)\\_/¯`,
   tableflip: (text: string) => `${text} (╯°□°)╯︵ ┻━┻`,

@@ -3,7 +3,7 @@ import { batch, createMemo, createSignal, type JSX, lazy, Show, Suspense } from 
 import type { Planned } from "../../../actions/messages/scheduled.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { send, type Written } from "../../../actions/messages/send.ts";
-import { type ActionIntent, MAX_MESSAGE_LENGTH, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
+import { type ActionIntent, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
 import { emojiTag } from "../../../core/messages/emoji/names.ts";
 import { FIXED, pressed } from "../../../core/shell/keys.ts";
 import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
@@ -46,6 +46,7 @@ import { Replying } from "./Replying.tsx";
 import { SlowMode } from "./SlowMode.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
 import { Typing } from "./Typing.tsx";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
 const Commands = lazy(loadCommands);
@@ -106,7 +107,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const canSpeak = () => canAttach() && may(channels[id], "SEND_VOICE_MESSAGES") && !ready();
   const ready = () => text().trim() !== "" || uploadsIn(id).length > 0;
   const parsed = createMemo(() => parseMessage(text(), emoticons()));
-  const left = () => MAX_MESSAGE_LENGTH - [...parsed().content].length;
+  const left = () => maxMessageLength() - [...parsed().content].length;
   const reply = () => replyingTo(id) ?? undefined;
   const isActive = () => isPanelActive() === inPanel;
 
@@ -160,7 +161,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   };
   /** Return whether the message can be sent, and tell the user if it is too long. */
   const validate = () => {
-    if (left() < 0) say(composer.tooLong({ count: MAX_MESSAGE_LENGTH - left(), limit: MAX_MESSAGE_LENGTH }), true);
+    if (left() < 0) say(composer.tooLong({ count: maxMessageLength() - left(), limit: maxMessageLength() }), true);
     return left() >= 0 && (parsed().content !== "" || uploadsIn(id).length > 0);
   };
   const run = async (action: ActionIntent) => {

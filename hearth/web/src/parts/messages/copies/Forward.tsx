@@ -2,7 +2,7 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { forward } from "../../../actions/messages/copies.ts";
 import { send } from "../../../actions/messages/send.ts";
-import { MAX_MESSAGE_LENGTH, parseMessage } from "../../../core/messages/editor/shorthand.ts";
+import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import { makeNonce } from "../../../core/api/snowflake.ts";
 import type { Channel, Id, Message } from "../../../core/api/types.ts";
@@ -20,6 +20,7 @@ import type { EditorModel } from "../editor/model.ts";
 import { MessagePreview } from "../markup/Markdown.tsx";
 import { Places } from "../share/Places.tsx";
 import styles from "../share/Share.module.css";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 
 const text = copies.forward;
 
@@ -81,7 +82,7 @@ export default function Forward(props: { message: Message; onClose: () => void }
         label={text.comment}
         channel={commentChannel()}
         rows={1}
-        maxLength={MAX_MESSAGE_LENGTH}
+        maxLength={maxMessageLength()}
         allowSilent
         value={comment()}
         onChange={setComment}

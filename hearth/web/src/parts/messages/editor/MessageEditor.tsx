@@ -1,7 +1,7 @@
 // A message while its author edits it. Enter saves the change, Escape cancels it.
 import { createSignal, type JSX, onMount } from "solid-js";
 import { edit } from "../../../actions/messages/messages.ts";
-import { convertEmoticons, MAX_MESSAGE_LENGTH } from "../../../core/messages/editor/shorthand.ts";
+import { convertEmoticons } from "../../../core/messages/editor/shorthand.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { composer } from "../../../i18n/composer.ts";
 import { messages } from "../../../i18n/messages.ts";
@@ -15,6 +15,7 @@ import { attemptDelete } from "../messageMenu.ts";
 import { Editor } from "./Editor.tsx";
 import styles from "./MessageEditor.module.css";
 import type { EditorModel } from "./model.ts";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 
 /** Unsaved changes by message ID. They survive a visit to another channel. */
 const unsaved: Map<string, string> = new Map<string, string>(carried("edits", () => [...unsaved]));
@@ -47,7 +48,7 @@ export function MessageEditor(props: { message: Message; onDone: () => void }): 
     const converts = emoticons() && convertEmoticons(original) === original;
     const content = (converts ? convertEmoticons(text()) : text()).trim();
     const count = Array.from(content).length;
-    if (count > MAX_MESSAGE_LENGTH) return say(composer.tooLong({ count, limit: MAX_MESSAGE_LENGTH }), true);
+    if (count > maxMessageLength(message.content)) return say(composer.tooLong({ count, limit: maxMessageLength(message.content) }), true);
     const submitted = unsaved.get(id);
     await edit(message, content);
     // Text typed during the request is not saved yet.

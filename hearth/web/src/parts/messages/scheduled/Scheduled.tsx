@@ -4,7 +4,7 @@ import { meetThread } from "../../../actions/threads/meeting.ts";
 import { refreshScheduled, reschedule, schedule, unschedule } from "../../../actions/messages/scheduled.ts";
 import { previewUrl } from "../../../core/messages/media/preview.ts";
 import { bytes } from "../../../core/time/duration.ts";
-import { MAX_MESSAGE_LENGTH, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
+import { scheduledContent } from "../../../core/messages/editor/shorthand.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { stamp } from "../../../core/time/time.ts";
@@ -29,6 +29,7 @@ import type { EditorModel } from "../editor/model.ts";
 import { Markdown } from "../markup/Markdown.tsx";
 import { Stickers } from "../media/Stickers.tsx";
 import styles from "./Scheduled.module.css";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 
 /** Return a time as a field for date and time has it: local, without a zone. */
 function fieldTime(ms: number): string {
@@ -143,7 +144,7 @@ function Edit(props: { one: ScheduledMessage; onDone: () => void }): JSX.Element
         ref={(model) => (editor = model)}
         label={text.text}
         channel={channels[props.one.channel_id]}
-        maxLength={MAX_MESSAGE_LENGTH}
+        maxLength={maxMessageLength(props.one.content)}
         allowSilent
         value={content()}
         onChange={setContent}

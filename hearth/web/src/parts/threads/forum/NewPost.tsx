@@ -1,7 +1,7 @@
 // The form for a new post. Its title is the search of the forum, so similar posts appear below it.
 import { createSignal, type JSX, onMount, Show } from "solid-js";
 import { createPost } from "../../../actions/threads/threads.ts";
-import { MAX_MESSAGE_LENGTH, parseMessage } from "../../../core/messages/editor/shorthand.ts";
+import { parseMessage } from "../../../core/messages/editor/shorthand.ts";
 import type { Channel, Id } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { composer } from "../../../i18n/composer.ts";
@@ -23,6 +23,7 @@ import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { openThread } from "../navigation.ts";
 import styles from "./Forum.module.css";
 import { existing, PostTags, requiresTag } from "./Tags.tsx";
+import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
 
 const text = forums.new;
 
@@ -41,7 +42,7 @@ export function NewPost(props: { forum: Channel; title: Draft; onClose: () => vo
     const length = [...message().content].length;
     if (!title().trim()) return text.needsTitle;
     if (!length && !uploadsIn(id).length) return text.needsText;
-    if (length > MAX_MESSAGE_LENGTH) return composer.tooLong({ count: length, limit: MAX_MESSAGE_LENGTH });
+    if (length > maxMessageLength()) return composer.tooLong({ count: length, limit: maxMessageLength() });
     if (requiresTag(forum) && !existing(forum, tags()).length) return text.needsTag;
     return uploadsIn(id).some((one) => one.state !== "there") && text.uploading;
   };
