@@ -214,6 +214,13 @@ async def test_a_link_to_an_external_file_has_no_token(tmp_path: Path) -> None:
     assert (await read(tmp_path)).texts("general") == [f"🙂\n{HOST}/doc?"]
 
 
+async def test_direct_mode_downloads_nothing_from_giphy(host: Host) -> None:
+    files = SlackFileHost(host.url, skip_giphy=True)
+    with pytest.raises(FileUnavailableError):
+        await anext(files.read("https://media2.giphy.com/cat?t=1", 3))
+    assert host.paths == []
+
+
 async def test_gifs_come_from_giphy_whose_outage_stops_nothing(tmp_path: Path, host: Host) -> None:
     gif = "https://media2.giphy.com/cat?t=1"
     blocks = [{"type": "image", "image_url": url} for url in (gif, f"{host.url}/other")]
