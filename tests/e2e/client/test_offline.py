@@ -4,6 +4,7 @@ import asyncio
 import hashlib
 import json
 import re
+import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -73,6 +74,30 @@ KNOWN = """async ([text, wanted]) => {
   while (await known() !== wanted) await new Promise(requestAnimationFrame);
 }"""
 """Wait until the browser's copy contains a text, or no longer."""
+
+
+async def test_the_copy_follows_retention_rules(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann = clients("ann")
+    guild = (await ann.get("/users/@me/guilds")).body[0]["id"]
+    general = (await ann.get(f"/guilds/{guild}")).body["system_channel_id"]
+    for text in ("fleeting", "lasting"):
+        sent = await ann.post(f"/channels/{general}/messages", {"content": text})
+    await ann.put(f"/channels/{general}/pins/{sent.body['id']}", {})
+    await ann.put(f"/guilds/{guild}/retention", {"message_days": 2, "file_days": None})
+    reader = await _open(browser, server, "ann")
+    page = reader.page
+    await page.goto(f"{server.url}/channels/{guild}/{general}")
+    for text in ("fleeting", "message_days"):
+        await page.evaluate(KNOWN, [text, True])
+    await asyncio.to_thread(server.stop)
+    await page.goto("about:blank")
+    await page.clock.set_system_time(time.time() + 3 * 86_400)
+    await page.goto(f"{server.url}/channels/{guild}/{general}")
+    await reader.expect_messages(["lasting"])
+    await page.evaluate(KNOWN, ["fleeting", False])
+    await asyncio.to_thread(server.start)
 
 
 async def test_the_last_channels_are_readable_without_a_server(

@@ -88,5 +88,6 @@ async def test_rules_are_previewed_and_shown_to_members(
     await page.get_by_label("Member or bot").select_option(index=1)
     await expect(page.get_by_text("Changed the retention rule of #general")).to_have_count(2)
     await expect(page.get_by_role("region", name="Fix these yourself")).to_contain_text("Renamed")
+    await expect(page.locator("del").filter(has_text="Forever")).to_have_count(3)
     await look("revert")
     assert inspector.faults == []

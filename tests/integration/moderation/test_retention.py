@@ -97,6 +97,6 @@ async def test_files_expire_on_a_full_disk(tmp_path: Path) -> None:
         await wait_until(lambda: sql.execute("SELECT 1 FROM attachments").fetchall())
         server.stop()
         sql.execute("UPDATE retention_rules SET wait_ms = 0")
-        full = Server(server.data, HEARTH_STORAGE_RESERVE_BYTES=str(1 << 50)).start()
+        full = Server(server.data, HEARTH_STORAGE_RESERVE_BYTES=str(1 << 45)).start()
         await wait_until(lambda: not sql.execute("SELECT 1 FROM attachments").fetchall())
     full.stop()

@@ -28,7 +28,7 @@ _OMITTED = {
 """Every other type is listed, including any that is added later."""
 
 _MEMBER_KEYS = {"nick", "mute", "deaf", "communication_disabled_until"}
-"""What undo covers of MEMBER_UPDATE, which also records notes, approvals and decided reports."""
+"""The undoable keys of MEMBER_UPDATE, which also records notes, approvals and decided reports."""
 
 
 async def list_manual_changes(

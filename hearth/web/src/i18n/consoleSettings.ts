@@ -72,7 +72,7 @@ export const consoleSettings = texts("consoleSettings", {
     },
     "backups.at": { label: "Backup times", hint: "In the server's time zone, for example: 03:00, 15:00" },
     "backups.test_days": { label: "Days between test restores", hint: "Each test downloads a whole backup. 0 turns them off." },
-    "backups.keep_days": { label: "Daily backups to keep" },
+    "backups.keep_days": { label: "Daily backups to keep", hint: "If you lower any of these numbers, the next backup permanently deletes the extra ones." },
     "backups.keep_weeks": { label: "Weekly backups to keep" },
     "backups.keep_months": { label: "Monthly backups to keep", hint: "Deleted messages stay in backups for this many months." },
     "updates.url": { label: "Releases URL", hint: "A public page that lists the files of the newest release, such as its SHA256SUMS." },

@@ -114,6 +114,7 @@ export const channelRows: Table = {
   "store/moderation/retention/rules.ts": {
     GUILD_UPDATE: ({ invalidates }) => invalidates({ id: GUILD }, () => updateCounts[GUILD]),
     CHANNEL_UPDATE: ({ invalidates }) => invalidates(channel(TEXT), () => updateCounts[TEXT]),
+    GUILD_AUDIT_LOG_ENTRY_CREATE: ({ invalidates }) => invalidates({ id: NEW, guild_id: GUILD, action_type: 75 }, () => updateCounts[GUILD]),
   },
   "store/messages/slow.ts": {
     MESSAGE_CREATE({ sets, keeps }) {

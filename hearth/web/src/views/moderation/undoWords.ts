@@ -1,6 +1,7 @@
 // The effects of a moderator's action in words.
 import type { AuditChange, AuditEntry, Id } from "../../core/api/types.ts";
 import type { Action, Effect } from "../../core/moderation/undo.ts";
+import { retention } from "../../i18n/retention.ts";
 import { undo as text } from "../../i18n/undo.ts";
 import { type Line, linesOf } from "../../parts/moderation/auditWords.ts";
 import { nameIn } from "../../store/guilds/guilds.ts";
@@ -65,6 +66,8 @@ export function valuesOf(effect: Effect, guildId: Id): Line[] {
   if (effect.kind === "overwrite") {
     const [was, is] = [old_value, new_value] as (Record<string, string> | undefined)[];
     changes = ["allow", "deny"].map((key) => ({ key, old_value: was?.[key], new_value: is?.[key] }));
+  } else if (effect.kind.endsWith("_retention")) {
+    changes = [{ key, old_value: old_value ?? retention.forever, new_value: new_value ?? retention.forever }];
   } else if (key === "position" || key === "icon") return [];
   return linesOf({ action_type: 0, changes } as AuditEntry, guildId);
 }

@@ -6,7 +6,7 @@ import type { Id } from "../../../core/api/types.ts";
 import type { Reducers } from "../../events.ts";
 
 export const [channelRules, setChannelRules] = createStore<Record<Id, Rule[]>>({});
-/** What a community will lose when its grace periods end. Only administrators learn this. */
+/** The content that a community loses when its grace periods end. Only administrators learn this. */
 export type Pending = Preview & { at: string };
 export const [pendingDeletions, setPendingDeletions] = createStore<Record<Id, Pending | undefined>>({});
 /** Counts this user's edits, after which the open channel reloads its rules. */
