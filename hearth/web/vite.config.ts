@@ -1,7 +1,7 @@
 // Builds dist/: hashed chunks, each with its .br and .gz beside it, for hearth/net/rest/static.py.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
@@ -143,6 +143,8 @@ interface Graph {
 
 /** The files that every page loads, and those that the conversations add. */
 const FIRST = { base: "src/main.tsx", conversations: "src/views/shell/Shell.tsx" };
+/** The chunks that the page itself requests. */
+const FIRST_CHUNK = /^(base|conversations|Shell)-/;
 const reached = new Map<string, string>();
 
 /**
@@ -164,15 +166,24 @@ function chunkOf(id: string, graph: Graph): string | null {
   return reached.get(id) ?? null;
 }
 
-/**
- * Return the files to fetch together with a chunk that is loaded on demand.
- *
- * For settings, the console, and the dialogs and panels of the conversations, these lists would add 4 KB to the first
- * page. Those chunks ask for their imports themselves, which costs one more round trip until the service worker has all files.
- */
-function preloads(chunk: string, files: string[], { hostId, hostType }: { hostId: string; hostType: string }): string[] {
-  if (hostType === "html") return files;
-  return hostId.includes("conversations-") || /\/(Settings|Console|Welcome|UseTemplate)-/.test(chunk) ? [] : files.filter((name) => !name.includes("/base-"));
+/** Route every `import()` through src/api/chunks.ts, and start each lazy chunk with the list of its dependencies. */
+function chunkLoader(): Plugin {
+  return {
+    name: "chunk-loader",
+    generateBundle: {
+      order: "post",
+      handler(_, bundle) {
+        const chunks = new Map(Object.values(bundle).flatMap((file) => (file.type === "chunk" ? [[basename(file.fileName), file]] : [])));
+        for (const chunk of chunks.values()) {
+          chunk.code = chunk.code.replace(/\bimport\(["`]\.\/([\w.-]+\.js)["`]\)/g, (call, name) => (FIRST_CHUNK.test(name) ? call : `importChunk("${name}")`));
+          const needed = new Set(chunk.imports);
+          for (const file of needed) for (const next of chunks.get(basename(file))?.imports ?? []) needed.add(next);
+          const names = [...needed].map((file) => basename(file)).filter((name) => !FIRST_CHUNK.test(name));
+          if (names.length) chunk.code = `// needs ${names.join(" ")}\n${chunk.code}`;
+        }
+      },
+    },
+  };
 }
 
 const SHEETS = readdirSync(join(import.meta.dirname, "src"), { recursive: true, encoding: "utf8" })
@@ -201,7 +212,7 @@ const phoneMedia = {
 
 export default defineConfig({
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), worker()],
+  plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), chunkLoader(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.
@@ -209,7 +220,7 @@ export default defineConfig({
   },
   build: {
     target: "es2024",
-    modulePreload: { polyfill: false, resolveDependencies: preloads },
+    modulePreload: false,
     assetsInlineLimit: 0,
     cssCodeSplit: false,
     reportCompressedSize: false,

@@ -23,12 +23,13 @@ LAYERS = {
     "actions": {"core", "api", "gateway", "voice", "store"},
     "parts": {"core", "store", "actions", "ui"},
     "views": {"core", "store", "actions", "ui", "parts"},
-    "routes.ts": {"views"},
+    "routes.ts": {"ui", "views"},
     "main.tsx": {"core", "store", "actions", "ui", "parts", "views", "routes.ts"},
 }
 FORBIDDEN = re.compile(
     r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|dangerously|\beval\("
 )
+SOLID_LOADERS = re.compile(r'import \{[^}]*\b(lazy|createResource)\b[^}]*\} from "solid-js"')
 DEVICE_CLOCK = re.compile(r"Date\.now\b|new Date\b(?!\([^)])|Temporal\.Now")
 
 
@@ -51,6 +52,8 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
     has_own_clock = layer == "worker" or path.name.endswith(("serverClock.ts", ".worklet.ts"))
     if not has_own_clock and DEVICE_CLOCK.search(text):
         yield "reads the device's clock; use serverNow from core/time/serverClock.ts"
+    if path.parent != WEB / "src/ui/loading" and (found := SOLID_LOADERS.search(text)):
+        yield f"uses Solid's {found[1]}, which hides failures; import it from ui/loading/"
     if not text.startswith("// "):
         yield "has no opening comment"
     may_connect = layer in ("api", "gateway", "voice", "worker")

@@ -1,4 +1,5 @@
 // The start of the client: chooses the view for the address and for whether somebody is logged in.
+import "./actions/shell/chunks.ts";
 import { createEffect, createRoot, createSignal, type JSX, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
 import { render, setTrustedTypesPolicy } from "solid-js/web";
 import { rejoinAfterReload } from "./actions/voice/rejoin.ts";
@@ -8,6 +9,7 @@ import { resume } from "./actions/users/session.ts";
 import { duration } from "./core/time/duration.ts";
 import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
+import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { watchUpdates } from "./parts/shell/update.ts";
 import { Authorize, Console, Entry, entryOf, GlobalLayer, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited } from "./store/oauth/awaited.ts";
@@ -122,6 +124,7 @@ function App(): JSX.Element {
         </Suspense>
       </Show>
       <Toasts />
+      <LoadStatus />
     </>
   );
 }
@@ -134,11 +137,13 @@ function Splash(): JSX.Element {
   return (
     <main class="splash">
       <Flame size={64} />
-      <p role="status">
-        <Show when={late()} fallback={<span class="unseen">{text.loading}</span>}>
-          {text.waiting}
-        </Show>
-      </p>
+      <Placeholder>
+        <p role="status">
+          <Show when={late()} fallback={<span class="unseen">{text.loading}</span>}>
+            {text.waiting}
+          </Show>
+        </p>
+      </Placeholder>
     </main>
   );
 }
@@ -160,5 +165,5 @@ createRoot(rejoinAfterReload);
 watchUpdates();
 tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
 // The page of a person who is logged in loads while the connection is made.
-if (session.phase !== "out") void Shell.preload();
+if (session.phase !== "out") Shell.preload().catch(() => {});
 render(() => <App />, document.getElementById("root") as HTMLElement);

@@ -1,5 +1,5 @@
 // Views by address. Each view is loaded when it is first shown.
-import { lazy } from "solid-js";
+import { lazy } from "./ui/loading/lazy.ts";
 import type { Kind as Form } from "./views/users/auth/Entry.tsx";
 
 /** A page for people who are not logged in: a form of Entry, a page of MailPage, or the way back from a provider. */

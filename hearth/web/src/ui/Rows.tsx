@@ -1,7 +1,8 @@
 // A list loaded from the server, with a text for an empty list and for an error.
-import { createEffect, type JSX, type Resource, Show } from "solid-js";
+import { createEffect, type JSX, type Resource } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { Gradual } from "./Gradual.tsx";
+import { LoadError } from "./loading/LoadError.tsx";
 import styles from "./Rows.module.css";
 
 /** `list` is the part of `found` to show, for example after a search. */
@@ -12,11 +13,11 @@ export function Rows<T>(props: {
   children: (one: T) => JSX.Element;
 }): JSX.Element {
   return (
-    <Show when={!props.found.error} fallback={<p class="bad">{(props.found.error as Error).message}</p>}>
+    <LoadError of={props.found}>
       <Gradual class={styles.rows} each={props.list ?? props.found.latest ?? []} fallback={<li class="soft">{props.found.loading ? "…" : props.nothing}</li>}>
         {props.children}
       </Gradual>
-    </Show>
+    </LoadError>
   );
 }
 

@@ -1,5 +1,6 @@
 // The part of a bot's profile that says what it may do here, and leads managers to its limits.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { botIn } from "../../actions/oauth/oauth.ts";
 import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";

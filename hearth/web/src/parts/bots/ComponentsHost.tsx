@@ -1,5 +1,6 @@
 // The places of a message's components and of a bot's modal. Their code loads with the first of them.
-import { type JSX, lazy, Show, Suspense } from "solid-js";
+import { type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import type { Component } from "../../core/bots/components.ts";
 import type { Message } from "../../core/api/types.ts";
 import { interacting } from "../../store/messages/ephemeral.ts";

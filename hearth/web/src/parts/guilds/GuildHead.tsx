@@ -1,5 +1,6 @@
 // The name of the community on screen, with its menu.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import type { Guild } from "../../core/api/types.ts";
 import { whenSettled } from "../../store/shell/settled.ts";
 import { Icon } from "../../ui/Icon.tsx";

@@ -1,5 +1,6 @@
 // Creates an invite, to scan, share or copy.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { createInvite } from "../../actions/guilds/guilds.ts";
 import { registration } from "../../actions/users/session.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";

@@ -1,5 +1,6 @@
 // The column of communities at the edge, with marks for unread messages and mentions.
-import { createMemo, createSignal, For, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { type Folder, keyOf } from "../../core/guilds/folders.ts";
 import type { Guild } from "../../core/api/types.ts";

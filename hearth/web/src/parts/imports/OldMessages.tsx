@@ -1,7 +1,7 @@
 // The dialog in which a member claims an imported author, takes that back, or deletes all old messages.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { myClaims, type MyClaims, steerAuthor } from "../../actions/imports/claims.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import type { Id, User } from "../../core/api/types.ts";
 import { claims } from "../../i18n/claims.ts";
 import { common } from "../../i18n/common.ts";
@@ -16,6 +16,7 @@ import { awaitAnswer } from "./awaitAnswer.ts";
 import styles from "./claims.module.css";
 import { OldSelf } from "./OldSelf.tsx";
 import { Proofs } from "./Proofs.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 
 const text = claims.mine;
 
@@ -40,7 +41,7 @@ export default function OldMessages(props: { guildId: Id; authorId?: Id; onClose
   const erase = (author: User) => confirm({ title: text.erase.title({ name: userName(author) }), text: text.erase.text, action: text.erase.action, typed: author.username, run: () => steer(author, "erase") });
   return (
     <Dialog title={text.title} intro={settled() ? undefined : text.intro} onClose={props.onClose}>
-      <Show when={loaded(found)} fallback={<p class={found.error ? "bad" : "soft"}>{found.error ? reasonOf(found.error) : common.loading}</p>}>
+      <Show when={loaded(found)} fallback={<LoadError of={found}><p class="soft">{common.loading}</p></LoadError>}>
         {(mine) => (
           <div class={styles.stack}>
             <For each={mine().authors}>

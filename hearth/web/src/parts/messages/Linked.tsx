@@ -1,5 +1,6 @@
 // The place of embeds, and of cards for links to this server. Their code loads with the first of them.
-import { createEffect, createMemo, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createEffect, createMemo, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { localTarget } from "../../actions/messages/markup/localLinks.ts";
 import { watchSharedUrls } from "../../actions/messages/media/fileUrls.ts";
 import { meetThread } from "../../actions/threads/meeting.ts";

@@ -1,5 +1,6 @@
 // The content of a message: text, files, stickers, embeds and reactions, or the editor.
-import { createMemo, createSignal, type JSX, lazy, Show, Suspense, untrack } from "solid-js";
+import { createMemo, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { isOnlyMediaLink } from "../../core/messages/gifs/gif.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { full, stamp } from "../../core/time/time.ts";

@@ -1,5 +1,6 @@
 // The panel with the pinned messages of a channel.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { listPins } from "../../actions/messages/messages.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
@@ -9,14 +10,12 @@ import { attempt } from "../../ui/toast.tsx";
 import { setPinned } from "../moderation/retention/setPinned.ts";
 import { jumpTo } from "./jump.ts";
 import { CardFoot, MessageCard, MessageList, Panel } from "../shell/Panel.tsx";
-import { againWhenBack } from "../shell/whenBack.ts";
 
 export default function Pins(props: { channel: Channel }): JSX.Element {
   const [pins, { refetch }] = createResource(
     () => [props.channel.id, channels[props.channel.id]?.last_pin_timestamp] as const,
     ([id]) => listPins(id),
   );
-  againWhenBack(pins, refetch);
   const can = () => may(channels[props.channel.id], "PIN_MESSAGES");
   return (
     <Panel title={words.pins.title}>

@@ -1,5 +1,6 @@
 // Notifications and sounds of this device, and the other devices that get notifications.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { type Device, listDevices, obstacle, testDevices, turnOff, turnOn } from "../../actions/notifications/push.ts";
 import { playAlert, tryAlert } from "../../actions/voice/sounds.ts";
 import { ago } from "../../core/time/time.ts";

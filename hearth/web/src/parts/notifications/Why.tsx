@@ -1,5 +1,6 @@
 // The last decisions about notifications, each with the rule that decided.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { meetThread } from "../../actions/threads/meeting.ts";
 import { type Decision, listDecisions } from "../../actions/notifications/push.ts";
 import { stamp, stampWithin } from "../../core/time/time.ts";

@@ -1,5 +1,6 @@
 // Renders the open dialog. Each dialog is loaded when it is first opened.
-import { type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { channels } from "../../store/guilds/channels.ts";
 import { whenSettled } from "../../store/shell/settled.ts";
 import { closeDialog, dialog, question } from "./dialogs.ts";

@@ -20,6 +20,7 @@ import { Embeds } from "../messages/embeds/Embeds.tsx";
 import { AppMark, AuthorFace } from "../users/Face.tsx";
 import { type Marker, Markdown } from "../messages/markup/Markdown.tsx";
 import { Stickers } from "../messages/media/Stickers.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "./Panel.module.css";
 
 /** `head` replaces the title on screen; screen readers still read the title. */
@@ -61,7 +62,7 @@ export function MessageList(props: {
 }): JSX.Element {
   return (
     <div class={styles.list} tabindex="0" role="group" aria-label={props.label}>
-      <Show when={!props.found.error} fallback={<p class="bad">{(props.found.error as Error).message}</p>}>
+      <LoadError of={props.found}>
         <Suspense fallback={<Loading />}>
           <For
             each={props.found.latest}
@@ -74,7 +75,7 @@ export function MessageList(props: {
             {props.children}
           </For>
         </Suspense>
-      </Show>
+      </LoadError>
     </div>
   );
 }

@@ -1,5 +1,6 @@
 // The strips under the header of the main window.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { place } from "../../store/shell/place.ts";
 import { serverAlerts } from "../../store/console/serverAlerts.ts";

@@ -1,5 +1,7 @@
 // The profile of a user, beside the clicked name.
-import { createEffect, createResource, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createEffect, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { loadProfile } from "../../actions/users/profiles.ts";
 import { bannerUrl, hexColor } from "../../core/users/profile.ts";
 import { reasonOf, Refusal } from "../../core/api/refusal.ts";

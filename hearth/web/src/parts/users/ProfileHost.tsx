@@ -1,5 +1,6 @@
 // The place of the open profile and the user menu in the page. Both load when they are first opened.
-import { createEffect, createMemo, type JSX, lazy, on, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, createMemo, type JSX, on, onCleanup, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { place } from "../../store/shell/place.ts";
 import { dialog } from "../shell/dialogs.ts";
 import { TopLayer } from "./TopLayer.tsx";

@@ -1,5 +1,6 @@
 // A direct message with unread messages, as an avatar in the rail.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channelName } from "../../store/guilds/channels.ts";

@@ -1,5 +1,6 @@
 // The custom status: an emoji, a text, and the time at which both disappear.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { setCustomStatus } from "../../actions/users/presence.ts";
 import { duration } from "../../core/time/duration.ts";
 import { serverNow } from "../../core/time/serverClock.ts";

@@ -1,5 +1,6 @@
 // Opens the menu behind a microphone, headphones, camera or screen button. The menu loads on demand.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { below, type Spot } from "../../ui/Menu.tsx";
 import { longPress } from "../../ui/press.ts";
 

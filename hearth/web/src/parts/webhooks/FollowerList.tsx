@@ -1,5 +1,6 @@
 // The communities that follow an announcement channel.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { type Follower, listFollowers, removeFollower } from "../../actions/messages/copies.ts";
 import type { Id } from "../../core/api/types.ts";
 import { copies } from "../../i18n/copies.ts";

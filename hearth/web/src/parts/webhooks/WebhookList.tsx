@@ -1,5 +1,6 @@
 // The webhooks of a channel or of a whole community, each with its last use.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { listWebhooks, replaceAddress } from "../../actions/webhooks/webhooks.ts";
 import type { Id } from "../../core/api/types.ts";
 import { addressOf, isFollower, isFound, type Webhook } from "../../core/webhooks/webhooks.ts";

@@ -1,9 +1,10 @@
 // The bots of a community: what each may do, how to limit or remove it, and the cap on all of them.
-import { createEffect, createResource, createSignal, For, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
+import { createEffect, createSignal, For, type JSX, onMount, Show, Suspense } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { createStore, reconcile } from "solid-js/store";
 import { capBots, listBots, takeOverBot } from "../../actions/oauth/oauth.ts";
 import type { GuildBot } from "../../core/oauth/oauth.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";
 import { settings } from "../../i18n/settings.ts";
@@ -20,6 +21,7 @@ import { Switch } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { follow, hash, navigate } from "../../ui/router.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 
 const CommandLimits = lazy(() => import("../../parts/bots/commands/CommandLimits.tsx"));
@@ -45,9 +47,7 @@ export default function Bots(props: { guildId: Id }): JSX.Element {
   return (
     <div class={styles.section}>
       <h1>{settings.communityTabs.bots}</h1>
-      <Show when={found.error}>
-        <p class="bad">{reasonOf(found.error)}</p>
-      </Show>
+      <LoadError of={found} />
       <Show when={loaded(found)}>
         <Switch label={text.cap} hint={isAdministrator() ? text.capHint : text.capLocked} checked={capped()} disabled={!isAdministrator()} onChange={(on) => void cap(on)} />
         <ul class={own.list}>

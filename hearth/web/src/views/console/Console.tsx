@@ -15,6 +15,7 @@ import styles from "./Console.module.css";
 import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
 import { ProofQuestion } from "./ProofQuestion.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 
 const PAGE_GROUPS = GROUPS.map((group): PageGroup => [
   group === "start" ? "" : text.groups[group],
@@ -63,7 +64,7 @@ function Frame(): JSX.Element {
         onSelect={show}
       >
         <main ref={main} id="console-page" class={styles.main} tabindex="0" aria-label={page().title}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Dynamic component={page().view} rest={parts().slice(1)} />
           </Suspense>
         </main>

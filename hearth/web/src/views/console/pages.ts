@@ -1,5 +1,6 @@
 // The pages of the console. Each one is at /console/NAME, and is loaded when it is first shown.
-import { type Component, lazy } from "solid-js";
+import { type Component } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { consoleFrame as text } from "../../i18n/console.ts";
 import type { IconName } from "../../ui/Icon.tsx";
 

@@ -1,5 +1,6 @@
 // The settings of a community that every member meets: default notifications, the welcome channel and the verification level.
-import { createResource, For, type JSX } from "solid-js";
+import { For, type JSX } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { changeGuild } from "../../actions/guilds/guilds.ts";
 import { getVerification } from "../../actions/moderation/verification.ts";
 import { ChannelType, type Guild } from "../../core/api/types.ts";

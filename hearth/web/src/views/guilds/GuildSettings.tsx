@@ -1,5 +1,7 @@
 // Settings of a community: overview and invites here, the larger pages in files of their own.
-import { type Component, createResource, createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { type Component, createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { changeGuild, listInvites, revokeInvite } from "../../actions/guilds/guilds.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
@@ -25,6 +27,7 @@ import { Defaults } from "./Defaults.tsx";
 import { deskPage } from "../moderation/pages.ts";
 import styles from "../settings/Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 
 const Roles = lazy(() => import("./Roles.tsx"));
 const Bots = lazy(() => import("../bots/Bots.tsx"));
@@ -56,33 +59,33 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
           <Transfer guildId={props.guildId} />
         </Match>
         <Match when={props.tab === "roles"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Roles guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "bots"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Bots guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "emoji"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Emojis guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "soundboard"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Sounds guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "stickers"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Stickers guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={OUTSIDE.get(props.tab)} keyed>
           {(Page) => (
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <Page guildId={props.guildId} />
             </Suspense>
           )}
@@ -91,31 +94,31 @@ export default function GuildSettings(props: { guildId: Id; tab: string }): JSX.
           <Invites guildId={props.guildId} />
         </Match>
         <Match when={props.tab === "rules"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Rules guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "onboarding"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Onboarding guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "welcome"}>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Greeting guildId={props.guildId} />
           </Suspense>
         </Match>
         <Match when={props.tab === "webhooks"}>
           <div class={styles.section}>
             <h1>{settings.communityTabs.webhooks}</h1>
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <WebhookList guildId={props.guildId} />
             </Suspense>
           </div>
         </Match>
         <Match when={deskPage(props.tab)} keyed>
           {({ Page }) => (
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <Page guildId={props.guildId} />
             </Suspense>
           )}

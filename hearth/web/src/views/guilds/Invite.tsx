@@ -1,5 +1,6 @@
 // An invite link, opened by somebody who is logged in: which community it leads to. Only "Join" joins it.
-import { type Accessor, createEffect, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { type Accessor, createEffect, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";

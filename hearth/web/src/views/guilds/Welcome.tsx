@@ -1,6 +1,7 @@
 // The way to a new community: one page creates it, and the next one invites people.
 // "/welcome" is a step of the server's setup, "/welcome#new" is for everybody, and "/welcome#ID" shows the invite.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { firstInvite } from "../../actions/guilds/firstSteps.ts";
 import { voicePorts } from "../../actions/console/setup.ts";
 import { reasonOf } from "../../core/api/refusal.ts";

@@ -1,5 +1,6 @@
 // The page that greets people from an imported community, and leads them through account, joining and claim.
-import { createEffect, createResource, createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { claim, greet, type Greeting, myClaims, type Outcome } from "../../actions/imports/claims.ts";
 import { acceptInvite } from "../../actions/guilds/guilds.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";

@@ -1,5 +1,6 @@
 // The emoji of a community: the list, new ones before they are added, and their names.
-import { createResource, createSignal, For, type JSX, type Resource, Show } from "solid-js";
+import { createSignal, For, type JSX, type Resource, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { createStore } from "solid-js/store";
 import { createEmoji, deleteEmoji, listEmojis, renameEmoji } from "../../actions/messages/emojis.ts";
 import { emojiUrl } from "../../core/api/cdn.ts";

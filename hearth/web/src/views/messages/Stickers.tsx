@@ -1,5 +1,6 @@
 // The stickers of a community: the list, a new one before it is added, and their names.
-import { createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { changeSticker, createSticker, listStickers, type StickerForm } from "../../actions/messages/stickers.ts";
 import { stickerUrl } from "../../core/api/cdn.ts";
 import { IMAGE_TYPES } from "../../core/messages/media/formats.ts";

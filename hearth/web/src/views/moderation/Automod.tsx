@@ -1,8 +1,8 @@
 // The automod rules of a community, by trigger. One of them at a time is in the editor.
-import { createMemo, createResource, For, type JSX, Show } from "solid-js";
+import { createMemo, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { deleteRule, listRules, saveRule } from "../../actions/moderation/automod.ts";
 import { draftFrom, mostRules, newRule, type Rule, type RuleDraft, Trigger } from "../../core/moderation/automod.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import type { Id } from "../../core/api/types.ts";
 import { automod as text } from "../../i18n/automod.ts";
 import own from "../../parts/moderation/reports/cases.module.css";
@@ -18,6 +18,7 @@ import { steady } from "../../ui/Rows.tsx";
 import { attempt } from "../../ui/toast.tsx";
 import styles from "../settings/Settings.module.css";
 import { RuleEditor } from "./AutomodEditor.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 
 const ORDER = [Trigger.KEYWORD, Trigger.PRESET, Trigger.SPAM, Trigger.MENTIONS, Trigger.PROFILE];
 
@@ -59,7 +60,7 @@ export default function Automod(props: { guildId: Id }): JSX.Element {
         {text.title}
       </h1>
       <p class="soft">{text.intro}</p>
-      <Show when={loaded(found)} fallback={<p class={found.error ? "bad" : "soft"}>{found.error ? reasonOf(found.error) : "…"}</p>}>
+      <Show when={loaded(found)} fallback={<LoadError of={found}><p class="soft">…</p></LoadError>}>
         <div class={own.cards}>
           <For each={ORDER}>
             {(trigger) => {

@@ -1,5 +1,6 @@
 // The people who are banned from a community, with the reasons.
-import { createEffect, createResource, createSignal, type JSX, on, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, on, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { listBans, unban } from "../../actions/guilds/guilds.ts";
 import type { Id } from "../../core/api/types.ts";
 import { fold } from "../../core/text/words.ts";

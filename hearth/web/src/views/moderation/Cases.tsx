@@ -1,8 +1,8 @@
 // A person's own bans with their appeals, and reports with their outcomes.
-import { createEffect, createResource, For, type JSX, Show } from "solid-js";
+import { createEffect, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { appeal, myCases, readOutcomes } from "../../actions/moderation/cases.ts";
 import { isNews, keyOf, type MyBan, type MyReport } from "../../core/moderation/cases.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { cases } from "../../i18n/cases.ts";
 import { safety } from "../../i18n/safety.ts";
 import own from "../../parts/moderation/reports/cases.module.css";
@@ -14,6 +14,7 @@ import { loaded } from "../../ui/loaded.ts";
 import { sending } from "../../ui/sending.ts";
 import { say } from "../../ui/toast.tsx";
 import { State, timeOf } from "./Queue.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 
 const text = cases.mine;
@@ -27,9 +28,7 @@ export default function Cases(): JSX.Element {
   return (
     <div class={styles.section}>
       <h1>{text.title}</h1>
-      <Show when={found.error}>
-        <p class="bad">{reasonOf(found.error)}</p>
-      </Show>
+      <LoadError of={found} />
       <Show when={mine()?.bans.length}>
         <ul class={own.cards}>
           <For each={mine()?.bans}>{(one) => <Ban one={one} />}</For>

@@ -1,5 +1,6 @@
 // The people who ask to join, with their answers.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { decideRequest, listRequests } from "../../actions/community/welcome.ts";
 import { avatarUrl } from "../../core/api/cdn.ts";
 import { reasonOf } from "../../core/api/refusal.ts";

@@ -1,8 +1,8 @@
 // The frame that the queues of reports and appeals share: open and decided cases, and the decision.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { decide, listQueue, PAGE, type Queues } from "../../actions/moderation/cases.ts";
 import type { Case } from "../../core/moderation/cases.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { stampWithin } from "../../core/time/time.ts";
 import type { Id, User } from "../../core/api/types.ts";
 import { cases as text } from "../../i18n/cases.ts";
@@ -15,6 +15,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Choice, TextArea } from "../../ui/Field.tsx";
 import { steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 
 export const timeOf = (iso: string): string => stampWithin(Date.parse(iso), today());
@@ -39,13 +40,13 @@ export function Queue<Kind extends keyof Queues>(props: { guildId: Id; kind: Kin
       </h1>
       <p class="soft">{words.intro}</p>
       <Choice plain label={text.queue.show} value={shown()} options={[["open", text.queue.open], ["decided", text.queue.decided]]} onChange={setShown} />
-      <Show when={!found.error} fallback={<p class="bad">{reasonOf(found.error)}</p>}>
+      <LoadError of={found}>
         <ul ref={cards} class={own.cards} onClick={keepFocus}>
           <For each={list} fallback={<li class="soft">{found.loading ? "…" : shown() === "open" ? words.none : text.queue.noneDecided}</li>}>
             {(one) => <li class={own.card}>{props.children(one)}</li>}
           </For>
         </ul>
-      </Show>
+      </LoadError>
       <Show when={list.length >= pages() * PAGE}>
         <div>
           <Button onClick={() => setPages(pages() + 1)}>{text.queue.older}</Button>

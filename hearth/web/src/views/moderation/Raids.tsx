@@ -1,8 +1,8 @@
 // Raid protection: the queue of newcomers, the pauses of invites and direct messages, and the settings of the alarm.
-import { createMemo, createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { changeGuild } from "../../actions/guilds/guilds.ts";
 import { changeProtection, type Decision, decide, getProtection, listQueue, type Pause, pause } from "../../actions/moderation/raids.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { ago, stampWithin } from "../../core/time/time.ts";
 import { ChannelType, type Id } from "../../core/api/types.ts";
@@ -21,6 +21,7 @@ import { SelectField, Switch } from "../../ui/Field.tsx";
 import { loaded } from "../../ui/loaded.ts";
 import { Rows, steady } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import settings from "../settings/Settings.module.css";
 import styles from "../community/welcome/Editors.module.css";
 
@@ -40,7 +41,7 @@ export default function Raids(props: { guildId: Id }): JSX.Element {
   return (
     <div class={settings.section}>
       <h1>{text.title}</h1>
-      <Show when={loaded(state)} fallback={<p class="soft">{state.error ? reasonOf(state.error) : "…"}</p>}>
+      <Show when={loaded(state)} fallback={<LoadError of={state}><p class="soft">…</p></LoadError>}>
         {(now) => (
           <>
             <div class={settings.part}>

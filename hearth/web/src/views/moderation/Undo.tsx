@@ -1,7 +1,7 @@
 // The page "Undo": everything deleted that can be restored, and the actions of one moderator.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { eraseAction, listActions, undoActions } from "../../actions/moderation/undo.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { createdMs } from "../../core/api/snowflake.ts";
 import { stamp, stampWithin } from "../../core/time/time.ts";
 import type { Id } from "../../core/api/types.ts";
@@ -22,6 +22,7 @@ import styles from "./Undo.module.css";
 import { UndoEffects } from "./UndoEffects.tsx";
 import { UndoModerator } from "./UndoModerator.tsx";
 import { inOrder, sentenceOf } from "./undoWords.ts";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 
 /** Deletions that are shown at first, and with each "Show more". */
 const PAGE = 50;
@@ -83,11 +84,7 @@ function Deleted(props: { guildId: Id; only?: Id }): JSX.Element {
   return (
     <>
       <Show when={shown()}>{(found) => <p class="soft">{words.intro({ time: span(found().keep_seconds) })}</p>}</Show>
-      <Show when={page.error}>
-        <p class="bad" role="alert">
-          {reasonOf(page.error)}
-        </p>
-      </Show>
+      <LoadError of={page} />
       <ul ref={list} class={styles.actions} tabindex="-1" aria-label={words.tab} aria-busy={page.loading}>
         <For each={shown()?.actions} fallback={page.error ? undefined : <li class="soft">{page.loading ? "…" : words.none}</li>}>
           {(action) => (

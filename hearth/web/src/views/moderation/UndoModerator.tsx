@@ -1,5 +1,6 @@
 // Lists what one person or bot did lately, and takes all of it back, or a selection.
-import { createEffect, createMemo, createResource, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { type ActionsQuery, allActions, undoActions } from "../../actions/moderation/undo.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { createdMs } from "../../core/api/snowflake.ts";

@@ -1,5 +1,6 @@
 // The pages under "Moderation" in the settings of a community. Each is loaded when it is first shown.
-import { type Component, lazy } from "solid-js";
+import { type Component } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import type { Permission } from "../../core/guilds/permissions.ts";
 import type { Id } from "../../core/api/types.ts";
 import { settings } from "../../i18n/settings.ts";

@@ -1,8 +1,8 @@
 // The applications that a person has authorized, each with its scopes and a way to revoke them.
-import { createResource, For, type JSX, Show } from "solid-js";
+import { For, type JSX } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { listAuthorizations, revokeAuthorization } from "../../actions/oauth/oauth.ts";
 import type { Authorization } from "../../core/oauth/oauth.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import { longDate } from "../../core/time/time.ts";
 import { oauth } from "../../i18n/oauth.ts";
 import { settings } from "../../i18n/settings.ts";
@@ -11,6 +11,7 @@ import own from "../../parts/bots/Bots.module.css";
 import { confirm } from "../../parts/shell/dialogs.ts";
 import { Button } from "../../ui/Button.tsx";
 import { loaded } from "../../ui/loaded.ts";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "../settings/Settings.module.css";
 
 const text = oauth.authorized;
@@ -23,9 +24,7 @@ export default function Authorizations(): JSX.Element {
     <div class={styles.section}>
       <h1>{settings.tabs.authorized}</h1>
       <p class="soft">{loaded(list)?.length === 0 ? text.none : text.intro}</p>
-      <Show when={list.error}>
-        <p class="bad">{reasonOf(list.error)}</p>
-      </Show>
+      <LoadError of={list} />
       <ul class={own.list}>
         <For each={loaded(list)}>
           {(one) => (

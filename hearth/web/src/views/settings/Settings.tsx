@@ -1,5 +1,6 @@
 // The settings window: personal settings, and those of a community or an application.
-import { createEffect, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
+import { createEffect, type JSX, Match, onCleanup, Show, Suspense, Switch } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { logOut } from "../../actions/users/session.ts";
 import { settings as text } from "../../i18n/settings.ts";
 import { shell } from "../../i18n/shell.ts";
@@ -19,6 +20,7 @@ import styles from "./Settings.module.css";
 import { type PageGroup, SettingsLayout } from "./SettingsLayout.tsx";
 import { USER_PAGES, userPageView } from "./userPages.ts";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 
 const Applications = lazy(() => import("../bots/applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("../guilds/GuildSettings.tsx"));
@@ -86,7 +88,7 @@ export default function Settings(): JSX.Element {
           <Show when={!narrow()}>
             <IconButton class={styles.close} icon="close" label={text.close} onClick={close} />
           </Show>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Switch>
               <Match when={guildId()} keyed>
                 {(id) => <GuildSettings guildId={id} tab={tab()} />}

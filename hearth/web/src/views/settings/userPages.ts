@@ -1,5 +1,6 @@
 // The pages of the user settings. Each is at /settings/TAB.
-import { type Component, lazy } from "solid-js";
+import { type Component } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { navigation } from "../../i18n/navigation.ts";
 import { settings } from "../../i18n/settings.ts";
 import { userProfile } from "../../i18n/userProfile.ts";

@@ -1,5 +1,6 @@
 // What a logged-in user has on every screen: shortcuts, the quick switcher, incoming calls and the call bar.
-import { type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
+import { type JSX, onCleanup, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";

@@ -1,5 +1,6 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
-import { createEffect, createMemo, createSignal, on, type JSX, lazy, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
+import { createEffect, createMemo, createSignal, on, type JSX, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { lookForCall } from "../../actions/voice/voice.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
@@ -47,6 +48,7 @@ import { OPEN } from "../../ui/open.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { onSwipe } from "../../ui/swipe.ts";
 import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/focus.ts";
+import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import styles from "./Shell.module.css";
 
 // Shortcuts must work as soon as the main window shows, so both load as one file.
@@ -232,7 +234,7 @@ export default function Shell(): JSX.Element {
                       when={isWritten(one()) && !isVoice(one())}
                       fallback={
                         <div class={styles.room} data-fills data-region={isForum(one()) || undefined}>
-                          <Suspense>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
+                          <Suspense fallback={<Placeholder />}>{isForum(one()) ? <Forum forum={one()} /> : <VoiceChannel channel={one()} />}</Suspense>
                         </div>
                       }
                     >
@@ -271,7 +273,7 @@ export default function Shell(): JSX.Element {
           <Match when={path().startsWith("/discover")}>
             <Header icon="compass" title={shell.discover} />
             <Under />
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <Discover />
             </Suspense>
           </Match>
@@ -281,7 +283,7 @@ export default function Shell(): JSX.Element {
           <Match when={place().guild === "@me"}>
             <Header title={shell.friends} />
             <Under />
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <Friends />
             </Suspense>
           </Match>
@@ -305,7 +307,7 @@ export default function Shell(): JSX.Element {
       </Show>
       <Show when={panel() === "inbox"}>
         <div class={styles.panel} data-region>
-          <Suspense>
+          <Suspense fallback={<Placeholder />}>
             <Inbox />
           </Suspense>
         </div>
@@ -313,7 +315,7 @@ export default function Shell(): JSX.Element {
       <Show when={panel() === "pins" && channel()}>
         {(one) => (
           <div class={styles.panel} data-region>
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <Pins channel={one()} />
             </Suspense>
           </div>
@@ -322,7 +324,7 @@ export default function Shell(): JSX.Element {
       <Show when={panel() === "threads" && channel()} keyed>
         {(one) => (
           <div class={styles.panel} data-region>
-            <Suspense>
+            <Suspense fallback={<Placeholder />}>
               <ThreadList channel={one} />
             </Suspense>
           </div>

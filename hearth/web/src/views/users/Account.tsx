@@ -1,5 +1,6 @@
 // The own account: its username and data, and the ways to log in.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../ui/loading/lazy.ts";
 import { changeAccount, type Profile } from "../../actions/users/session.ts";
 import { loadWaysIn } from "../../actions/users/signIn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";

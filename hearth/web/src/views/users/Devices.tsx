@@ -1,5 +1,6 @@
 // Devices that are logged in to the own account. Logging one out takes the password or a proof.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { listRemotes, removeRemote } from "../../actions/voice/remotes/manage.ts";
 import { endSessions, listSessions } from "../../actions/users/session.ts";
 import { ago } from "../../core/time/time.ts";

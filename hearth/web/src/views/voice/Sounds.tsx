@@ -1,5 +1,6 @@
 // The sounds of a community's soundboard: the list, and the form for a new or changed one.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { changeSound, createSound, deleteSound, listSounds } from "../../actions/voice/soundboard.ts";
 import { addFieldWords } from "../../core/api/refusals.ts";
 import type { Emoji, Id, Sound } from "../../core/api/types.ts";

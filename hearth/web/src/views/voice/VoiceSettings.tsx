@@ -1,5 +1,6 @@
 // The settings of voice on this device: microphone, speaker, camera, and when sound is sent.
-import { createEffect, createResource, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createResource } from "../../ui/loading/resource.ts";
 import { devices, onDevices, tryMicrophone } from "../../actions/voice/devices.ts";
 import {
   camera, direct, echo, gain, microphone, mode, noise, plainNoise, pushKey, setCamera, setDirect, setEcho, setGain, setMicrophone,

@@ -1,5 +1,6 @@
 // The editor that limits the commands of a bot in a community by role, member and channel.
-import { createMemo, createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { limitsOf, loadCommands, setLimits } from "../../../actions/bots/commands.ts";
 import { adding, type Change, type Side, withChanges } from "../../../core/bots/commandLimits.ts";
 import { allChannels, type Command, CommandType, labelOf, type Limit, TargetType } from "../../../core/bots/commands.ts";

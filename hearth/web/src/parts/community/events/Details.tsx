@@ -1,5 +1,6 @@
 // Below an open event: the people who attend, and the next dates of its series.
-import { createResource, createSignal, For, Index, type JSX, onMount, Show } from "solid-js";
+import { createSignal, For, Index, type JSX, onMount, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { Portal } from "solid-js/web";
 import { attendDate, changeDate, listAttendees, listDates } from "../../../actions/community/planned.ts";
 import { fieldTime, type Occurrence, type Planned, Status } from "../../../core/community/planned.ts";

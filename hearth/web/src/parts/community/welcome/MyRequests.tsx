@@ -1,5 +1,6 @@
 // The person's requests to join communities: the form to fill in, and what became of each request.
-import { createEffect, createResource, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { getForm, myRequests, submitForm, withdrawRequest } from "../../../actions/community/welcome.ts";
 import { iconUrl } from "../../../core/api/cdn.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";

@@ -1,5 +1,6 @@
 // Notices above a channel about the way in: for newcomers what comes next, for moderators who waits.
-import { createEffect, createResource, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { getProtection } from "../../../actions/moderation/raids.ts";
 import { listRequests } from "../../../actions/community/welcome.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";

@@ -1,5 +1,6 @@
 // Tells a member what they lack for the verification level, and the owner which checks are skipped.
-import { createEffect, createMemo, createResource, For, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createMemo, For, type JSX, onCleanup, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { getVerification } from "../../../actions/moderation/verification.ts";
 import type { Guild } from "../../../core/api/types.ts";
 import { verification as text } from "../../../i18n/verification.ts";

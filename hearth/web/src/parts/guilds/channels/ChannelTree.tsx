@@ -1,5 +1,6 @@
 // The channels of a community by category. A folded category shows only channels with something new.
-import { createMemo, createSignal, For, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { join } from "../../../actions/voice/voice.ts";
 import { guildBannerUrl } from "../../../core/api/cdn.ts";
 import { isAside, isForum, isThread } from "../../../core/threads/threads.ts";

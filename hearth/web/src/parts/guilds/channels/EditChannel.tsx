@@ -1,5 +1,6 @@
 // Settings of a channel or category: its overview, threads, permissions and webhooks.
-import { createMemo, createSignal, type JSX, lazy, onMount, Show, Suspense } from "solid-js";
+import { createMemo, createSignal, type JSX, onMount, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { changeChannel, voiceRegions } from "../../../actions/guilds/guilds.ts";
 import { retentionOf } from "../../../actions/moderation/retention/rules.ts";
 import { hasThreads, isForum } from "../../../core/threads/threads.ts";

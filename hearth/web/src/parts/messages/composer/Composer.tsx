@@ -1,5 +1,6 @@
 // The composer of a channel: it writes, replies, attaches files, and says why a person can't post.
-import { batch, createMemo, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { batch, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { send, type Written } from "../../../actions/messages/send.ts";

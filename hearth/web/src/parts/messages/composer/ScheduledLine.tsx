@@ -1,5 +1,6 @@
 // The number of messages that the server sends to this channel later, below the composer. A click lists those of all channels.
-import { createEffect, createMemo, createSignal, type JSX, lazy, on, Show, Suspense } from "solid-js";
+import { createEffect, createMemo, createSignal, type JSX, on, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { loadScheduled } from "../../../actions/messages/scheduled.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { scheduled as text } from "../../../i18n/scheduled.ts";

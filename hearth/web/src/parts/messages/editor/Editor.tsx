@@ -1,6 +1,7 @@
 // The editor for every text that is rendered with mentions. Its value is wire text, and it displays names and emoji.
 // A native textarea does the editing, so input methods, autocorrect and undo work as everywhere else.
-import { createMemo, createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { EMOJI_PLACEHOLDER, masked, toPlain } from "../../../core/messages/editor/document.ts";
 import { highlight } from "../../../core/messages/editor/highlight.ts";
 import { codeAt } from "../../../core/messages/editor/syntax.ts";

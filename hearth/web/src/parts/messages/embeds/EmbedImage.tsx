@@ -1,5 +1,6 @@
 // An image in an embed. Without a copy on this server it is only linked, because its host would learn who reads.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
 import { embedGif } from "../../../core/messages/gifs/gif.ts";

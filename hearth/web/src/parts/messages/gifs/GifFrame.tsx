@@ -1,5 +1,6 @@
 // Surrounds every GIF: adds the star, and decides when the GIF plays.
-import { type Accessor, createSignal, type JSX, lazy, Show, Suspense, untrack } from "solid-js";
+import { type Accessor, createSignal, type JSX, Show, Suspense, untrack } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Gif } from "../../../core/messages/gifs/gif.ts";
 import { gifs as text } from "../../../i18n/gifs.ts";
 import { autoplaysGifs } from "./autoplay.ts";

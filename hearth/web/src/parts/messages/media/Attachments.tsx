@@ -1,5 +1,6 @@
 // The files of a message: images in a grid, players for video and audio, and a link or preview for other files.
-import { createComputed, createSignal, ErrorBoundary, For, type JSX, lazy, Match, onMount, Show, Suspense, Switch } from "solid-js";
+import { createComputed, createSignal, ErrorBoundary, For, type JSX, Match, onMount, Show, Suspense, Switch } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { isExpired, renewUrls } from "../../../actions/messages/media/attachments.ts";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { isPicture } from "../../../core/messages/media/files.ts";

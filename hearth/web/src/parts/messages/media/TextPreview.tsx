@@ -1,5 +1,6 @@
 // The first lines of a text file, with a button that shows more.
-import { createMemo, createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { readStart } from "../../../actions/messages/media/attachments.ts";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { fileName } from "../../../core/messages/media/files.ts";

@@ -1,5 +1,6 @@
 // An image that the server could not read when it was sent: a damaged or huge one, or an old HEIC photo.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { fileStatus } from "../../../actions/messages/media/attachments.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
 import { MAX_SIZE } from "../../../core/messages/media/layout.ts";

@@ -1,5 +1,6 @@
 // The place of the picture viewer in the page.
-import { type JSX, lazy, Show, Suspense } from "solid-js";
+import { type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { setViewing, viewing } from "./viewer.ts";
 
 const Viewer = lazy(() => import("./Viewer.tsx"));

@@ -1,5 +1,6 @@
 // The place of the emoji picker in the page. The picker itself loads when it is first opened.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";
 

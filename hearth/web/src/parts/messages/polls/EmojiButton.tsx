@@ -1,5 +1,6 @@
 // A button in a dialog that chooses an emoji, and removes it again.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { polls } from "../../../i18n/polls.ts";
 import { type Box, boxOf } from "../../../ui/beside.ts";

@@ -1,5 +1,6 @@
 // The row of reactions under a message.
-import { createSignal, For, type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
+import { createSignal, For, type JSX, onCleanup, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { emojiUrl } from "../../../core/api/cdn.ts";
 import type { Emoji, Message, Reaction } from "../../../core/api/types.ts";

@@ -1,5 +1,6 @@
 // The bubble above a reaction: the first names, and the number of other people. A click on it lists all.
-import { createResource, type JSX, onCleanup, onMount } from "solid-js";
+import { type JSX, onCleanup, onMount } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { listReactors } from "../../../actions/messages/messages.ts";
 import type { Message, Reaction } from "../../../core/api/types.ts";
 import { language } from "../../../i18n/index.ts";

@@ -1,8 +1,8 @@
 // The permissions of a member in one channel or the whole community, each with its reasons.
-import { createMemo, createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { viewAs } from "../../../actions/moderation/desk.ts";
 import { GUILD_ONLY, P, type Permission } from "../../../core/guilds/permissions.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { type Reason, why } from "../../../core/guilds/why.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
@@ -22,6 +22,7 @@ import own from "./desk.module.css";
 import { placeName } from "./dryRun.tsx";
 import { isModerator } from "./rights.ts";
 import { startViewing } from "./viewing.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = sight.access;
 
@@ -65,7 +66,7 @@ export default function Access(props: { guildId: Id; userId: Id; onClose: () => 
         options={[["", text.everywhere], ...all.map((one): [string, string] => [one.id, placeName(one)])]}
         onChange={(event) => setChannelId(event.currentTarget.value)}
       />
-      <Show when={loaded(view)} fallback={<p class={view.error ? "bad" : "soft"}>{view.error ? reasonOf(view.error) : "…"}</p>}>
+      <Show when={loaded(view)} fallback={<LoadError of={view}><p class="soft">…</p></LoadError>}>
         <div class={styles.editor}>
           <For each={groups()}>
             {([group, list]) => (

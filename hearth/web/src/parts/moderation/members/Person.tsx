@@ -1,9 +1,9 @@
 // The panel for a person: what the moderators of a community know of them, and what they can do.
-import { createEffect, createMemo, createResource, createSignal, type JSX, Match, on, Show, Switch } from "solid-js";
+import { createEffect, createMemo, createSignal, type JSX, Match, on, Show, Switch } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { actOn, lastMessages, lookUpPerson } from "../../../actions/moderation/desk.ts";
 import { unban } from "../../../actions/guilds/guilds.ts";
 import type { Person as Found } from "../../../core/moderation/desk.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import { createdMs } from "../../../core/api/snowflake.ts";
 import { longDate, stamp } from "../../../core/time/time.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -27,6 +27,7 @@ import { PersonName } from "./PersonName.tsx";
 import { rankOf } from "./rights.ts";
 import { Signals } from "./Signals.tsx";
 import { daysAgo, listed } from "./words.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = desk.person;
 
@@ -73,11 +74,7 @@ export default function Person(props: { guildId: Id; userId: Id; onClose: () => 
             <p class="soft small">{userId}</p>
           </div>
         </div>
-        <Show when={found.error}>
-          <p class="bad" role="alert">
-            {reasonOf(found.error)}
-          </p>
-        </Show>
+        <LoadError of={found} />
         <Facts guildId={guildId} userId={userId} person={person()} />
         <div class={styles.deeds}>
           <Show when={isMember() && below() && mayIn(guildId, "MODERATE_MEMBERS")}>

@@ -1,5 +1,6 @@
 // Notices under the header: outcomes of own reports and appeals, a blocked name, and the moderators' queues.
-import { createMemo, createResource, createSignal, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { listQueue, myCases, PAGE, type Queues } from "../../../actions/moderation/cases.ts";
 import { isNews } from "../../../core/moderation/cases.ts";
 import type { Permission } from "../../../core/guilds/permissions.ts";

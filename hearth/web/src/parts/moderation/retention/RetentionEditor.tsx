@@ -1,5 +1,6 @@
 // Edits the retention rule of the server, a community or a channel. Saving always shows a preview first.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { createStore } from "solid-js/store";
 import type { RetentionTarget } from "../../../actions/moderation/retention/rules.ts";
 import { bytes } from "../../../core/time/duration.ts";

@@ -1,5 +1,6 @@
 // Keeps the open channel's retention rules current, and shows them if there are any.
-import { createEffect, createMemo, type JSX, lazy, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, createMemo, type JSX, onCleanup, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { loadChannelRules } from "../../../actions/moderation/retention/rules.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { channels } from "../../../store/guilds/channels.ts";

@@ -1,11 +1,13 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
-import { createSignal, type JSX, lazy, Match, Suspense, Switch } from "solid-js";
+import { createSignal, type JSX, Match, Suspense, Switch } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { later } from "../../../i18n/later.ts";
 import { totalMentions } from "../../../store/notifications/reads.ts";
 import { Choice } from "../../../ui/Field.tsx";
 import styles from "./Inbox.module.css";
 import { unreadChannels } from "./unreadChannels.ts";
 import { Panel } from "../../shell/Panel.tsx";
+import { Placeholder } from "../../shell/LoadStatus.tsx";
 
 const Mentions = lazy(() => import("./Mentions.tsx"));
 const Unread = lazy(() => import("./Unread.tsx"));
@@ -35,7 +37,7 @@ export default function Inbox(): JSX.Element {
           onChange={show}
         />
       </div>
-      <Suspense>
+      <Suspense fallback={<Placeholder />}>
         <Switch>
           <Match when={tab() === "mentions"}>
             <Mentions />

@@ -1,5 +1,6 @@
 // Recent messages that mention the person.
-import { createResource, type JSX } from "solid-js";
+import { type JSX } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { dismissMention, listMentions } from "../../../actions/messages/messages.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
@@ -8,15 +9,13 @@ import { Button } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
 import { jumpTo } from "../../messages/jump.ts";
 import { CardFoot, MessageCard, MessageList } from "../../shell/Panel.tsx";
-import { againWhenBack } from "../../shell/whenBack.ts";
 import { whereIs } from "./unreadChannels.ts";
 
 const text = later.inbox;
 
 export default function Mentions(): JSX.Element {
   // A new mention loads the list again.
-  const [list, { mutate, refetch }] = createResource(() => [totalMentions()], listMentions);
-  againWhenBack(list, refetch);
+  const [list, { mutate }] = createResource(() => [totalMentions()], listMentions);
   const dismiss = (message: Message) =>
     attempt(() => dismissMention(message.id)).then((done) => done && mutate((all) => all?.filter((one) => one.id !== message.id)));
   return (

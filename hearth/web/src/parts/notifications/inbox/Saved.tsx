@@ -1,5 +1,6 @@
 // Messages that the person saved for later, with their reminders.
-import { createResource, For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { loadSaved, unsave } from "../../../actions/messages/saved.ts";
 import { stamp } from "../../../core/time/time.ts";
 import { later } from "../../../i18n/later.ts";
@@ -14,6 +15,7 @@ import panel from "../../shell/Panel.module.css";
 import { CardFoot, Loading, MessageCard, Nothing } from "../../shell/Panel.tsx";
 import styles from "./Inbox.module.css";
 import { whereIs } from "./unreadChannels.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = later.inbox;
 
@@ -27,7 +29,7 @@ export default function Saved(): JSX.Element {
   );
   return (
     <div class={panel.list} tabindex="0" role="group" aria-label={text.saved}>
-      <Show when={!load.error} fallback={<p class="bad">{(load.error as Error).message}</p>}>
+      <LoadError of={load}>
         <Show when={saved.list} fallback={<Loading />}>
           {(list) => (
             <For each={list()} fallback={<Nothing icon="bookmark">{text.noSaved}</Nothing>}>
@@ -35,7 +37,7 @@ export default function Saved(): JSX.Element {
             </For>
           )}
         </Show>
-      </Show>
+      </LoadError>
     </div>
   );
 }

@@ -1,5 +1,6 @@
 // Channels with unread messages, each with its newest ones. One key marks a channel as read and goes on.
-import { createMemo, createResource, createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createMemo, createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { countAfter, newest, read } from "../../../actions/messages/messages.ts";
 import { compare, createdMs } from "../../../core/api/snowflake.ts";
 import { stamp } from "../../../core/time/time.ts";
@@ -20,10 +21,10 @@ import { isWrittenByPerson } from "../../messages/messageMenu.ts";
 import panel from "../../shell/Panel.module.css";
 import { Nothing } from "../../shell/Panel.tsx";
 import { systemText } from "../../messages/system.ts";
-import { againWhenBack } from "../../shell/whenBack.ts";
 import styles from "./Inbox.module.css";
 import { unreadChannels, whereIs } from "./unreadChannels.ts";
 import { pressed } from "../../../core/shell/keys.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = later.inbox;
 
@@ -89,14 +90,13 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
   onMount(() => sight.observe(card));
   onCleanup(() => sight.disconnect());
   const last = calm(() => props.channel.last_message_id, AGAIN_MS);
-  const [found, { refetch }] = createResource(
+  const [found] = createResource(
     () => seen() && ([props.channel.id, lastRead(props.channel), last()] as const),
     async ([id, after]) => {
       const [messages, total] = await Promise.all([newest(id, PREVIEWED), countAfter(id, after)]);
       return { total, messages: messages.filter((one) => compare(one.id, after) > 0).reverse() };
     },
   );
-  againWhenBack(found, refetch);
   return (
     <article ref={card} class={styles.card} tabindex="0" aria-label={whereIs(props.channel.id)}>
       <header>
@@ -108,7 +108,7 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
           {(one) => (one().capped ? text.more : text.count)({ count: one().count })}
         </Show>
       </p>
-      <Show when={!found.error} fallback={<p class="bad">{(found.error as Error).message}</p>}>
+      <LoadError of={found}>
         <For each={loaded(found)?.messages}>
           {(message) => (
             <p class={styles.line} title={stamp(createdMs(message.id), today())}>
@@ -118,7 +118,7 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
             </p>
           )}
         </For>
-      </Show>
+      </LoadError>
       <footer>
         <Button tabindex="-1" onClick={() => open(props.channel.id)}>
           {text.jump}

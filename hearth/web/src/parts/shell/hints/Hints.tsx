@@ -1,5 +1,6 @@
 // One quiet line under the header: load the newer client, install the app, or turn on notifications.
-import { createSignal, type JSX, lazy, Match, Show, Suspense, Switch } from "solid-js";
+import { createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import { turnOn } from "../../../actions/notifications/push.ts";
 import { app as text } from "../../../i18n/app.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";

@@ -1,5 +1,6 @@
 // A button that shows the emoji of a tag or of the default reaction, and changes or removes it.
-import { createSignal, type JSX, lazy, Show, Suspense } from "solid-js";
+import { createSignal, type JSX, Show, Suspense } from "solid-js";
+import { lazy } from "../../../ui/loading/lazy.ts";
 import type { EmojiChoice } from "../../../core/threads/threads.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { forums } from "../../../i18n/forums.ts";

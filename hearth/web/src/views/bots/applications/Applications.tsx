@@ -1,5 +1,6 @@
 // The developer pages: the list of the person's applications, and the pages of one of them.
-import { createResource, createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
+import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { createApplication, loadAllowance, loadApplications } from "../../../actions/bots/applications.ts";
 import { applicationIconUrl } from "../../../core/bots/applications.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";

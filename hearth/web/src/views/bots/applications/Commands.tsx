@@ -1,5 +1,6 @@
 // The commands that a bot has registered, and the endpoint that can receive its interactions.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { changeApplication, listCommands } from "../../../actions/bots/applications.ts";
 import { type ListedCommand, usages } from "../../../core/bots/applications.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";

@@ -1,5 +1,6 @@
 // The emoji of an application, with the code that its bot writes for each.
-import { createResource, type JSX } from "solid-js";
+import { type JSX } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { createApplicationEmoji, deleteApplicationEmoji, listApplicationEmojis, renameApplicationEmoji } from "../../../actions/bots/applications.ts";
 import type { Emoji, Id } from "../../../core/api/types.ts";
 import { applications } from "../../../i18n/applications.ts";

@@ -1,5 +1,6 @@
 // Discover: the stages that are live, and the communities on this server that want to be found.
-import { createEffect, createResource, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { findGuilds, joinListed, type Listed, listLiveStages } from "../../../actions/community/outside.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";

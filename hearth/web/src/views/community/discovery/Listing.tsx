@@ -1,5 +1,6 @@
 // Settings of a community: whether it is listed in Discover, and how it looks there.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { isListed, setListed } from "../../../actions/community/outside.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";
 import type { Id } from "../../../core/api/types.ts";

@@ -1,7 +1,7 @@
 // Settings of a community: its template, with the link and the contents.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { deleteTemplate, saveTemplate, syncTemplate, templateOf } from "../../../actions/community/outside.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import { longDate } from "../../../core/time/time.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { community } from "../../../i18n/community.ts";
@@ -19,6 +19,7 @@ import { sending } from "../../../ui/sending.ts";
 import { attempt, say } from "../../../ui/toast.tsx";
 import page from "../../settings/Settings.module.css";
 import { Contents } from "./Contents.tsx";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = outside.template;
 
@@ -41,9 +42,7 @@ export default function OwnTemplate(props: { guildId: Id }): JSX.Element {
     <div class={page.section}>
       <h1>{settings.communityTabs.template}</h1>
       <p class="soft">{text.intro}</p>
-      <Show when={found.error}>
-        <p class="bad">{reasonOf(found.error)}</p>
-      </Show>
+      <LoadError of={found} />
       <Show when={template() !== undefined}>
         <form
           class={page.fields}

@@ -1,5 +1,6 @@
 // The link of a template: shows what it contains, and creates a community from it.
-import { createEffect, createResource, createSignal, type JSX, Show } from "solid-js";
+import { createEffect, createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { createFromTemplate, lookUpTemplate } from "../../../actions/community/outside.ts";
 import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
 import { common } from "../../../i18n/common.ts";

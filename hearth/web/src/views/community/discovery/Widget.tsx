@@ -1,7 +1,7 @@
 // Settings of a community: the widget for other websites, with a preview and the HTML to copy.
-import { createResource, createSignal, type JSX, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { changeWidget, widgetInvite, widgetOf, type WidgetSettings } from "../../../actions/community/outside.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { outside } from "../../../i18n/discovery.ts";
@@ -13,6 +13,7 @@ import { copy } from "../../../ui/clipboard.ts";
 import { SelectField, Switch, TextArea, TextField } from "../../../ui/Field.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { attempt } from "../../../ui/toast.tsx";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import page from "../../settings/Settings.module.css";
 import styles from "./outside.module.css";
 
@@ -40,9 +41,7 @@ export default function Widget(props: { guildId: Id }): JSX.Element {
   return (
     <div class={page.section}>
       <h1>{settings.communityTabs.widget}</h1>
-      <Show when={found.error}>
-        <p class="bad">{reasonOf(found.error)}</p>
-      </Show>
+      <LoadError of={found} />
       <Show when={loaded(found)}>
         {(now) => (
           <>

@@ -1,7 +1,8 @@
 // The frame of the editors for newcomers: loads the settings, keeps a draft, shows a preview, and saves.
-import { createEffect, createResource, createSignal, type JSX, Show, untrack } from "solid-js";
+import { createEffect, createSignal, type JSX, Show, untrack } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { createMutable } from "solid-js/store";
-import { Refusal, reasonOf } from "../../../core/api/refusal.ts";
+import { Refusal } from "../../../core/api/refusal.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
 import type { SmallEmoji } from "../../../core/community/welcome.ts";
 import { community } from "../../../i18n/community.ts";
@@ -15,6 +16,7 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { sending } from "../../../ui/sending.ts";
 import { say } from "../../../ui/toast.tsx";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 import settings from "../../settings/Settings.module.css";
 import styles from "./Editors.module.css";
 
@@ -43,7 +45,7 @@ export function Editor<T extends object>(props: Props<T>): JSX.Element {
   return (
     <div class={settings.section}>
       <h1>{props.title}</h1>
-      <p class={saved.error ? "bad" : "soft"}>{saved.error ? reasonOf(saved.error) : props.intro}</p>
+      <LoadError of={saved}><p class="soft">{props.intro}</p></LoadError>
       <Show when={loaded(saved)} keyed>
         {(before) => {
           const draft = createMutable<T>(JSON.parse(untrack(kept)));

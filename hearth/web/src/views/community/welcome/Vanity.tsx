@@ -1,5 +1,6 @@
 // The community's vanity address: an invite with a code of its own choice.
-import { createResource, type JSX, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { ownAuthority } from "../../../actions/console/setup.ts";
 import { getVanity, saveVanity } from "../../../actions/community/welcome.ts";
 import { addFieldWords } from "../../../core/api/refusals.ts";

@@ -1,5 +1,6 @@
 // The help page of a server in a home network: each device learns once to trust the server's own authority.
-import { createResource, createSignal, For, type JSX, Show } from "solid-js";
+import { createSignal, For, type JSX, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { ownAuthority } from "../../../actions/console/setup.ts";
 import { type Authority, type Device, deviceOf, DEVICES } from "../../../core/console/setup.ts";
 import { trust as text } from "../../../i18n/setup.ts";

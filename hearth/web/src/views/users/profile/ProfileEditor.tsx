@@ -1,5 +1,6 @@
 // The settings page for the main profile and for the profile in each community. The URL's fragment names the guild.
-import { createResource, type JSX, Match, Show, Switch } from "solid-js";
+import { type JSX, Match, Show, Switch } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { loadProfile } from "../../../actions/users/profiles.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";

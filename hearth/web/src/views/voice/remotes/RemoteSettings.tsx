@@ -1,5 +1,6 @@
 // The part of the voice settings that pairs the companion program or a phone.
-import { createEffect, createResource, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createSignal, For, type JSX, onCleanup, Show } from "solid-js";
+import { createResource } from "../../../ui/loading/resource.ts";
 import { type Downloads, listDownloads, listRemotes, type Pairing, removeRemote, startPairing } from "../../../actions/voice/remotes/manage.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
 import { remotes as text } from "../../../i18n/remotes.ts";

@@ -1,0 +1,55 @@
+// Loads the client's lazy code. The build replaces every `import()` with `importChunk`.
+//
+// Browsers may cache a failed import until the page reloads, including that of a dependency. They never cache a failed
+// `fetch`, so a chunk and its dependencies are fetched first, and then imported from the HTTP cache.
+import { Refusal } from "../core/api/refusal.ts";
+
+const TIMEOUT_MS = 30_000;
+/** The build starts a chunk with the names of all chunks that it needs. */
+const DEPENDENCIES = /^\/\/ needs (.+)/;
+
+let failureText = "";
+
+/** Set the message of a failed download. This module can't import the catalogs, because it loads their translation. */
+export function setChunkFailureText(text: string): void {
+  failureText = text;
+}
+
+/** Share a load between its callers, and forget it if it fails. */
+function cached<T>(load: (name: string) => Promise<T>): (name: string) => Promise<T> {
+  const loads = new Map<string, Promise<T>>();
+  return (name) => {
+    const loading = loads.get(name) ?? load(name);
+    loads.set(name, loading);
+    loading.catch(() => loads.delete(name));
+    return loading;
+  };
+}
+
+/** Download a chunk, and return the names of its dependencies. */
+const download = cached(async (name) => {
+  let status = 0;
+  try {
+    const response = await fetch(`/assets/${name}`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const code = await response.text();
+    // A captive portal responds with a page of its own.
+    const isScript = response.headers.get("Content-Type")?.includes("javascript");
+    if (response.ok && isScript) return DEPENDENCIES.exec(code)?.[1]?.split(" ") ?? [];
+    if (response.status === 404) status = 404;
+  } catch {
+    // The network failed, which status 0 stands for.
+  }
+  throw new Refusal(status, 0, failureText);
+});
+
+/** Download everything that importing a chunk needs. */
+export async function downloadChunk(name: string): Promise<void> {
+  await Promise.all((await download(name)).map(download));
+}
+
+const importChunk = cached(async (name): Promise<unknown> => {
+  await downloadChunk(name);
+  return import(/* @vite-ignore */ `/assets/${name}`);
+});
+
+Object.assign(globalThis, { importChunk });

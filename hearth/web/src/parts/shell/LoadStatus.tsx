@@ -1,0 +1,110 @@
+// Shows slow and failed loads: in place of a page or panel, or else in a bar above the page.
+import { createEffect, createMemo, createSignal, type JSX, on, onCleanup, Show } from "solid-js";
+import { common } from "../../i18n/common.ts";
+import { session } from "../../store/users/session.ts";
+import { Button, IconButton } from "../../ui/Button.tsx";
+import { failures, isTransient, type Load, retryFailures, showInline, unreportedFailures } from "../../ui/loading/failures.ts";
+import { pendingComponents } from "../../ui/loading/lazy.ts";
+import styles from "../../ui/loading/loading.module.css";
+import { reload } from "./update.ts";
+
+/** A spinner for a shorter wait would only flicker. */
+const SPINNER_DELAY_MS = 200;
+const BAR_DELAY_MS = 800;
+
+const [placeholders, setPlaceholders] = createSignal(0);
+const isCode = (load: Load) => load.kind === "code";
+
+function Delayed(props: { ms: number; children: JSX.Element }): JSX.Element {
+  const [due, setDue] = createSignal(false);
+  const timer = setTimeout(() => setDue(true), props.ms);
+  onCleanup(() => clearTimeout(timer));
+  return <Show when={due()}>{props.children}</Show>;
+}
+
+const Spinner = () => <span class={styles.spinner} role="progressbar" aria-label={common.loading} />;
+
+function Failure(props: { loads: Load[] }): JSX.Element {
+  // Retrying can't help if an upgrade has removed the code, or if the browser has cached a failed import.
+  const needsReload = () => props.loads.some((load) => !isTransient(load.error()));
+  return (
+    <>
+      <span role="alert">{common.loadFailed}</span>
+      <Button busy={props.loads.every((load) => load.loading())} onClick={() => (needsReload() ? reload() : retryFailures())}>
+        {needsReload() ? common.reloadPage : common.tryAgain}
+      </Button>
+    </>
+  );
+}
+
+/** The `Suspense` fallback of a page or panel. `children` replace the spinner. */
+export function Placeholder(props: { children?: JSX.Element }): JSX.Element {
+  showInline(isCode);
+  setPlaceholders((count) => count + 1);
+  onCleanup(() => setPlaceholders((count) => count - 1));
+  return (
+    <div class={styles.placeholder}>
+      <Show when={!failures().some(isCode)} fallback={<Failure loads={failures().filter(isCode)} />}>
+        {props.children ?? (
+          <Delayed ms={SPINNER_DELAY_MS}>
+            <Spinner />
+          </Delayed>
+        )}
+      </Show>
+    </div>
+  );
+}
+
+function Bar(props: { children: JSX.Element }): JSX.Element {
+  const bar = (
+    <div popover="manual" role="status" class={styles.bar}>
+      {props.children}
+    </div>
+  ) as HTMLElement;
+  // A modal dialog makes everything outside of it inert.
+  const attach = () => {
+    const parent = [...document.querySelectorAll("dialog[open]")].at(-1) ?? document.body;
+    if (bar.parentNode === parent) return;
+    parent.append(bar);
+    bar.showPopover();
+  };
+  const observer = new MutationObserver(attach);
+  observer.observe(document.body, { subtree: true, childList: true, attributeFilter: ["open"] });
+  attach();
+  onCleanup(() => {
+    observer.disconnect();
+    bar.remove();
+  });
+  return null;
+}
+
+/** Report the loads that have no place of their own, such as a menu's code, and retry all when the network is back. */
+export function LoadStatus(): JSX.Element {
+  const [dismissed, setDismissed] = createSignal<Load[]>([]);
+  const shown = createMemo(() => unreportedFailures().filter((load) => !dismissed().includes(load)));
+  createEffect(
+    on(
+      () => session.connection,
+      (state) => state === "ready" && retryFailures(),
+    ),
+  );
+  addEventListener("online", retryFailures);
+  onCleanup(() => removeEventListener("online", retryFailures));
+  return (
+    <>
+      <Show when={shown().length}>
+        <Bar>
+          <Failure loads={shown()} />
+          <IconButton icon="close" label={common.dismiss} onClick={() => setDismissed(failures())} />
+        </Bar>
+      </Show>
+      <Show when={pendingComponents() && !placeholders() && !shown().length && !failures().some(isCode)}>
+        <Delayed ms={BAR_DELAY_MS}>
+          <Bar>
+            <Spinner />
+          </Bar>
+        </Delayed>
+      </Show>
+    </>
+  );
+}
