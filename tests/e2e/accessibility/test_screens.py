@@ -358,6 +358,7 @@ async def _catch_up(eye: Inspector, page: Page) -> None:
     await last.click(button="right")
     await page.get_by_role("menuitem", name="Mark unread").click()
     await last.click(button="right")
+    await page.get_by_role("menuitem", name="More").click()
     await page.get_by_role("menuitem", name="Save").click()
     await page.get_by_role("button", name="Inbox", exact=True).click()
     inbox = page.get_by_role("complementary", name="Inbox")

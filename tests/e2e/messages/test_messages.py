@@ -188,10 +188,10 @@ async def test_copying_without_the_clipboard_api(
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
     await page.get_by_text("copy me").click(button="right")
     # The menu stays as it is when its message changes.
-    await expect(page.get_by_role("menuitem").first).to_be_focused()
+    await expect(page.get_by_role("menuitem", name="Reply")).to_be_focused()
     await bob.patch(f"{path}/{reported}", {"content": "copy me now"})
     await expect(page.get_by_text("copy me now")).to_be_visible()
-    await expect(page.get_by_role("menuitem").first).to_be_focused()
+    await expect(page.get_by_role("menuitem", name="Reply")).to_be_focused()
     await page.get_by_role("menuitem", name="Copy text").click()
     await expect(page.get_by_text("Copied.")).to_be_visible()
     await page.locator("[data-composer]").focus()

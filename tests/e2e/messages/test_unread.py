@@ -100,9 +100,11 @@ async def test_saved_messages_and_reminders(
     page = ann.page
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
     await page.get_by_text("buy clay").click(button="right")
+    await page.get_by_role("menuitem", name="More").click()
     await page.get_by_role("menuitem", name="Save").click()
     await expect(page.get_by_text("Saved. Find it in your inbox.")).to_be_visible()
     await page.get_by_text("fire the kiln").click(button="right")
+    await page.get_by_role("menuitem", name="More").click()
     await page.get_by_role("menuitem", name="Remind me…").click()
     await page.get_by_role("dialog", name="Remind me").get_by_text("In 1 hour").click()
     await expect(page.get_by_text("Reminder set for")).to_be_visible()

@@ -9,6 +9,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 from tests.demo import media
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, wait_for_history
+from tests.support.e2e.messages import DEVELOPER_MODE, button, guild_and_channel, post_files
 from tests.support.e2e.phone import IPHONE, KEYBOARD, PHONE, SMALL, Finger
 from tests.support.harness import Client, Server, poll_until
 
@@ -41,7 +42,9 @@ async def test_a_long_press_opens_a_sheet_with_reactions(
     path = await _messages_path(bob)
     message_id = (await bob.post(path, {"content": "quack"})).body["id"]
     await bob.put(f"{path}/{message_id}/reactions/🦆/@me")
-    ann = await WebUser.open(browser, server, "ann", permissions=["clipboard-read"], **PHONE)
+    ann = await WebUser.open(
+        browser, server, "ann", DEVELOPER_MODE, permissions=["clipboard-read"], **PHONE
+    )
     page, inspector = ann.page, Inspector()
     await _open_general(page)
     finger = Finger(await page.context.new_cdp_session(page))
@@ -75,6 +78,7 @@ async def test_a_long_press_opens_a_sheet_with_reactions(
 
     for _ in range(2):
         await long_press()
+        await sheet.get_by_role("menuitem", name="More").tap()
         await sheet.get_by_role("menuitem", name="Copy message ID").tap()
     await expect(page.get_by_role("status").get_by_text("Copied")).to_have_count(1)
     assert await page.evaluate("navigator.clipboard.readText()") == message_id
@@ -185,3 +189,102 @@ async def test_a_long_press_below_the_name_or_on_a_photo_opens_the_message_menu(
         await page.touchscreen.tap(22, 26)
         await expect(menu).to_have_count(0)
         await wait_for_history(page)
+
+
+async def test_drawers_messages_and_photos_follow_the_finger(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    bob = clients("bob")
+    _, channel = await guild_and_channel(bob)
+    await post_files(
+        bob, channel, {"lake.png": (media.encode(media.landscape(200, 100)), "image/png")}
+    )
+    await bob.post(f"/channels/{channel}/messages", {"content": "quack"})
+    phone: Any = {**PHONE, "reduced_motion": "no-preference"}
+    ann = await WebUser.open(browser, server, "ann", **phone)
+    page = ann.page
+    await _open_general(page)
+    finger = Finger(await page.context.new_cdp_session(page))
+    text = page.get_by_role("article").get_by_text("quack")
+    tree = page.get_by_role("navigation", name="Channels")
+
+    await finger.drag(text, right=80)
+    await expect(tree).to_be_visible()
+    assert await _edge(tree, "right") == 80
+    await finger.up()
+    await expect(tree).to_be_hidden()
+    await finger.drag(text, right=200)
+    await finger.up()
+    await expect(page.get_by_role("link", name="Den")).to_be_in_viewport(ratio=1)
+    await page.go_back()
+    await expect(tree).to_be_hidden()
+
+    await page.locator("article a img").tap()
+    photo = page.get_by_role("dialog").get_by_role("img")
+    top = await _edge(photo, "top")
+    await finger.drag(photo, down=150)
+    assert await _edge(photo, "top") == top + 150
+    await finger.up()
+    await expect(photo).to_have_count(0)
+
+    await finger.drag(text, right=-80)
+    await finger.up()
+    await expect(page.get_by_text("Replying to")).to_be_visible()
+    box = page.locator("[data-composer]")
+    await expect(box).to_be_focused()
+
+    await button(page, "Emoji").tap()
+    for name in (":grinning:", ":joy:", ":joy:"):
+        await button(page, name).tap()
+    await expect(box).to_have_value("😀😂😂")
+    await expect(box).not_to_be_focused()
+    assert await page.locator("[data-tile]").count() < 100
+    inspector = Inspector()
+    await inspector.look(page, "emoji picker")
+    await button(page, "Send").tap()
+    await expect(page.get_by_role("article").last).to_contain_text("😀😂😂")
+    assert inspector.faults + ann.faults == []
+
+
+async def test_a_keyboard_leaves_room_for_the_conversation_and_the_submit_button(
+    server: Server, browser: Browser, clients: Clients
+) -> None:
+    ann = clients("ann")
+    guild, channel = await guild_and_channel(ann)
+    thread = (await ann.post(f"/channels/{channel}/threads", {"name": "Pond", "type": 11})).body[
+        "id"
+    ]
+    forum = (await ann.post(f"/guilds/{guild}/channels", {"name": "ideas", "type": 15})).body["id"]
+    for client, content in ((ann, "mine"), (clients("bob"), "quack")):
+        await client.post(f"/channels/{thread}/messages", {"content": content})
+    page = (await WebUser.open(browser, server, "ann", **PHONE)).page
+    photo: Any = {
+        "name": "a.png",
+        "mimeType": "image/png",
+        "buffer": media.encode(media.landscape(60, 80)),
+    }
+
+    async def check(field: Locator, submit: str) -> None:
+        await field.fill("This one is from last weekend at the lake. " * 12)
+        for width, height in ((390, 480), (360, 330), (740, 160), (390, 844)):
+            await page.set_viewport_size({"width": width, "height": height})
+            await expect(button(page, submit)).to_be_in_viewport(ratio=0.95)
+            await expect(field).to_be_in_viewport(ratio=0.9)
+            assert await _edge(page.locator("[data-timeline], [data-fills]").first, "height") >= 56
+
+    await page.goto(f"{server.url}/channels/{guild}/{thread}")
+    await page.get_by_role("article").get_by_text("mine").dispatch_event("contextmenu")
+    await page.get_by_role("menuitem", name="Edit").tap()
+    await check(page.locator("[data-edit]"), "save")
+    await button(page, "cancel").tap()
+    await page.get_by_role("article").get_by_text("quack").dispatch_event("contextmenu")
+    await page.get_by_role("menuitem", name="Reply").tap()
+    await page.get_by_label("Files to attach").set_input_files([photo] * 3)
+    await check(page.locator("[data-composer]"), "Send")
+    await button(page, "Edit a.png").first.tap()
+    await expect(page.get_by_role("textbox", name="alt text")).to_be_visible()
+
+    await page.goto(f"{server.url}/channels/{guild}/{forum}")
+    await button(page, "New post").first.tap()
+    await page.get_by_label("Files to attach").set_input_files(photo)
+    await check(page.locator("form textarea"), "Post")

@@ -145,7 +145,7 @@ async def test_other_apps_share_with_a_channel(
     text = 'The kiln\nIt is "hot" & <b>ready</b>\nhttps://kiln.example/1'
     await expect(composer).to_have_value(text)
     attached = page.get_by_role("list", name="Attached files").get_by_role("listitem")
-    await expect(attached.get_by_role("textbox")).to_have_count(2)
+    await expect(attached.get_by_label("Description of")).to_have_count(2)
     # Only the user sends it.
     guild = (await clients("ann").get("/users/@me/guilds")).body[0]["id"]
     channel = (await clients("ann").get(f"/guilds/{guild}")).body["system_channel_id"]

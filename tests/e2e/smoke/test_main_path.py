@@ -349,7 +349,7 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
     await page.go_back()
     await expect(tree).to_be_hidden()
     assert page.url == there
-    await finger.sideways(300, 400, -200)
+    await finger.sideways(370, 400, -200)
     await expect(members).to_be_visible()
     await finger.sideways(120, 400, 200)
     await expect(members).to_be_hidden()

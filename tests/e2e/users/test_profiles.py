@@ -8,6 +8,7 @@ from playwright.async_api import Browser, FilePayload, Locator, Page, expect
 from tests.support.e2e.accessibility import Inspector
 from tests.support.e2e.browser import WebUser, befriend
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.messages import DEVELOPER_MODE
 from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
 from tests.support.samples.images import still
@@ -39,7 +40,7 @@ async def test_the_user_menu_opens_wherever_a_user_appears(
 ) -> None:
     bob_id, guild_id = await post_greeting(clients("bob"))
     await clients("ann").post(f"/guilds/{guild_id}/roles", {"name": "Potters"})
-    ann = await WebUser.open(browser, server, "ann", permissions=["clipboard-read"])
+    ann = await WebUser.open(browser, server, "ann", DEVELOPER_MODE, permissions=["clipboard-read"])
     page = ann.page
     await ann.go("Den")
     message = page.locator("article", has_text="I am")
@@ -87,7 +88,7 @@ async def test_activities_mutuals_and_the_rail(
     ann_api, bob, cat = clients("ann"), clients("bob"), clients("cat")
     await befriend(cat, ann_api)
     await befriend(cat, bob)
-    ann = await WebUser.open(browser, server, "ann")
+    ann = await WebUser.open(browser, server, "ann", DEVELOPER_MODE)
     page, inspector = ann.page, Inspector()
     await ann.go("Den")
     await expect(member(page, "ann").get_by_role("img", name="Community owner")).to_be_visible()
@@ -141,7 +142,9 @@ async def test_a_long_press_leads_to_the_profile_editor(
 ) -> None:
     bob_api = clients("bob")
     bob_id, guild_id = await post_greeting(bob_api)
-    bob = await WebUser.open(browser, server, "bob", has_touch=True, reduced_motion="reduce")
+    bob = await WebUser.open(
+        browser, server, "bob", DEVELOPER_MODE, has_touch=True, reduced_motion="reduce"
+    )
     page, inspector = bob.page, Inspector()
     await bob.go("Den")
     message = page.locator("article", has_text="I am")

@@ -7,6 +7,9 @@ from playwright.async_api import Locator, Page
 
 from tests.support.harness import Client
 
+DEVELOPER_MODE = "if (window === top) localStorage.setItem('hearth.developerMode', 'true')"
+"""A page script that adds the menu items that copy IDs."""
+
 
 async def guild_and_channel(client: Client) -> tuple[str, str]:
     """Return the IDs of the guild and of its first channel."""

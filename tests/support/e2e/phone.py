@@ -69,6 +69,15 @@ class Finger:
             self._tell("touchEnd", time_s=now + 0.06),
         )
 
+    async def drag(self, on: Locator, right: int = 0, down: int = 0) -> None:
+        """Drag slowly from an element, and rest there without lifting the finger."""
+        x, y = await _middle(on)
+        start = time.time() - 2
+        await asyncio.gather(
+            self._tell("touchStart", x, y, time_s=start),
+            self._tell("touchMove", x + right, y + down, time_s=start + 1),
+        )
+
     async def tap(self, on: Locator) -> None:
         """Tap an element."""
         at = await _middle(on)

@@ -54,6 +54,7 @@ export const composer = texts("composer", {
     progress: "{percent}% of {size}",
     uploading: "Uploading {name}",
     retry: "Upload {name} again",
+    edit: "Edit {name}",
     spoiler: "Mark {name} as a spoiler",
     remove: "Remove {name}",
     lost: "{name}: the page was closed before the upload finished. Attach the file again.",

@@ -2,6 +2,7 @@
 import { texts } from "./index.ts";
 
 export const navigation = texts("navigation", {
+  more: "More",
   back: "Back",
   findConversation: "Find a conversation",
   showPassword: "Show password",

@@ -9,5 +9,13 @@ export const reactions = texts("reactions", {
   loading: "Loading…",
   none: "No reactions with this emoji.",
   more: "Show more",
+  remove: {
+    user: "Remove {name}'s reaction",
+    emoji: "Remove all {emoji}",
+    emojiTitle: "Remove all {emoji} reactions?",
+    allTitle: "Remove all reactions?",
+    text: "They'll be removed from this message for everyone. You can't undo this.",
+    action: "Remove",
+  },
   with: { one: "{emoji}, {count} person", other: "{emoji}, {count} people" },
 });

@@ -94,6 +94,8 @@ export const settings = texts("settings", {
   },
   appearance: {
     intro: "Applies to this device.",
+    developerMode: "Developer mode",
+    developerModeHint: "Adds menu items that copy IDs, which some bots ask for.",
     language: "Language",
     languageHint: "The page will reload. Emails and notifications also use this language.",
     languageLater: "You're in a call, so the language will change the next time you reload.",

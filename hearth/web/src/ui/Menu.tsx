@@ -2,11 +2,12 @@
 import { createMemo, type JSX, onCleanup, Show } from "solid-js";
 import { type Box, boxOf, pointBox } from "./beside.ts";
 import type { IconName } from "./Icon.tsx";
-import { touch } from "./media.ts";
+import { narrow, touch } from "./media.ts";
 import styles from "./Menu.module.css";
 import { focusFirstRow, type MenuProps } from "./menus/MenuList.tsx";
 import { PopupMenu } from "./menus/PopupMenu.tsx";
 import { SheetMenu } from "./menus/SheetMenu.tsx";
+import { shorten } from "./menus/shorten.ts";
 
 export interface MenuItem {
   text: string;
@@ -23,8 +24,11 @@ export interface MenuItem {
   toggle?: boolean;
   /** Show a slider from 0 to `max` below the text. */
   slider?: { value: number; max: number; step: number; onInput: (value: number) => void };
-  /** Show only the sign, as a round checkbox. A menu can start with a row of six tiles. */
+  /** Show only the sign, as a round button. A menu can start with a row of six tiles. */
   tile?: boolean;
+  /** Move this item under "More" if the menu is long. */
+  fold?: "always" | "phone";
+  hidden?: boolean;
   /** A submenu. */
   items?: MenuItem[];
   run?: (event: MouseEvent) => void;
@@ -47,7 +51,7 @@ export const atPointer = (x: number, y: number): Spot => pointBox(x, y);
 export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
   let menu!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
-  const items = createMemo(() => props.items);
+  const items = createMemo(() => shorten(props.items, narrow()));
   const outside = (event: PointerEvent) => {
     if (!menu.contains(event.target as Node)) props.onClose();
   };

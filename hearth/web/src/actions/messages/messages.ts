@@ -217,6 +217,17 @@ export async function react(message: Message, emoji: Emoji, on: boolean): Promis
   }
 }
 
+/** Remove another user's reaction. */
+export async function removeReaction(message: Message, emoji: Emoji, userId: Id): Promise<void> {
+  await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/${userId}`);
+}
+
+/** Remove everyone's reactions with one emoji, or with any. */
+export async function clearReactions(message: Message, emoji?: Emoji): Promise<void> {
+  if (emoji) await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}`);
+  else await request("DELETE", `${path(message)}/reactions`);
+}
+
 /** Return people who reacted with an emoji, by ID. */
 export async function listReactors(message: Message, emoji: Emoji, query: { limit: number; after?: Id }): Promise<User[]> {
   const found = await request<User[]>("GET", `${path(message)}/reactions/${emojiPath(emoji)}`, { query });

@@ -25,8 +25,8 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
   const folder = list.find((one) => one.id !== null && keyOf(one) === key);
   const within = folderOf(list, key);
   const steps = (): MenuItem[] => [
-    ...(stepped(list, key, -1) ? [{ text: shell.channels.up, icon: "up" as const, apart: true, run: () => moveStep(key, -1) }] : []),
-    ...(stepped(list, key, 1) ? [{ text: shell.channels.down, icon: "down" as const, apart: !stepped(list, key, -1), run: () => moveStep(key, 1) }] : []),
+    ...(stepped(list, key, -1) ? [{ text: shell.channels.up, icon: "up" as const, fold: "phone" as const, apart: true, run: () => moveStep(key, -1) }] : []),
+    ...(stepped(list, key, 1) ? [{ text: shell.channels.down, icon: "down" as const, fold: "phone" as const, apart: !stepped(list, key, -1), run: () => moveStep(key, 1) }] : []),
   ];
   const group = () => {
     const id = freshId();
@@ -57,9 +57,9 @@ export default function RailMenu(props: { entry: string; at: Spot; onClose: () =
       { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: key }) },
       ...settingsItems(key),
       ...steps(),
-      { text: text.group, icon: "folder", apart: true, run: group },
-      ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), icon: "folder", run: () => void arrange(put(list, key, keyOf(one), "into", 0), key) })),
-      ...(within ? [{ text: text.out, icon: "close" as const, run: () => void arrange(put(list, key, keyOf(within), "below", 0), key) }] : []),
+      { text: text.group, fold: "phone", icon: "folder", apart: true, run: group },
+      ...others.map((one): MenuItem => ({ text: text.into({ folder: folderName(one) }), fold: "always", icon: "folder", run: () => void arrange(put(list, key, keyOf(one), "into", 0), key) })),
+      ...(within ? [{ text: text.out, fold: "phone" as const, icon: "close" as const, run: () => void arrange(put(list, key, keyOf(within), "below", 0), key) }] : []),
       ...(own ? [] : [leave]),
       copyIdItem("guild", key),
     ];

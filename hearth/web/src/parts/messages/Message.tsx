@@ -41,10 +41,11 @@ interface Place {
   onJump: (messageId: string) => void;
 }
 
-/** Whether the browser's own menu fits better. On a phone, an image or a GIF may be all there is to press. */
+/** Whether the browser's own menu fits better. An image or a GIF may be all there is to press, so it takes Shift. */
 function browsersOwn(event: MouseEvent): boolean {
   const element = (event.target as Element).closest("a, textarea, video, audio");
-  return element !== null && !(touched(event) && element.matches("a:has(img), video:not([controls])"));
+  if (element?.matches("a[data-image], a:has(video), video:not([controls])")) return event.shiftKey && event.button === 2;
+  return element !== null && !(touched(event) && element.matches("a:has(img)"));
 }
 const isCompact = () => density() === "compact";
 const touched = (event: MouseEvent) => (event as Partial<PointerEvent>).pointerType === "touch";
@@ -77,6 +78,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
   const [menu, setMenu] = createSignal<Spot | null>(null);
   const at = createdMs(id);
   let article!: HTMLElement;
+  let target: Element | undefined;
 
   const open = (spot: Spot | null) => {
     setMenu(spot);
@@ -136,6 +138,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         [styles.marked as string]: props.marked,
         [styles.pointed as string]: over() || menu() !== null,
       }}
+      data-message-id={id}
       tabindex={props.reachable ? 0 : -1}
       aria-labelledby={`w${id} b${id}`}
       onFocusIn={() => {
@@ -147,11 +150,15 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
       onPointerEnter={() => reach("pointer", setOver)}
       onPointerLeave={() => leave("pointer", setOver)}
       onKeyDown={keys}
-      onPointerDown={(event) => !browsersOwn(event) && pressed(event)}
+      onPointerDown={(event) => {
+        target = event.target;
+        if (!browsersOwn(event)) pressed(event);
+      }}
       onContextMenu={(event) => {
         // A long press selects text, which is the browser's doing. Text selected by mouse is to be copied.
         if (browsersOwn(event) || (!touched(event) && getSelection()?.toString())) return;
         event.preventDefault();
+        target = event.target;
         openAt(event.clientX, event.clientY);
       }}
     >
@@ -185,7 +192,7 @@ function Shown(all: { place: Place; id: string; message: Accessor<MessageObject>
         <MessageTools message={message()} channel={props.channel} onMore={(button) => open(below(button, true))} open={menu() !== null} />
       ) : null}
       {menu() ? (
-        <Menu label={words.label} at={menu() as Spot} items={menuOf(message(), props.channel, article)} onClose={() => open(null)} />
+        <Menu label={words.label} at={menu() as Spot} items={menuOf(message(), props.channel, article, target)} onClose={() => open(null)} />
       ) : null}
     </article>
   );

@@ -19,6 +19,8 @@ import { focusComposer } from "./composer/active.ts";
 import { openDialog } from "../shell/dialogs.ts";
 import { openPicker } from "./pickers/EmojiPickerHost.tsx";
 import { copyIdItem } from "../shell/copyId.ts";
+import { joinSections } from "../shell/sections.ts";
+import { imageItems } from "./media/imageItems.ts";
 import { messageKey } from "./messageKeys.ts";
 import { hasReacted, quickReactionItems } from "./reactions/quickReactions.tsx";
 import { removeSoon } from "./undo.ts";
@@ -57,6 +59,8 @@ export interface MessageActions {
   react?: (beside: Element) => void;
   /** Adds a reaction, or removes the person's own. */
   quick?: (emoji: Emoji) => void;
+  /** Asks, then removes everyone's reactions with one emoji, or with any. */
+  clearReactions?: (emoji?: Emoji) => void;
   reply?: () => void;
   thread?: () => void;
   forward?: () => void;
@@ -82,8 +86,11 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
   // An archived thread takes new messages and deletions only. A read-only member can only delete.
   const open = !isArchived(channel) && !isReadOnly(of.guild_id);
   if (open && may(channel, "ADD_REACTIONS") && may(channel, "READ_MESSAGE_HISTORY")) {
-    found.react = (beside) => openPicker(beside, of.guild_id, add);
+    found.react = (beside) => openPicker(beside, of.guild_id, add, "reactions");
     found.quick = (emoji) => void attempt(() => actions.react(message, { ...emoji }, !hasReacted(message, emoji)));
+  }
+  if (open && of.guild_id && message.reactions?.length && may(channel, "MANAGE_MESSAGES")) {
+    found.clearReactions = (emoji) => void attempt(async () => (await import("./reactions/questions.ts")).askToClearReactions(message, emoji));
   }
   if (written && may(channel, "SEND_MESSAGES")) {
     found.reply = () => {
@@ -117,34 +124,41 @@ export function actionsOf(message: Message, of: Channel): MessageActions {
 }
 
 /** Return the menu of a message; a picker opens beside `row`. */
-export function menuOf(message: Message, of: Channel, row: Element): MenuItem[] {
+export function menuOf(message: Message, of: Channel, row: Element, pressed?: Element): MenuItem[] {
   const can = actionsOf(message, of);
-  const list: MenuItem[] = can.quick ? quickReactionItems(message, of, can.quick) : [];
-  if (can.react) list.push({ text: words.react, icon: "react", run: () => can.react?.(row) });
-  if (message.reactions?.length) list.push({ text: words.reactors, icon: "people", run: () => openDialog({ kind: "reactors", message }) });
-  if (can.reply) list.push({ text: words.reply, icon: "reply", run: can.reply });
-  if (can.thread) list.push({ text: threadLinks.start, icon: "thread", run: can.thread });
-  if (can.forward) list.push({ text: words.forward, icon: "forward", run: can.forward });
-  if (can.publish) list.push({ text: words.publish, icon: "megaphone", run: can.publish });
-  if (can.endPoll) list.push({ text: words.endPoll, icon: "poll", run: can.endPoll });
-  if (can.edit) list.push({ text: words.edit, icon: "pencil", run: can.edit });
-  if (can.pin) list.push({ text: message.pinned ? words.unpin : words.pin, icon: "pin", run: can.pin });
-  if (can.embeds) list.push({ text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", run: can.embeds });
-  if (can.unread) list.push({ text: words.markUnread, icon: "eye", run: can.unread });
-  if (!(message.flags & MessageFlag.EPHEMERAL)) list.push(...(commandHooks()?.menu(3, message.id) ?? []));
-  if (can.later) {
-    list.push({ text: words.save, icon: "bookmark", run: can.later });
-    list.push({ text: words.remind, icon: "clock", run: () => openDialog({ kind: "remind", message }) });
-  }
-  if (textOf(message)) list.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
-  if (isEphemeral(message)) return [...list, { text: words.dismiss, icon: "close", run: () => dismissMessage(message) }];
-  if (isWebhook(message.author)) list.push({ text: words.webhook, icon: "key", run: () => openDialog({ kind: "webhook", message }) });
-  list.push({ text: words.copyLink, icon: "link", run: () => void copy(linkTo(message, of.guild_id)) });
-  if (isWrittenByPerson(message) && message.author.id !== myId()) {
-    list.push({ text: words.report, icon: "warning", run: () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message }) });
-  }
-  if (can.remove) list.push({ text: words.delete, icon: "trash", bad: true, apart: true, run: can.remove });
-  return [...list, copyIdItem("message", message.id)];
+  const copying = imageItems(row, pressed);
+  if (textOf(message)) copying.push({ text: words.copyText, icon: "copy", run: () => void copy(textOf(message)) });
+  if (isEphemeral(message)) return joinSections(copying, [{ text: words.dismiss, icon: "close", run: () => dismissMessage(message) }]);
+  const canReport = isWrittenByPerson(message) && message.author.id !== myId();
+  const report = () => openDialog({ kind: "report", guildId: of.guild_id, userId: message.author.id, message });
+  return joinSections(
+    [
+      ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
+      can.reply && { text: words.reply, icon: "reply", run: can.reply },
+      can.edit && { text: words.edit, icon: "pencil", run: can.edit },
+      can.forward && { text: words.forward, icon: "forward", run: can.forward },
+      can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
+      can.publish && { text: words.publish, icon: "megaphone", run: can.publish },
+      can.endPoll && { text: words.endPoll, icon: "poll", run: can.endPoll },
+    ],
+    [...copying, { text: words.copyLink, icon: "link", fold: "phone", run: () => void copy(linkTo(message, of.guild_id)) }],
+    [
+      Boolean(message.reactions?.length) && { text: words.reactors, icon: "smile", run: () => openDialog({ kind: "reactors", message }) },
+      can.pin && { text: message.pinned ? words.unpin : words.pin, icon: "pin", fold: "phone", run: can.pin },
+      can.unread && { text: words.markUnread, icon: "eye", fold: "phone", run: can.unread },
+      can.later && { text: words.save, icon: "bookmark", fold: "always", run: can.later },
+      can.later && { text: words.remind, icon: "clock", fold: "always", run: () => openDialog({ kind: "remind", message }) },
+      can.embeds && { text: hidesEmbeds(message) ? words.showEmbeds : words.removeEmbeds, icon: hidesEmbeds(message) ? "eye" : "close", fold: "phone", run: can.embeds },
+      isWebhook(message.author) && { text: words.webhook, icon: "key", fold: "always", run: () => openDialog({ kind: "webhook", message }) },
+      ...(commandHooks()?.menu(3, message.id) ?? []),
+    ],
+    [
+      can.clearReactions && { text: words.clearReactions, icon: "close", bad: true, fold: "always", run: () => can.clearReactions?.() },
+      canReport && { text: words.report, icon: "warning", bad: true, fold: can.remove && "phone", run: report },
+      can.remove && { text: words.delete, icon: "trash", bad: true, run: can.remove },
+    ],
+    [copyIdItem("message", message.id)],
+  );
 }
 
 /** Run the command that a letter means on a message; return whether there is one. */

@@ -48,19 +48,19 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   const own = readChannels([thread]);
   if (!archived) own.push(thread.member ? { text: words.leave, icon: "logout", run: () => leave(thread) } : { text: words.join, icon: "plus", run: () => join(thread) });
   if (thread.member) own.push(muteItem(at, guildId, channelId), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId }) });
-  if (mayAddPeople(thread)) own.push({ text: text.people.add, icon: "people", run: () => openDialog({ kind: "threadPeople", channelId }) });
+  if (mayAddPeople(thread)) own.push({ text: text.people.add, fold: "phone", icon: "people", run: () => openDialog({ kind: "threadPeople", channelId }) });
   own.push({ text: text.copyLink, icon: "link", run: () => void copy(location.origin + pathOf(thread)) });
 
   const managing: MenuItem[] = [];
   if (!archived && mayEdit(thread)) {
     managing.push({ text: words.edit, icon: "pencil", run: () => openDialog({ kind: "editThread", channelId }) });
-    managing.push({ text: words.archive, icon: "archive", run: () => change(thread, { archived: true }) });
+    managing.push({ text: words.archive, fold: "phone", icon: "archive", run: () => change(thread, { archived: true }) });
   }
   if (archived && mayReopen(thread)) managing.push({ text: words.reopen, icon: "archive", run: () => change(thread, { archived: false }) });
   if (moderates(thread)) {
     const flags = (thread.flags ?? 0) ^ ChannelFlag.PINNED;
-    if (isPost(thread)) managing.push({ text: isPinned(thread) ? text.unpin : text.pin, icon: "pin", run: () => change(thread, { flags, archived: false }) });
-    managing.push({ text: locked ? words.unlock : words.lock, icon: "lock", run: () => change(thread, { locked: !locked }) });
+    if (isPost(thread)) managing.push({ text: isPinned(thread) ? text.unpin : text.pin, fold: "phone", icon: "pin", run: () => change(thread, { flags, archived: false }) });
+    managing.push({ text: locked ? words.unlock : words.lock, fold: "phone", icon: "lock", run: () => change(thread, { locked: !locked }) });
   }
   if (moderates(thread) || (isPost(thread) && thread.owner_id === myId() && !locked && !thread.message_count)) {
     managing.push({ text: words.delete, icon: "trash", bad: true, run: () => askToDelete(thread) });

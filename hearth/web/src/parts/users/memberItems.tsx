@@ -44,10 +44,10 @@ export function memberSections(guildId: Id, userId: Id): Section[] {
   const removeTimeout = () => void attempt(() => timeOut(guildId, userId, 0, ""));
   return [
     [
-      may.rename && { text: profile.nickname, icon: "pencil", run: moderate("rename") },
+      may.rename && { text: profile.nickname, fold: "phone", icon: "pencil", run: moderate("rename") },
       roles.length > 0 && { text: profile.roles, items: roles },
-      memberOf(guildId, userId) && { text: text.permissions, icon: "key", run: open("access") },
-      userId !== myId() && isModerator(guildId) && { text: text.modView, icon: "shield", run: open("person") },
+      memberOf(guildId, userId) && { text: text.permissions, fold: "phone", icon: "key", run: open("access") },
+      userId !== myId() && isModerator(guildId) && { text: text.modView, fold: "phone", icon: "shield", run: open("person") },
     ],
     [
       may.timeout && isTimedOut && { text: text.removeTimeout, icon: "check", run: removeTimeout },

@@ -57,12 +57,13 @@ function contactItems({ id, guildId, at }: UserTarget): Section {
   const note: MenuItem = {
     text: notes[id] ? text.editNote : text.addNote,
     icon: "pencil",
+    fold: "phone",
     run: () => showProfile(id, guildId, at, { focusNote: true }),
   };
   return [
     isHere && canMention() && { text: text.mention, icon: "at", run: mention },
     canMessage(id) && !isProfileOpen(id) && { text: profile.message, icon: "chat", run: () => messageUser(id) },
-    canMessage(id) && !users[id]?.bot && { text: text.call, icon: "phone", run: () => callUser(id) },
+    canMessage(id) && !users[id]?.bot && { text: text.call, fold: "phone", icon: "phone", run: () => callUser(id) },
     id !== myId() && !isProfileOpen(id) && note,
     ...((isHere && commandHooks()?.menu(2, id, hideProfile)) || []),
   ];
@@ -82,7 +83,7 @@ function relationshipItems({ id, guildId }: UserTarget): Section {
   else items.push({ text: profile.block, icon: "ban", run: askToBlock });
   if (guildId && memberOf(guildId, id)) {
     const run = () => openDialog({ kind: "report", guildId, userId: id });
-    items.push({ text: profile.report, icon: "warning", run });
+    items.push({ text: profile.report, fold: "phone", icon: "warning", run });
   }
   return items;
 }
@@ -94,16 +95,16 @@ function friendItems(id: Id, name: string): MenuItem[] {
   switch (relationships[id]?.type) {
     case RelationshipType.FRIEND:
       return [
-        { text: people.nickname.action, icon: "pencil", run: () => openDialog({ kind: "friend", userId: id }) },
-        { text: profile.remove, icon: "close", run: askToRemove },
+        { text: people.nickname.action, fold: "phone", icon: "pencil", run: () => openDialog({ kind: "friend", userId: id }) },
+        { text: profile.remove, fold: "phone", icon: "close", run: askToRemove },
       ];
     case RelationshipType.INCOMING:
       return [{ text: profile.accept, icon: "check", run: () => void attempt(() => befriend(id)) }];
     case RelationshipType.OUTGOING:
-      return [{ text: text.cancelRequest, icon: "close", run: () => void attempt(() => unfriend(id)) }];
+      return [{ text: text.cancelRequest, fold: "phone", icon: "close", run: () => void attempt(() => unfriend(id)) }];
     case RelationshipType.BLOCKED:
       return [];
     default:
-      return [{ text: profile.add, icon: "plus", run: () => sendFriendRequest(id) }];
+      return [{ text: profile.add, fold: "phone", icon: "plus", run: () => sendFriendRequest(id) }];
   }
 }

@@ -59,7 +59,7 @@ function moderatorItems(guildId: Id, channel: Channel, state: VoiceState): Secti
     items.push({ text: text.muteForAll, toggle: true, checked: mute, run: change({ mute: !mute }) });
   }
   if (may(channel, "DEAFEN_MEMBERS")) {
-    items.push({ text: text.deafenForAll, toggle: true, checked: deaf, run: change({ deaf: !deaf }) });
+    items.push({ text: text.deafenForAll, fold: "phone", toggle: true, checked: deaf, run: change({ deaf: !deaf }) });
   }
   if (may(channel, "MOVE_MEMBERS")) {
     const destinations = channelTree(guildId)
@@ -67,7 +67,7 @@ function moderatorItems(guildId: Id, channel: Channel, state: VoiceState): Secti
       .filter((other) => isVoice(other) && other.id !== channel.id)
       .filter((other) => may(other, "CONNECT") && may(other, "MOVE_MEMBERS"))
       .map((other) => ({ text: channelName(other), run: change({ channel_id: other.id }) }));
-    if (destinations.length) items.push({ text: text.move, items: destinations });
+    if (destinations.length) items.push({ text: text.move, fold: "phone", items: destinations });
     if (id !== myId() || own.phase === "none") {
       items.push({ text: text.disconnect, icon: "hangUp", bad: true, run: change({ channel_id: null }) });
     }

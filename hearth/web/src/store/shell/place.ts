@@ -25,6 +25,8 @@ export function hasLeft(id: Id): boolean {
 
 /** The pane that lies over the messages on small screens. */
 export const [pane, setPane] = createSignal<"none" | "nav" | "members">("none");
+/** The pane that a finger is moving. It is visible, but Back and the focus follow `pane`. */
+export const [draggedPane, setDraggedPane] = createSignal<"nav" | "members">();
 /** Whether a voice channel shows its chat. */
 export const [chatting, setChatting] = createSignal(false);
 /** The panel beside the messages. */

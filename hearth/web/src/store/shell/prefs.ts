@@ -17,6 +17,8 @@ export const [skinTone, setSkinTone] = remembered<number>("skinTone", 0);
 export const [emoticons, setEmoticons] = remembered<boolean>("emoticons", true);
 /** Whether GIFs play by themselves; null follows the system's motion setting. */
 export const [gifAutoplay, setGifAutoplay] = remembered<boolean | null>("gifAutoplay", null);
+/** Whether menus offer to copy IDs. */
+export const [developerMode, setDeveloperMode] = remembered<boolean>("developerMode", false);
 /** IDs of folded categories. */
 export const [folded, setFolded] = remembered<string[]>("folded", []);
 /** IDs of the open folders of communities. */
@@ -37,7 +39,7 @@ export function noteVisit(channelId: string): void {
 export const [pastHints, setPastHints] = remembered<string[]>("hints", []);
 
 /** Settings of the device, which a log-out keeps. */
-export const DEVICE = ["language", "theme", "density", "scale", "gifAutoplay", "members", "keys", "hints"];
+export const DEVICE = ["language", "theme", "density", "scale", "gifAutoplay", "developerMode", "members", "keys", "hints"];
 
 /** Colours of the browser's own bars by theme. The page itself names those of the system's theme. */
 const BARS: Partial<Record<Theme, string>> = { dark: "#141210", light: "#e9e2d9", midnight: "#000000" };

@@ -2,8 +2,8 @@
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { common } from "../../i18n/common.ts";
 import { closeOnBack } from "../router.ts";
+import { onSwipe, slideOut } from "../swipe.ts";
 import styles from "./BottomSheet.module.css";
-import { dragToDismiss } from "./dragToDismiss.ts";
 
 /** The sheet is open as long as it is rendered. `onClose` must remove it. */
 export function BottomSheet(props: { children: JSX.Element; onClose: () => void }): JSX.Element {
@@ -16,7 +16,11 @@ export function BottomSheet(props: { children: JSX.Element; onClose: () => void 
   return (
     <div ref={overlay} popover="manual" class={styles.overlay}>
       <button type="button" class={styles.backdrop} aria-label={common.close} onClick={close} />
-      <div ref={(sheet) => dragToDismiss(sheet, close)} class={styles.sheet} data-sheet>
+      <div
+        ref={(sheet) => onSwipe(sheet, (direction) => (direction === "down" ? slideOut(sheet, direction, close) : undefined))}
+        class={styles.sheet}
+        data-sheet
+      >
         {props.children}
       </div>
     </div>

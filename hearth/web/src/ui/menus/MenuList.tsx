@@ -25,7 +25,7 @@ export function focusFirstRow(menu: Element | null): void {
 }
 
 function roleOf(item: MenuItem) {
-  if (item.toggle || item.tile) return "menuitemcheckbox";
+  if (item.toggle || (item.tile && item.checked !== undefined)) return "menuitemcheckbox";
   return item.checked === undefined ? "menuitem" : "menuitemradio";
 }
 

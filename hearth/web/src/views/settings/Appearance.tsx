@@ -8,7 +8,7 @@ import { settings as text } from "../../i18n/settings.ts";
 import { autoplaysGifs } from "../../parts/messages/gifs/autoplay.ts";
 import { InstallApp } from "../../parts/shell/hints/InstallApp.tsx";
 import { TrustedDomains } from "../../parts/messages/markup/TrustedDomains.tsx";
-import { density, emoticons, scale, setDensity, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../../store/shell/prefs.ts";
+import { density, developerMode, emoticons, scale, setDensity, setDeveloperMode, setEmoticons, setGifAutoplay, setScale, setTheme, theme } from "../../store/shell/prefs.ts";
 import { own } from "../../store/voice/voice.ts";
 import { Choice, SelectField, Switch } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
@@ -60,6 +60,7 @@ export function Appearance(): JSX.Element {
       />
       <Switch label={gifs.autoplay} hint={gifs.autoplayHint} checked={autoplaysGifs()} onChange={setGifAutoplay} />
       <Switch label={editor.emoticons} hint={editor.emoticonsHint} checked={emoticons()} onChange={setEmoticons} />
+      <Switch label={words.developerMode} hint={words.developerModeHint} checked={developerMode()} onChange={setDeveloperMode} />
       <TrustedDomains />
       <InstallApp />
     </div>

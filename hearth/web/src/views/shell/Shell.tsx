@@ -1,5 +1,5 @@
 // The main window: communities, channels, the conversation, and what stands beside it.
-import { createEffect, createMemo, createSignal, on, type JSX, Match, onCleanup, Show, Suspense, Switch, untrack } from "solid-js";
+import { createEffect, createMemo, createSignal, on, type JSX, Match, Show, Suspense, Switch, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { lookForCall } from "../../actions/voice/voice.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
@@ -31,7 +31,7 @@ import { showHints, Under } from "../../parts/shell/Under.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { channelName, channels, isPrivate, isVoice, isWritten, mayIn, signedName } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
-import { chatting, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
+import { chatting, draggedPane, pane, panel, place, setChatting, setPane, setPanel, setPlace } from "../../store/shell/place.ts";
 import { membersOpen, noteVisit, places, setPlaces } from "../../store/shell/prefs.ts";
 import { totalMentions } from "../../store/notifications/reads.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
@@ -44,9 +44,7 @@ import { Button } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
 import { Flame } from "../../ui/Icon.tsx";
 import { narrow, tight, touch } from "../../ui/media.ts";
-import { OPEN } from "../../ui/open.ts";
 import { navigate, path } from "../../ui/router.ts";
-import { onSwipe } from "../../ui/swipe.ts";
 import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/focus.ts";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import styles from "./Shell.module.css";
@@ -151,26 +149,23 @@ export default function Shell(): JSX.Element {
 
   backCloses(() => pane() !== "none", () => setPane("none"));
   backCloses(() => panel() !== "none" && (narrow() || touch()), () => setPanel("none"));
-  const swiped = (to: "left" | "right") => {
-    if (!narrow() || document.querySelector(OPEN)) return;
-    const open = pane();
-    if (to === "right") {
-      if (panel() !== "none") setPanel("none");
-      else setPane(open === "members" ? "none" : "nav");
-    } else if (open === "nav") setPane("none");
-    else if (withMembers() && panel() === "none") setPane("members");
-  };
+  let root!: HTMLDivElement;
+  const [swipes, setSwipes] = createSignal<typeof import("./swipes.ts")>();
+  const loadSwipes = async () => navigator.maxTouchPoints > 0 && setSwipes(await import("./swipes.ts"));
+  createEffect(() => painted() && loadSwipes().catch(() => {}));
+  whenSettled(loadSwipes);
+  createEffect(() => swipes()?.enableSwipes(root));
 
   return (
     <div
-      ref={(element) => onCleanup(onSwipe(element, swiped))}
+      ref={root}
       class={styles.shell}
-      data-pane={pane()}
+      data-pane={draggedPane() ?? pane()}
       data-members={membersOpen() && !sideThread() && !chatting() && withMembers() && panel() === "none" ? "open" : undefined}
       data-split={sideThread() && ""}
       data-panel={panel() !== "none" || undefined}
     >
-      <Show when={pane() !== "none"}>
+      <Show when={draggedPane() || pane() !== "none"}>
         <button type="button" class={styles.shade} aria-label={common.close} onClick={() => setPane("none")} />
       </Show>
       <div class={styles.nav}>

@@ -6,6 +6,7 @@ import { channelName, channels, may } from "../../../store/guilds/channels.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { atPointer, Menu, type MenuItem, type Spot } from "../../../ui/Menu.tsx";
+import { longPress } from "../../../ui/press.ts";
 import { canStep, dragging, moveKeys, moveStep, over } from "./channelMoves.ts";
 import styles from "./ChannelTree.module.css";
 import { openDialog } from "../../shell/dialogs.ts";
@@ -42,6 +43,7 @@ export function CategoryHead(props: { category: Channel; open: boolean; onFold: 
       data-over={over()?.id === props.category.id ? over()?.side : undefined}
       draggable={manage()}
       onKeyDown={(event) => manage() && moveKeys(event, props.category)}
+      onPointerDown={longPress((x, y) => setMenu(atPointer(x, y)))}
       onContextMenu={(event) => {
         event.preventDefault();
         setMenu(atPointer(event.clientX, event.clientY));

@@ -145,14 +145,14 @@ function Entry(props: { channel: Channel }): JSX.Element {
     }
     list.push(muteItem(menu() as Spot, props.channel.guild_id, props.channel.id));
     list.push({ text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId: props.channel.guild_id, channelId: props.channel.id }) });
-    if (manage() && canStep(props.channel, -1)) list.push({ text: text.up, icon: "up", apart: true, run: () => moveStep(props.channel, -1) });
-    if (manage() && canStep(props.channel, 1)) list.push({ text: text.down, icon: "down", run: () => moveStep(props.channel, 1) });
+    if (manage() && canStep(props.channel, -1)) list.push({ text: text.up, fold: "phone", icon: "up", apart: true, run: () => moveStep(props.channel, -1) });
+    if (manage() && canStep(props.channel, 1)) list.push({ text: text.down, fold: "phone", icon: "down", run: () => moveStep(props.channel, 1) });
     if (manage() || may(props.channel, "MANAGE_ROLES") || may(props.channel, "MANAGE_WEBHOOKS")) {
       list.push({ text: text.edit, icon: "gear", apart: true, run: () => openDialog({ kind: "edit", channelId: props.channel.id }) });
     }
     const { id, guild_id: guildId } = props.channel;
     if (guildId && mayIn(guildId, "MANAGE_CHANNELS")) {
-      list.push({ text: text.duplicate, icon: "plus", run: () => openDialog({ kind: "channel", guildId, sourceId: id }) });
+      list.push({ text: text.duplicate, fold: "phone", icon: "plus", run: () => openDialog({ kind: "channel", guildId, sourceId: id }) });
     }
     return [...list, copyIdItem("channel", id)];
   };

@@ -1,5 +1,5 @@
 // The files in the composer, each with its progress, a description, and a way to remove it.
-import { For, type JSX, Match, Show, Switch } from "solid-js";
+import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
 import { cancelUpload, retryUpload } from "../../../actions/messages/media/uploads.ts";
 import { bytes } from "../../../core/time/duration.ts";
 import type { Id } from "../../../core/api/types.ts";
@@ -7,11 +7,12 @@ import { composer } from "../../../i18n/composer.ts";
 import { changeUpload, type Upload, uploadsIn } from "../../../store/messages/uploads.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
+import { narrow } from "../../../ui/media.ts";
 import styles from "./UploadTray.module.css";
 
 export default function UploadTray(props: { channelId: Id }): JSX.Element {
   return (
-    <ul class={styles.tray} aria-label={composer.files.list}>
+    <ul class={styles.tray} data-tray aria-label={composer.files.list}>
       <For each={uploadsIn(props.channelId)}>{(one) => <Entry one={one} channelId={props.channelId} />}</For>
     </ul>
   );
@@ -21,14 +22,20 @@ function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
   const percent = () => Math.round(props.one.progress * 100);
   const name = () => props.one.filename;
   const words = composer.files;
+  const [expanded, setExpanded] = createSignal(false);
   return (
-    <li class={styles.entry} data-state={props.one.state}>
+    <li class={styles.entry} data-state={props.one.state} data-expanded={expanded() || undefined}>
       <div class={styles.picture} data-spoiler={props.one.spoiler || undefined}>
         <Show when={props.one.preview} fallback={<Icon name="clip" size={32} />}>
           <img src={props.one.preview} alt="" />
         </Show>
+        <Show when={narrow()}>
+          <button type="button" class={styles.expand} aria-label={words.edit({ name: name() })} aria-expanded={expanded()} onClick={() => setExpanded(!expanded())}>
+            <Icon name="pencil" size={16} />
+          </button>
+        </Show>
       </div>
-      <p class="cut small" dir="auto" title={name()}>
+      <p class={`cut small ${styles.name}`} dir="auto" title={name()}>
         {name()}
       </p>
       <Switch>

@@ -85,7 +85,7 @@ export function Editor(props: EditorProps): JSX.Element {
   function pickEmoji(): void {
     if (props.onPickEmoji) return props.onPickEmoji(emojiButton);
     // The shared picker is inert behind a dialog, and settings pages have none.
-    if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji);
+    if (props.channel && !root.closest("dialog")) openPicker(emojiButton, scope().guildId, insertEmoji, "text");
     else setPickerAnchor(boxOf(emojiButton));
   }
 
@@ -156,7 +156,7 @@ export function Editor(props: EditorProps): JSX.Element {
         {(at) => (
           <Suspense>
             <EmojiPicker
-              asked={{ at, guildId: scope().guildId, choose: insertEmoji }}
+              asked={{ at, guildId: scope().guildId, choose: insertEmoji, several: "text" }}
               onClose={() => setPickerAnchor(undefined)}
             />
           </Suspense>

@@ -48,7 +48,7 @@ export function EmbedImage(props: { embed: Embed; image: EmbedPicture | undefine
       <div class={small ? styles.thumbnail : styles.image}>
         <GifFrame gif={small ? undefined : embedGif(embed, image)}>
           {(paused) => (
-            <a href={url} onClick={open}>
+            <a href={url} data-image={name} onClick={open}>
               <img
                 loading="lazy"
                 decoding="async"

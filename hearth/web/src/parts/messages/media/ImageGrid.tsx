@@ -45,7 +45,7 @@ export function ImageGrid(props: { images: ImageFile[]; hideDownload: boolean })
             <Spoiler file={file}>
               <GifFrame gif={attachmentGif(file)} class={styles.gif}>
                 {(paused) => (
-                  <Tile file={file} src={tileUrl(file, index(), count(), paused())} onOpen={() => open(file)} />
+                  <Tile file={file} src={tileUrl(file, index(), count(), paused())} hideDownload={props.hideDownload} onOpen={() => open(file)} />
                 )}
               </GifFrame>
             </Spoiler>
@@ -56,7 +56,7 @@ export function ImageGrid(props: { images: ImageFile[]; hideDownload: boolean })
   );
 }
 
-function Tile(props: { file: ImageFile; src: string; onOpen: () => void }): JSX.Element {
+function Tile(props: { file: ImageFile; src: string; hideDownload: boolean; onOpen: () => void }): JSX.Element {
   const [state, setState] = createSignal<"loading" | "loaded" | "failed">("loading");
   const label = () => props.file.description || fileName(props.file);
   const placeholder = () => (state() === "loading" ? blurred(props.file.placeholder) : undefined);
@@ -65,6 +65,7 @@ function Tile(props: { file: ImageFile; src: string; onOpen: () => void }): JSX.
       <a
         class={styles.picture}
         href={hereUrl(props.file.url)}
+        data-image={props.hideDownload ? "" : fileName(props.file)}
         aria-label={text.open({ name: label() })}
         onClick={(event) => {
           if (event.ctrlKey || event.metaKey || event.shiftKey) return;

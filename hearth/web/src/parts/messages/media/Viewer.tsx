@@ -6,12 +6,13 @@ import { files as words } from "../../../i18n/files.ts";
 import { IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { closeOnBack } from "../../../ui/router.ts";
+import { type Direction, onSwipe, slideOut, type Swipe } from "../../../ui/swipe.ts";
 import { ViewerImage } from "./ViewerImage.tsx";
 import styles from "./Viewer.module.css";
 import type { Picture, Viewing } from "./viewer.ts";
 
-/** A swipe is at least so long. */
-const SWIPE_PX = 60;
+/** Where there is no further picture, the stage moves by this fraction of a swipe. */
+const RESISTANCE = 0.25;
 
 export default function Viewer(props: { viewing: Viewing; onClose: () => void }): JSX.Element {
   const [at, setAt] = createSignal(props.viewing.at);
@@ -54,10 +55,25 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
     if (Math.hypot(x, y) > 5) moved = true;
     if (zoomed() && event.pointerType === "mouse") stage.scrollTo(from.left - x, from.top - y);
   };
-  const up = (event: PointerEvent) => {
-    const x = from ? event.clientX - from.x : 0;
-    from = null;
-    if (!zoomed() && event.pointerType !== "mouse" && Math.abs(x) > SWIPE_PX) go(x < 0 ? 1 : -1);
+  const swipe = (direction: Direction): Swipe | undefined => {
+    if (zoomed()) return undefined;
+    if (direction === "left" || direction === "right") {
+      const step = direction === "left" ? 1 : -1;
+      const turn = slideOut(stage, direction, () => go(step));
+      return all()[at() + step] ? turn : { ...turn, targetPx: 0, move: (distancePx) => turn.move(distancePx * RESISTANCE) };
+    }
+    const close = slideOut(stage, direction, props.onClose);
+    return {
+      ...close,
+      move(distancePx) {
+        close.move(distancePx);
+        dialog.style.setProperty("--opacity", String(1 - distancePx / close.targetPx));
+      },
+      end(completed) {
+        dialog.style.removeProperty("--opacity");
+        close.end(completed);
+      },
+    };
   };
   const click = (event: MouseEvent) => {
     if (moved) return;
@@ -69,6 +85,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
 
   onMount(() => {
     dialog.showModal();
+    onSwipe(dialog, (direction, target) => (stage.contains(target) ? swipe(direction) : undefined));
     onCleanup(closeOnBack(props.onClose));
   });
   onCleanup(() => dialog.close());
@@ -108,7 +125,7 @@ export default function Viewer(props: { viewing: Viewing; onClose: () => void })
         data-zoomed={zoomed() || undefined}
         onPointerDown={down}
         onPointerMove={move}
-        onPointerUp={up}
+        onPointerUp={() => (from = null)}
         onPointerCancel={() => (from = null)}
         onClick={click}
       >

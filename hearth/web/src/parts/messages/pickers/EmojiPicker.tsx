@@ -7,6 +7,7 @@ import { pickers } from "../../../i18n/pickers.ts";
 import { allowedEmojis, emojiGuilds } from "../../../store/guilds/channels.ts";
 import { remembered } from "../../../store/shell/kept.ts";
 import { skinTone } from "../../../store/shell/prefs.ts";
+import { touch } from "../../../ui/media.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import type { Asked } from "./EmojiPickerHost.tsx";
 import { type Group, Picker, type Tile } from "./Picker.tsx";
@@ -16,6 +17,7 @@ import { SkinTone } from "./SkinTone.tsx";
 const [recent, setRecent] = remembered<Emoji[]>("recentEmoji", []);
 const MOST_RECENT = 16;
 const MOST_FOUND = 80;
+const ICONS = { smileys: "smile", people: "user", nature: "leaf", food: "cup", activities: "ball", places: "car", objects: "bulb", symbols: "heart", flags: "flag" } as const;
 
 export default function EmojiPicker(props: { asked: Asked; onClose: () => void }): JSX.Element {
   return (
@@ -28,6 +30,8 @@ export default function EmojiPicker(props: { asked: Asked; onClose: () => void }
 export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void }): JSX.Element {
   // A resource would suspend the open panel around this grid.
   void attempt(loadEmoji);
+  // Rows must not move under a finger that picks several emoji.
+  const recentAtOpen = recent();
   const choose = (emoji: Emoji) => {
     const same = (one: Emoji) => one.id === emoji.id && one.name === emoji.name;
     setRecent([emoji, ...recent().filter((one) => !same(one))].slice(0, MOST_RECENT));
@@ -50,7 +54,7 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void
   );
   const groups = createMemo((): Group[] => [
     ...own(),
-    ...(all()?.GROUPS ?? []).map(([name, list]): Group => [pickers.emoji.groups[name], list.map(plain)]),
+    ...(all()?.GROUPS ?? []).map(([name, list]): Group => [pickers.emoji.groups[name], list.map(plain), ICONS[name]]),
   ]);
   const search = (query: string) => {
     const name = query.replace(/[\s:]+/g, "_");
@@ -62,7 +66,9 @@ export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void
       find={pickers.emoji.find}
       nothing={all() ? pickers.emoji.none : pickers.emoji.loading}
       columns={8}
-      first={[[pickers.emoji.recent, recent().map((emoji) => tile(emoji, emoji.id ? (emoji.name ?? "") : (all()?.nameOf(emoji.name ?? "") ?? "")))]]}
+      rowPx={44}
+      staysOpen={({ shiftKey }) => (shiftKey ? props.asked.several !== undefined : props.asked.several === "text" && touch())}
+      first={[[pickers.emoji.recent, recentAtOpen.map((emoji) => tile(emoji, emoji.id ? (emoji.name ?? "") : (all()?.nameOf(emoji.name ?? "") ?? ""))), "clock"]]}
       groups={groups()}
       tabs
       beside={<SkinTone />}

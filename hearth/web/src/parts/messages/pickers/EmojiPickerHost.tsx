@@ -10,13 +10,15 @@ export interface Asked {
   at: Box;
   guildId?: Id;
   choose: (emoji: Emoji) => void;
+  /** What takes several emoji. Shift keeps the picker open for both, and a touch screen does for text. */
+  several?: "text" | "reactions";
 }
 
 const [asked, setAsked] = createSignal<Asked | null>(null);
 
 /** Open the picker beside an element; `choose` gets the chosen emoji. */
-export function openPicker(beside: Element, guildId: Id | undefined, choose: (emoji: Emoji) => void): void {
-  setAsked({ at: boxOf(beside), guildId, choose });
+export function openPicker(beside: Element, guildId: Id | undefined, choose: (emoji: Emoji) => void, several?: Asked["several"]): void {
+  setAsked({ at: boxOf(beside), guildId, choose, several });
 }
 
 export function EmojiPickerHost(): JSX.Element {

@@ -74,7 +74,10 @@ export default function ExpressionPicker(props: Props): JSX.Element {
             />
           </Match>
           <Match when={props.tab === "emoji"}>
-            <EmojiGrid asked={{ guildId: props.channel.guild_id, choose: props.onEmoji }} onClose={props.onClose} />
+            <EmojiGrid
+              asked={{ guildId: props.channel.guild_id, choose: props.onEmoji, several: "text" }}
+              onClose={props.onClose}
+            />
           </Match>
         </Switch>
       </div>

@@ -1,10 +1,12 @@
 // A grid of pictures to choose from, with a search field. Arrow keys move in the grid.
-import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
+import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { fold } from "../../../core/text/words.ts";
 import { pickers } from "../../../i18n/pickers.ts";
-import styles from "./Picker.module.css";
+import type { IconName } from "../../../ui/Icon.tsx";
+import { withoutKeyboard } from "../../../ui/text/withoutKeyboard.ts";
 import { PickerSearch } from "./PickerSearch.tsx";
 import { PickerTabs } from "./PickerTabs.tsx";
+import { TileGrid } from "./TileGrid.tsx";
 
 export interface Tile {
   label: string;
@@ -16,13 +18,16 @@ export interface Tile {
   choose: () => void;
 }
 
-export type Group = [name: string, tiles: Tile[]];
+export type Group = [name: string, tiles: Tile[], icon?: IconName];
 
 export function Picker(props: {
   /** Placeholder of the search field. */
   find: string;
   nothing: string;
   columns: number;
+  rowPx: number;
+  /** Return whether the picker stays open after a click on a tile. */
+  staysOpen?: (event: MouseEvent) => boolean;
   /** Whether buttons lead to the groups. */
   tabs?: boolean;
   /** Stands beside the search field. */
@@ -47,55 +52,25 @@ export function Picker(props: {
       .filter(([, list]) => list.length > 0);
   });
 
-  const keys = (event: KeyboardEvent) => {
-    const buttons = [...shelf.querySelectorAll<HTMLButtonElement>("[data-tile]")];
-    const at = buttons.indexOf(document.activeElement as HTMLButtonElement);
-    const step: Record<string, number> = { ArrowRight: 1, ArrowLeft: -1, ArrowDown: props.columns, ArrowUp: -props.columns };
-    const by = step[event.key];
-    if (by === undefined || (at < 0 && event.key !== "ArrowDown")) return;
-    event.preventDefault();
-    if (at + by < 0) return input.focus();
-    buttons[at < 0 ? 0 : Math.min(at + by, buttons.length - 1)]?.focus();
+  const choose = (tile: Tile, event: MouseEvent) => {
+    if (props.staysOpen?.(event)) return withoutKeyboard(tile.choose, document.activeElement === input ? input : (event.currentTarget as HTMLElement));
+    props.onClose();
+    tile.choose();
+  };
+  const search = (text: string) => {
+    shelf.scrollTop = 0;
+    setQuery(text);
   };
 
   return (
     <>
-      <PickerSearch ref={input} label={props.find} list={() => shelf} enterChooses onInput={setQuery}>
+      <PickerSearch ref={input} label={props.find} list={() => shelf} enterChooses onInput={search}>
         {props.beside}
       </PickerSearch>
       <Show when={props.tabs && !query().trim()}>
         <PickerTabs groups={shown()} list={() => shelf} />
       </Show>
-      <div ref={shelf} class={styles.list} style={{ "--columns": props.columns }} onKeyDown={keys}>
-        <For each={shown()} fallback={<p class={styles.none}>{props.nothing}</p>}>
-          {([name, list]) => (
-            <section aria-label={name}>
-              <h3 dir="auto">{name}</h3>
-              <div class={styles.grid}>
-                <For each={list}>
-                  {(one) => (
-                    <button
-                      type="button"
-                      data-tile
-                      tabindex="-1"
-                      title={one.label}
-                      aria-label={one.label}
-                      onClick={() => {
-                        props.onClose();
-                        one.choose();
-                      }}
-                    >
-                      <Show when={one.picture} fallback={one.glyph}>
-                        <img src={one.picture} alt="" loading="lazy" />
-                      </Show>
-                    </button>
-                  )}
-                </For>
-              </div>
-            </section>
-          )}
-        </For>
-      </div>
+      <TileGrid ref={shelf} groups={shown()} columns={props.columns} rowPx={props.rowPx} emptyText={props.nothing} onChoose={choose} onLeave={() => input.focus()} />
     </>
   );
 }

@@ -27,7 +27,8 @@ export function PickerSearch(props: Props): JSX.Element {
     if (!["Enter", "ArrowDown"].includes(event.key)) return;
     event.preventDefault();
     const first = props.list().querySelector<HTMLElement>("[data-tile]");
-    if (event.key === "Enter" && props.enterChooses && !touch()) first?.click();
+    if (event.key === "Enter" && props.enterChooses && !touch())
+      first?.dispatchEvent(new MouseEvent("click", { bubbles: true, shiftKey: event.shiftKey }));
     else first?.focus();
   }
 

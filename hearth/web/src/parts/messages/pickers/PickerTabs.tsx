@@ -1,5 +1,5 @@
-// Buttons that lead to the groups of a picker. Each shows the first picture of its group, or a clock for recent ones.
-import { createSignal, For, type JSX, onCleanup, onMount, Show } from "solid-js";
+// Buttons that lead to the groups of a picker. Each shows its group's icon, or else its first picture.
+import { createSignal, For, type JSX, onCleanup, onMount } from "solid-js";
 import { pickers } from "../../../i18n/pickers.ts";
 import { Icon } from "../../../ui/Icon.tsx";
 import type { Group } from "./Picker.tsx";
@@ -29,7 +29,7 @@ export function PickerTabs(props: { groups: Group[]; list: () => HTMLElement }):
   return (
     <div ref={row} class={styles.tabs} role="toolbar" aria-label={pickers.groups} onKeyDown={keys}>
       <For each={props.groups}>
-        {([name, tiles], index) => (
+        {([name, tiles, icon], index) => (
           <button
             type="button"
             tabindex={index() === at() ? 0 : -1}
@@ -40,11 +40,7 @@ export function PickerTabs(props: { groups: Group[]; list: () => HTMLElement }):
               props.list().scrollTop = sections()[index()]?.offsetTop ?? 0;
             }}
           >
-            <Show when={name !== pickers.emoji.recent} fallback={<Icon name="clock" size={18} />}>
-              <Show when={tiles[0]?.picture} fallback={tiles[0]?.glyph}>
-                {(src) => <img src={src()} alt="" />}
-              </Show>
-            </Show>
+            {icon ? <Icon name={icon} /> : <img src={tiles[0]?.picture} alt="" loading="lazy" />}
           </button>
         )}
       </For>

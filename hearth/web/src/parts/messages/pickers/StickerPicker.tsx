@@ -39,6 +39,7 @@ export function StickerPicker(props: {
       find={pickers.stickers.find}
       nothing={pickers.stickers.none}
       columns={4}
+      rowPx={96}
       beside={<IconButton icon="clock" label={composer.later} pressed={later()} onClick={() => setLater(!later())} />}
       groups={groups()}
       onClose={props.onClose}

@@ -1,18 +1,22 @@
 // The people who reacted to a message, by emoji.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
-import { listReactors } from "../../../actions/messages/messages.ts";
+import { listReactors, removeReaction } from "../../../actions/messages/messages.ts";
 import type { Emoji, Message, User } from "../../../core/api/types.ts";
+import { messages as menu } from "../../../i18n/messages.ts";
 import { reactions as words } from "../../../i18n/reactions.ts";
 import { channels } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { userName } from "../../../store/users/users.ts";
-import { Button } from "../../../ui/Button.tsx";
+import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
+import { keepFocus } from "../../../ui/focus.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
 import { UserButton } from "../../users/UserButton.tsx";
 import message from "../Message.module.css";
+import { actionsOf } from "../messageMenu.ts";
+import { emojiName } from "./questions.ts";
 import { EmojiImage } from "./Reactions.tsx";
 import styles from "./Reactors.module.css";
 
@@ -37,6 +41,21 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
   };
   createEffect(on([chosen, () => reaction()?.count], () => void load()));
   const nameOf = (user: User) => (guildId() ? nameIn(guildId(), user.id) : userName(user));
+  const clear = () => {
+    const channel = channels[props.message.channel_id];
+    return channel && actionsOf(messages[props.message.id] ?? props.message, channel).clearReactions;
+  };
+  const remove = (user: User) => {
+    const emoji = reaction()?.emoji;
+    if (emoji) void attempt(() => removeReaction(props.message, emoji, user.id));
+  };
+  // The previous emoji's users must not stand beside buttons that remove the new one.
+  createEffect(on(chosen, () => (setPeople([]), setLoaded(false)), { defer: true }));
+  createEffect(() => {
+    const [first] = all();
+    if (!first) props.onClose();
+    else if (!reaction()) setChosen(keyOf(first.emoji));
+  });
   return (
     <Dialog title={words.title} onClose={props.onClose}>
       <div class={styles.emoji}>
@@ -55,7 +74,7 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
           )}
         </For>
       </div>
-      <ul class={styles.people} aria-busy={!loaded()} tabindex="0" aria-label={words.title}>
+      <ul ref={keepFocus} class={styles.people} aria-busy={!loaded()} tabindex="0" aria-label={words.title}>
         <For each={people()} fallback={<li class="soft">{loaded() ? words.none : words.loading}</li>}>
           {(user) => (
             <li>
@@ -66,6 +85,9 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
                   <span class="soft small cut">{user.username}</span>
                 </Show>
               </UserButton>
+              <Show when={clear()}>
+                <IconButton icon="close" size={18} class={styles.remove} label={words.remove.user({ name: nameOf(user) })} onClick={() => remove(user)} />
+              </Show>
             </li>
           )}
         </For>
@@ -75,6 +97,16 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
           </li>
         </Show>
       </ul>
+      <Show when={clear() && reaction()?.emoji}>
+        {(emoji) => (
+          <div class={styles.actions}>
+            <Button onClick={() => clear()?.({ ...emoji() })}>{words.remove.emoji({ emoji: emojiName(emoji()) })}</Button>
+            <Show when={all().length > 1}>
+              <Button onClick={() => clear()?.()}>{menu.clearReactions}</Button>
+            </Show>
+          </div>
+        )}
+      </Show>
     </Dialog>
   );
 }

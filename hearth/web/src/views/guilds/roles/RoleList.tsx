@@ -117,7 +117,7 @@ export function RoleList(props: Props): JSX.Element {
           <Menu
             label={role.name}
             at={at}
-            items={[{ ...copyIdItem("role", role.id), apart: false }]}
+            items={[{ ...copyIdItem("role", role.id), hidden: false }]}
             onClose={() => setMenu(undefined)}
           />
         )}

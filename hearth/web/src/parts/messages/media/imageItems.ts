@@ -1,0 +1,39 @@
+// The items of a message's menu that act on an image.
+import { saveUrl } from "../../../core/api/cdn.ts";
+import { previewUrl } from "../../../core/messages/media/preview.ts";
+import { common } from "../../../i18n/common.ts";
+import { messages } from "../../../i18n/messages.ts";
+import { saveFrom } from "../../../ui/saveFile.ts";
+import { say } from "../../../ui/toast.tsx";
+import type { Section } from "../../shell/sections.ts";
+
+const MAX_COPY_SIZE = { width: 4096, height: 4096 };
+
+/** Convert an image to PNG, the only format that every clipboard accepts. */
+async function toPng(url: string): Promise<Blob> {
+  const image = new Image();
+  image.src = previewUrl({ url }, MAX_COPY_SIZE, { fullQuality: true });
+  await image.decode();
+  const canvas = new OffscreenCanvas(image.naturalWidth, image.naturalHeight);
+  canvas.getContext("2d")?.drawImage(image, 0, 0);
+  return canvas.convertToBlob();
+}
+
+function copyImage(url: string): void {
+  navigator.clipboard.write([new ClipboardItem({ "image/png": toPng(url) })]).then(
+    () => say(common.copied),
+    () => say(messages.imageNotCopied, true),
+  );
+}
+
+/** Return the items for the pressed image, or else the message's only one. `data-image` is empty if downloads are hidden. */
+export function imageItems(row: Element, pressed?: Element): Section {
+  const links = [...row.querySelectorAll<HTMLElement>("a[data-image]")];
+  const link = links.length === 1 ? links[0] : links.find((candidate) => candidate.contains(pressed ?? null));
+  const [url, name] = [link?.getAttribute("href"), link?.dataset.image];
+  if (!url || !name) return [];
+  return [
+    { text: messages.saveImage, icon: "download", run: () => saveFrom(saveUrl(url), name) },
+    "ClipboardItem" in window && { text: messages.copyImage, icon: "picture", fold: "phone", run: () => copyImage(url) },
+  ];
+}

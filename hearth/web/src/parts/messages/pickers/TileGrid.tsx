@@ -1,0 +1,129 @@
+// A picker's scrolling grid. Only the rows near the viewport exist, and arrow keys reach all the others.
+import { createEffect, createMemo, createSignal, For, Index, type JSX, on, type Ref } from "solid-js";
+import styles from "./Picker.module.css";
+import type { Group, Tile } from "./Picker.tsx";
+
+const HEADING_PX = 30;
+/** The grid's height in the largest picker. Measuring it would cost a layout before the first paint. */
+const VIEWPORT_PX = 360;
+const OVERSCAN_PX = 180;
+
+interface Row {
+  index: number;
+  group: number;
+  top: number;
+  tiles: Tile[];
+}
+
+interface Props {
+  ref: Ref<HTMLDivElement>;
+  groups: Group[];
+  columns: number;
+  rowPx: number;
+  emptyText: string;
+  onChoose: (tile: Tile, event: MouseEvent) => void;
+  /** Called for the up arrow in the first row. */
+  onLeave: () => void;
+}
+
+function layOut(groups: Group[], columns: number, rowPx: number): Row[] {
+  const rows: Row[] = [];
+  for (const [group, [, tiles]] of groups.entries()) {
+    for (let start = 0; start < tiles.length; start += columns) {
+      const top = (group + 1) * HEADING_PX + rows.length * rowPx;
+      rows.push({ index: rows.length, group, top, tiles: tiles.slice(start, start + columns) });
+    }
+  }
+  return rows;
+}
+
+export function TileGrid(props: Props): JSX.Element {
+  const rows = createMemo(() => layOut(props.groups, props.columns, props.rowPx));
+  const [scrollTop, setScrollTop] = createSignal(0);
+  /** The one tile that Tab reaches. */
+  const [cursor, setCursor] = createSignal({ row: 0, column: 0 });
+  createEffect(on(rows, () => setCursor({ row: 0, column: 0 }), { defer: true }));
+
+  const rendered = createMemo(() => {
+    const from = scrollTop() - OVERSCAN_PX - props.rowPx;
+    const to = scrollTop() + VIEWPORT_PX + (scrollTop() ? OVERSCAN_PX : 0);
+    // The search field leads to the first row, and the focused row must outlast a scroll.
+    return rows().filter(({ index, top }) => (top > from && top < to) || index === 0 || index === cursor().row);
+  });
+
+  function onScroll({ currentTarget: list }: { currentTarget: HTMLElement }): void {
+    const offset = setScrollTop(list.scrollTop);
+    if (!list.contains(document.activeElement))
+      setCursor({ row: rows().find(({ top }) => top >= offset)?.index ?? 0, column: 0 });
+  }
+
+  function onKeyDown(event: KeyboardEvent & { currentTarget: HTMLElement }): void {
+    const { row, column } = cursor();
+    const lastRow = rows().length - 1;
+    const lastColumn = (index: number) => (rows()[index]?.tiles.length ?? 1) - 1;
+    const page = Math.floor(VIEWPORT_PX / props.rowPx) - 1;
+    const moves: Record<string, [row: number, column: number]> = {
+      ArrowRight: column < lastColumn(row) || row === lastRow ? [row, column + 1] : [row + 1, 0],
+      ArrowLeft: column > 0 ? [row, column - 1] : [row - 1, Infinity],
+      ArrowDown: [row + 1, column],
+      ArrowUp: [row - 1, column],
+      PageDown: [row + page, column],
+      PageUp: [Math.max(0, row - page), column],
+      Home: [0, 0],
+      End: [lastRow, Infinity],
+    };
+    const move = moves[event.key];
+    if (!move) return;
+    event.preventDefault();
+    event.stopPropagation();
+    if (move[0] < 0) return props.onLeave();
+    const next = Math.min(move[0], lastRow);
+    setCursor({ row: next, column: Math.min(move[1], lastColumn(next)) });
+    const tile = event.currentTarget.querySelector<HTMLElement>("[tabindex='0']");
+    tile?.focus({ preventScroll: true });
+    tile?.scrollIntoView({ block: "nearest" });
+  }
+
+  const renderRow = (row: Row) => (
+    <div class={styles.row} style={{ top: `${row.top}px` }}>
+      {row.tiles.map((tile, column) => (
+        <button
+          type="button"
+          data-tile
+          tabindex={cursor().row === row.index && cursor().column === column ? 0 : -1}
+          title={tile.label}
+          aria-label={tile.label}
+          onFocusIn={() => setCursor({ row: row.index, column })}
+          onClick={(event) => props.onChoose(tile, event)}
+        >
+          {tile.picture ? <img src={tile.picture} alt="" decoding="async" /> : tile.glyph}
+        </button>
+      ))}
+    </div>
+  );
+
+  return (
+    <div
+      ref={props.ref}
+      class={styles.list}
+      style={{ "--columns": props.columns, "--row": `${props.rowPx}px` }}
+      onScroll={onScroll}
+      onKeyDown={onKeyDown}
+    >
+      <Index each={props.groups} fallback={<p class={styles.none}>{props.emptyText}</p>}>
+        {(group, index) => (
+          <section
+            role="group"
+            aria-label={group()[0]}
+            style={{ height: `${HEADING_PX + Math.ceil(group()[1].length / props.columns) * props.rowPx}px` }}
+          >
+            <h3 class="cut" dir="auto">
+              {group()[0]}
+            </h3>
+            <For each={rendered().filter((row) => row.group === index)}>{renderRow}</For>
+          </section>
+        )}
+      </Index>
+    </div>
+  );
+}

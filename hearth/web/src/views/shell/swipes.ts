@@ -1,0 +1,57 @@
+// Decides what a swipe in the main window moves: a drawer, a panel or a message.
+import { swipeToReply } from "../../parts/messages/swipeToReply.tsx";
+import { pane, setDraggedPane, setPane, setPanel } from "../../store/shell/place.ts";
+import { narrow, tight } from "../../ui/media.ts";
+import { OPEN } from "../../ui/open.ts";
+import { onSwipe, slideOut, type Swipe } from "../../ui/swipe.ts";
+import styles from "./Shell.module.css";
+
+/** A swipe from this close to the right edge opens the member list, even on a message. */
+const EDGE_PX = 36;
+
+const partOf = (shell: HTMLElement, name: string) => shell.querySelector<HTMLElement>(`:scope > .${styles[name]}`);
+
+function dragDrawer(shell: HTMLElement, name: "nav" | "members"): Swipe | undefined {
+  const drawer = partOf(shell, name);
+  if (!drawer) return undefined;
+  const opens = pane() !== name;
+  setDraggedPane(name);
+  for (const animation of drawer.getAnimations()) animation.finish();
+  const shade = partOf(shell, "shade");
+  const width = drawer.offsetWidth;
+  return {
+    thresholdPx: 0.4 * width,
+    targetPx: width,
+    move(distancePx) {
+      const progress = Math.min(1, distancePx / width);
+      const hidden = opens ? 1 - progress : progress;
+      drawer.style.translate = `${(name === "nav" ? -100 : 100) * hidden}%`;
+      shade?.style.setProperty("opacity", String(1 - hidden));
+    },
+    release(completed) {
+      if (!completed) return;
+      // The keyboard would cover half of the drawer.
+      if (opens) shell.querySelector<HTMLElement>("textarea:focus")?.blur();
+      setPane(opens ? name : "none");
+    },
+    end() {
+      drawer.style.translate = "";
+      shade?.style.removeProperty("opacity");
+      setDraggedPane(undefined);
+    },
+  };
+}
+
+export function enableSwipes(shell: HTMLElement): void {
+  onSwipe(shell, (direction, target, startX) => {
+    if (direction === "up" || direction === "down" || document.querySelector(OPEN)) return undefined;
+    const right = direction === "right";
+    if (pane() === "nav" && narrow()) return right ? undefined : dragDrawer(shell, "nav");
+    if (pane() === "members" && tight()) return right ? dragDrawer(shell, "members") : undefined;
+    const panel = partOf(shell, "panel");
+    if (panel?.contains(target)) return right && tight() ? slideOut(panel, direction, () => setPanel("none")) : undefined;
+    if (right) return narrow() ? dragDrawer(shell, "nav") : undefined;
+    const reply = startX < innerWidth - EDGE_PX ? swipeToReply(target) : undefined;
+    return reply ?? (tight() && !panel ? dragDrawer(shell, "members") : undefined);
+  });
+}
