@@ -8,7 +8,7 @@ export { pendingComponents };
 /** Return a component that loads its code when it's first rendered, and stays suspended until that succeeds. */
 export function lazy<T extends Component<never>>(load: () => Promise<{ default: T }>): T & { preload: () => Promise<unknown> } {
   let loaded: Component | undefined;
-  const preload = async () => (loaded ??= (await load()).default as Component);
+  const preload = async () => (loaded ??= (await load()).default as unknown as Component);
 
   function Lazy(props: object): JSX.Element {
     if (loaded) return createComponent(loaded, props);
