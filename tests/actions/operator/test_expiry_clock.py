@@ -39,7 +39,7 @@ OTHER_JOBS = {
     ],
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
-        "token-uses", "digests", "report-alert",
+        "token-uses", "digests", "report-alert", "expression-limits",
     ],
 }
 # fmt: on
