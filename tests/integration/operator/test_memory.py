@@ -63,6 +63,7 @@ async def test_visits_leave_no_objects_and_no_reference_cycles(server, tmp_path)
 
 
 @pytest.mark.soak
+@pytest.mark.timeout(3600)
 async def test_memory_returns_after_5000_visits(server):
     async def settled_mb():
         await asyncio.sleep(130)  # Long enough for one idle minute.
