@@ -56,7 +56,10 @@ IMPURE_STDLIB = {
 }  # fmt: skip
 """Pure modules take time and randomness as arguments, and do no I/O or logging."""
 
-PURE_LIBRARIES = ("cryptography.", "idna.", "msgspec.", "re2.", "regex.", "urllib.parse.")
+PURE_LIBRARIES = (
+    "charset_normalizer.", "cryptography.", "idna.", "msgspec.", "re2.", "regex.", "urllib.parse.",
+    "zstandard.",
+)  # fmt: skip
 
 Imports = list[tuple[int, str]]
 """Line numbers and dotted names. `from a import b` counts as `a.b`."""

@@ -23,7 +23,7 @@ UNTRIED = {
     r"|ATTACHMENTS|EMBEDDED_FILES|EMBEDS|COMPONENTS|FILE_TEXT_LENGTH"
     r"|ACTIVE_PER_GUILD)": "It truncates an import, which no single request runs.",
     r".* MAX_(HOURLY_PER_\w+|GUESSES|RESETS_PER_EMAIL|KNOWN_DEVICES)"
-    r"|messages.previews.fetch \w+ MAX_((PAGE|VIDEO|IMAGE)_BYTES|IMAGE_SIDE)"
+    r"|messages.previews.fetch \w+ MAX_((PAGE|VIDEO|IMAGE\w*)_BYTES|IMAGE_SIDE|REFRESHES)"
     r"|.* _provider_thumbnail MAX_URL_LENGTH"
     r"|.* (search_gifs MAX_PAGES|MAX_RESIZED_BYTES|ingest_referenced_uploads MAX_ATTACHMENTS)": (
         "It needs another service: mail, Discord, a website or a bucket."
