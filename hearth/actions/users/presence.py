@@ -14,8 +14,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from sys import intern
+from typing import Any
 
-from msgspec import Struct
+from msgspec import Struct, json
 from msgspec.structs import replace
 
 from hearth.core.errors import ApiError
@@ -24,7 +25,12 @@ from hearth.core.guilds.events import GuildMemberRemove
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.rate_limits import Rate
-from hearth.core.users.events import FriendPresence, PresenceUpdate, SessionsReplace
+from hearth.core.users.events import (
+    FriendPresence,
+    PresenceUpdate,
+    SessionsReplace,
+    friend_presence,
+)
 from hearth.core.users.presence import (
     NO_ACTIVITIES,
     ActivityBatch,
@@ -39,7 +45,14 @@ from hearth.core.users.presence import (
 )
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import GuildScope, Scope, SystemScope, SystemUserScope, UserScope
+from hearth.runtime.scopes import (
+    GuildScope,
+    HumanScope,
+    Scope,
+    SystemScope,
+    SystemUserScope,
+    UserScope,
+)
 
 logger = logging.getLogger(__name__)
 
@@ -273,6 +286,16 @@ async def get_presences(runtime: Runtime, user_ids: Sequence[int]) -> dict[int, 
         return {user_id: await get_presence(runtime, user_id) for user_id in user_ids}
     presences = await asyncio.gather(*(get_presence(runtime, user_id) for user_id in user_ids))
     return dict(zip(user_ids, presences, strict=True))
+
+
+@operation("GET", "/users/@me/presences", rate=Rate(20, per=10))
+async def list_contact_presences(scope: HumanScope) -> list[dict[str, Any]]:
+    """Return the presences of friends, and of users with whom a DM is open on both sides."""
+    user_ids = await scope.runtime.metadata.presence_watchers(scope.caller.user_id)
+    presences = await get_presences(scope.runtime, user_ids)
+    online = [friend_presence(id, each) for id, each in presences.items() if each is not None]
+    # Activities are raw JSON, which a call between processes cannot carry.
+    return json.decode(json.encode(online))
 
 
 @operation(name="record_activity")

@@ -83,8 +83,8 @@ async def _unread_states(
     runtime, caller_id, aggregate = scope.runtime, scope.caller.user_id, scope.aggregate
     await catch_up(runtime)
     user_state = await load_user_state(runtime, caller_id)
-    dm_ids = () if scope.snapshot.guild else channel_ids
-    read_states = await build_read_states(runtime, caller_id, user_state, (aggregate,), dm_ids)
+    guilds, dm_ids = ([aggregate], []) if scope.snapshot.guild else ([], channel_ids)
+    read_states = await build_read_states(runtime, caller_id, user_state, guilds, dm_ids)
     by_id = {int(state.id): state for state in read_states}
 
     def render(channel_id: int) -> UnreadStateObject:

@@ -64,7 +64,7 @@ TAGS = (
         " /guilds/*/unread-states /channels/*/unread-state"
         " /channels/*/messages/*/ack /channels/*/messages/mention-count /users/@me/mentions"),
     Tag("Relationship", "Friends, blocked users and notes.",
-        "/users/@me/relationships /users/@me/notes"),
+        "/users/@me/relationships /users/@me/notes /users/@me/presences"),
     Tag("Report", "Reports to moderators, and appeals.",
         "/guilds/*/reports /guilds/*/members/*/reports /channels/*/messages/*/reports"
         " /guilds/*/appeals /users/@me/cases"),

@@ -332,3 +332,12 @@ async def test_counting_an_own_message_keeps_a_later_read_position(app: AppHarne
     states = {int(s["id"]): s for s in await app.call("list_unread_states", BOB, guild_id=GUILD)}
     assert states[TEXT]["last_read_id"] == states[TEXT]["last_message_id"] == str(answer)
     assert HIDDEN not in states
+
+
+async def test_muting_all_dms_clears_their_badges(app: AppHarness):
+    dm = int((await app.call("create_dm", ANN, {"recipient_id": str(BOB)}))["id"])
+    await say(app, ANN, "hello", dm)
+    await listed(app, BOB)
+    for muted, count in ((False, 1), (True, 0)):
+        await app.call("update_user_guild_settings", BOB, {"muted": muted}, guild_id="@me")
+        assert (await app.call("get_unread_state", BOB, channel_id=dm))["mention_count"] == count

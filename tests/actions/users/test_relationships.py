@@ -284,3 +284,18 @@ async def test_an_open_dm_shows_presence_without_a_block(app: AppHarness):
     app.commits.clear()
     await show(app, DAN, "idle")
     assert presences(app) == []
+
+
+async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHarness):
+    async def listed() -> list[tuple[int, str]]:
+        found = await app.call("list_contact_presences", ANN)
+        return [(int(each["user"]["id"]), each["status"]) for each in found]
+
+    params = {"user_id": BOB, "session_id": "s", "client": "web"}
+    await dispatch(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut())
+    await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    assert await listed() == []
+    await app.call("create_dm", BOB, {"recipient_id": str(ANN)})
+    assert await listed() == [(BOB, "online")]
+    await app.call("create_relationship", BOB, {"type": 2}, user_id=ANN)
+    assert await listed() == []

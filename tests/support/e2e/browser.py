@@ -94,6 +94,7 @@ class WebUser:
             "An unknown error occurred when fetching the script.",  # The service worker's.
         )
         late = message.location["url"].endswith(("/typing", "/ack", "/retention", "/pending"))
+        late = late or "/unread-state" in message.location["url"]
         late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
         # It also asks whether an unknown channel is a thread.

@@ -856,6 +856,7 @@ REST: dict[str, Row] = {
     "deprecated_create_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "deprecated_delete_pin": Row(in_channel(204), P.PIN_MESSAGES, prepare=a_message),
     "list_recent_mentions": Row(people(200)),
+    "list_contact_presences": Row(people(200)),
     "delete_recent_mention": Row(people(10008), prepare=a_message),
     "get_server_config": Row(people(200)),
     "search_gifs": Row(people(990201)),

@@ -191,6 +191,7 @@ BEYOND = {
     "delete_ack": "and forget it",
     "ack_bulk": "of many channels at once",
     "ack_guild": "of a whole guild",
+    "list_contact_presences": "clients correct a status after a DM or a membership changed",
     "get_unread_state": "clients correct a badge that events cannot keep exact",
     "list_unread_states": "the same for all channels of a guild",
     "get_mention_count": "clients correct a badge after a mention was deleted",

@@ -16,7 +16,7 @@ const SMALL_CHARS = 4000;
 /** People notice waits from this number of seconds on. */
 const NOTICED_S = 1.5;
 /** Requests that the client sends by itself. */
-const QUIET = /\/(ack|typing)\b/;
+const QUIET = /\/(ack|typing|unread-states?)\b/;
 
 let token: string | null = null;
 let voided: () => void = () => {};

@@ -37,11 +37,21 @@ export function addStore(store: { reducers: Reducers }): void {
   STORES.push(store);
 }
 
+type Listener = (name: string, d: unknown) => void;
+const listeners = new Set<Listener>();
+
+/** Pass each event to a part of the screen, after the stores. Return the function that ends this. */
+export function listen(listener: Listener): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
 /** Apply an event, or a reply with the same content. */
 export function apply(name: string, d: unknown): void {
   // Unread marks, alerts and the history must not take note of an ephemeral message.
   const kind = name === "MESSAGE_CREATE" && (d as Message).flags & MessageFlag.EPHEMERAL ? "EPHEMERAL_MESSAGE_CREATE" : name;
   batch(() => {
     for (const store of STORES) store.reducers[kind]?.(d);
+    for (const listener of listeners) listener(kind, d);
   });
 }

@@ -366,7 +366,7 @@ test("a new session drops the messages of channels that are not on screen", () =
 });
 
 test("messages keep the names of webhooks and of people who left", () => {
-  const hook = (name: string) => ({ ...bob, id: "77", username: name });
+  const hook = (name: string) => ({ ...bob, id: "77", discriminator: "0000", username: name });
   apply("MESSAGE_CREATE", message(id(1), { author: hook("Weather") }));
   apply("MESSAGE_CREATE", message(id(2), { author: hook("News") }));
   expect([hook("Weather"), hook("News"), bob].map((one) => authorName(GUILD, one))).toEqual(["Weather", "News", "Bobby"]);

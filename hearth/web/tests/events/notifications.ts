@@ -5,7 +5,8 @@ import * as windows from "../../src/parts/notifications/leader.ts";
 import { setCallSound, setMessageSound, setWanted } from "../../src/store/notifications/alertPrefs.ts";
 import { preferences } from "../../src/store/notifications/alerts.ts";
 import { mutedGuild } from "../../src/store/notifications/notify.ts";
-import { hasNews, isKeptUnread, onStaleMentions, reads, totalMentions } from "../../src/store/notifications/reads.ts";
+import { hasNews, isKeptUnread, reads, totalMentions } from "../../src/store/notifications/reads.ts";
+import { onStale } from "../../src/store/notifications/stale.ts";
 import * as install from "../../src/ui/install.ts";
 import * as media from "../../src/ui/media.ts";
 import { ann, bob, cat, GROUP, GUILD, M1, M2, M3, message, NEW, OTHER_GUILD, OTHER_TEXT, ready, receive, ROLE, storedChannel, TEXT, THREAD, thread } from "../support/session.ts";
@@ -17,6 +18,12 @@ const receiveMentions = (...ids: string[]) => ids.forEach((id) => receive("MESSA
 const readState = () => [reads[TEXT]?.last, reads[TEXT]?.mentions, isKeptUnread(TEXT)];
 const muted = () => [GUILD, OTHER_GUILD, undefined].map(mutedGuild);
 const guildSettings = (id: string | null) => ({ guild_id: id, muted: true, channel_overrides: [] });
+
+function staleChannels(): () => string[] {
+  const ids: string[] = [];
+  onStale((id) => ids.push(id));
+  return () => ids;
+}
 
 /** Start with a notification about M2, and compare the texts of the open ones. */
 const changesNotifications = (payload: object, expected: string[], ignored?: object): Row => async ({ eventuallySets, keeps }) => {
@@ -70,13 +77,13 @@ export const notificationRows: Table = {
       receiveMentions(M1, M2, M3);
       sets({ channel_id: TEXT, ids: [M1, M3] }, totalMentions, 1);
     },
-    MESSAGES_RESTORE({ sets, keeps }) {
-      const recounted: string[] = [];
-      onStaleMentions((id) => recounted.push(id));
-      receive("MESSAGE_ACK", { channel_id: TEXT, message_id: M2 });
-      keeps({ channel_id: TEXT, ids: [M1, M2] }, () => recounted);
-      sets({ channel_id: TEXT, ids: [M1, M3] }, () => recounted, [TEXT]);
+    MESSAGE_UPDATE({ sets, keeps }) {
+      receiveMentions(M2);
+      const stale = staleChannels();
+      keeps(message(M1, { edited_timestamp: "2030" }), stale);
+      sets(message(M2, { edited_timestamp: "2030" }), stale, [TEXT]);
     },
+    MESSAGES_RESTORE: ({ sets }) => sets({ channel_id: TEXT, ids: [M1] }, staleChannels(), [TEXT]),
     THREAD_UPDATE({ sets, keeps }) {
       const reopenedIn = (year: string) => thread(THREAD, { last_message_id: M1, thread_metadata: { archived: false, archive_timestamp: year } });
       receive("MESSAGE_CREATE", message(M1, { channel_id: THREAD }));

@@ -1,5 +1,6 @@
 // Handlers that maintain the session, its settings, and other users.
 import { expect, vi } from "vitest";
+import "../../src/actions/users/strangers.ts";
 import { prepare } from "../../src/actions/shell/offline.ts";
 import * as offlineCopy from "../../src/store/shell/known.ts";
 import { notes } from "../../src/store/users/notes.ts";
@@ -25,7 +26,28 @@ const changesRelationships = (payload: object, expected: object[]): Row => ({ se
   sets(payload, () => Object.values(relationships), expected);
 };
 
+/** Start with an online user who shares only `shared` with ann. */
+const forgetsStatus = (shared: object, payload: object): Row => ({ sets, keeps }) => {
+  receive("PRESENCE_UPDATE", idle);
+  keeps(payload, () => statusOf(bob.id));
+  receive("READY", ready({ guilds: [], presences: [idle], ...shared }));
+  sets(payload, () => statusOf(bob.id), "offline");
+};
+const dm = { id: NEW, type: 1, recipients: [bob], last_message_id: M1 };
+
 export const userRows: Table = {
+  "actions/users/strangers.ts": {
+    async CHANNEL_CREATE({ eventuallySets }) {
+      receive("READY", ready({ guilds: [] }));
+      vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));
+      await eventuallySets(dm, () => statusOf(bob.id), "idle");
+    },
+    RELATIONSHIP_ADD: forgetsStatus({ private_channels: [dm] }, { id: bob.id, type: 2 }),
+    RELATIONSHIP_REMOVE: forgetsStatus({ relationships: [friend] }, friend),
+    CHANNEL_DELETE: forgetsStatus({ private_channels: [dm] }, dm),
+    GUILD_MEMBER_REMOVE: forgetsStatus({ guilds: [guild(GUILD)] }, member(bob)),
+    GUILD_DELETE: forgetsStatus({ guilds: [guild(GUILD)] }, { id: GUILD }),
+  },
   "store/users/session.ts": {
     READY({ sets }) {
       const payload = ready({ user: cat, session_id: "second", auth_session_id_hash: "hash" });

@@ -55,3 +55,14 @@ test("an event during a load is newer than the loaded page", async () => {
   await opened;
   expect(messages["900"]).toMatchObject({ content: "new", reactions: [{ count: 1 }] });
 });
+
+test.each([["MESSAGE_CREATE", "10"], ["MESSAGE_UPDATE", "11"]])("%s is not lost while the first page loads", async (name, channel_id) => {
+  const message = { id: `${channel_id}00`, channel_id, author: { id: "2" }, mentions: [], mention_roles: [], content: "new" };
+  vi.stubGlobal("window", {});
+  vi.stubGlobal("fetch", vi.fn(async () => Response.json([message])).mockImplementationOnce(async () => {
+    apply(name, message);
+    return Response.json(name === "MESSAGE_CREATE" ? [] : [{ ...message, content: "old" }]);
+  }));
+  await open(channel_id);
+  expect(messages[message.id]?.content).toBe("new");
+});

@@ -10,6 +10,7 @@ import { apply } from "../../store/index.ts";
 import { moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
 import { lastRead, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
+import { markStale } from "../../store/notifications/stale.ts";
 import { token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
@@ -66,7 +67,13 @@ const quiet = () =>
   new Promise<unknown>((done) => ("requestIdleCallback" in window ? requestIdleCallback(done, { timeout: 1000 }) : setTimeout(done, 200)));
 
 /** Load the newest messages of a channel, or bring its loaded part up to date. */
-export function open(channelId: Id): Promise<void> {
+export async function open(channelId: Id): Promise<void> {
+  await refresh(channelId);
+  // Events may have overtaken the first page.
+  if (stretches[channelId]?.stale) await refresh(channelId);
+}
+
+function refresh(channelId: Id): Promise<void> {
   return once(`open ${channelId}`, async () => {
     if (await placeEarly(channelId)) await quiet();
     const stretch = stretches[channelId];
@@ -109,9 +116,10 @@ export function older(channelId: Id): Promise<void> {
   return once(`older ${channelId}`, async () => {
     const first = stretches[channelId]?.ids[0];
     if (!first || stretches[channelId]?.atStart) return;
+    const since = moment();
     const found = await page(channelId, { before: first });
     if (stretches[channelId]?.ids[0] !== first) return;
-    place(channelId, found, "before", { atStart: found.length < PAGE });
+    place(channelId, found, "before", { atStart: found.length < PAGE }, false, since);
   });
 }
 
@@ -120,9 +128,10 @@ export function later(channelId: Id): Promise<void> {
   return once(`later ${channelId}`, async () => {
     const last = stretches[channelId]?.ids.at(-1);
     if (!last || stretches[channelId]?.atEnd) return;
+    const since = moment();
     const found = await page(channelId, { after: last });
     if (stretches[channelId]?.ids.at(-1) !== last) return;
-    place(channelId, found, "after", { atEnd: found.length < PAGE });
+    place(channelId, found, "after", { atEnd: found.length < PAGE }, false, since);
   });
 }
 
@@ -133,18 +142,20 @@ export function around(channelId: Id, messageId: Id): Promise<void> {
     if (await placeEarly(channelId, messageId)) return;
     const stretch = stretches[channelId];
     if (stretch?.ids.includes(messageId) && !stretch.stale) return;
+    const since = moment();
     const found = await page(channelId, { around: messageId });
     if (!found.length) return;
     const newest = channels[channelId]?.last_message_id;
     const atEnd = !newest || compare((found[0] as Message).id, newest) >= 0;
-    place(channelId, found, "around", { atStart: false, atEnd });
+    place(channelId, found, "around", { atStart: false, atEnd }, false, since);
   });
 }
 
 /** Load the newest messages in place of the loaded part. */
 export async function present(channelId: Id): Promise<void> {
+  const since = moment();
   const found = await page(channelId, {});
-  place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true });
+  place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, false, since);
 }
 
 const path = (message: Pick<Message, "id" | "channel_id">) =>
@@ -246,7 +257,12 @@ export async function read(channelId: Id): Promise<void> {
   const last = channel?.last_message_id;
   if (!channel || !last || compare(last, lastRead(channel)) <= 0) return;
   noteRead(channelId, last);
-  await quietly(request("POST", `/channels/${channelId}/messages/${last}/ack`, { body: { token: null } }));
+  try {
+    await request("POST", `/channels/${channelId}/messages/${last}/ack`, { body: { token: null } });
+  } catch (error) {
+    if (!(error instanceof Refusal)) throw error;
+    if (error.passing) markStale(channelId, "user");
+  }
 }
 
 /** Mark several channels as read. */

@@ -1,38 +1,110 @@
-// Asks the server for a channel's mention count after messages were deleted or restored.
+// Fetches the server's unread states whenever something that they depend on has changed.
+import { batch, createEffect, createRoot, untrack } from "solid-js";
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
-import { isThread } from "../../core/threads/threads.ts";
+import type { UnreadStateObject } from "../../core/api/schema.ts";
 import type { Id } from "../../core/api/types.ts";
-import { channels } from "../../store/guilds/channels.ts";
+import { isArchived } from "../../core/threads/threads.ts";
+import { channels, hasMessageAccess, isVoice, setChannelActivity } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
-import { isBeingRead, reads, setMentionCount } from "../../store/notifications/reads.ts";
+import { outdate } from "../../store/messages/messages.ts";
+import { countingRule, hasNews, reads, setReadState } from "../../store/notifications/reads.ts";
+import { type Audience, onStale } from "../../store/notifications/stale.ts";
+import { isBlocked, relationships } from "../../store/users/relationships.ts";
+import { session } from "../../store/users/session.ts";
 
-/** Time in which a series of deletions shares one request. */
-const DELAY_MS = 500;
-/** All members see a deletion at once. Random delays keep their requests at about 50 a second. */
+/** Time in which a series of changes shares one request. */
+const DELAY_MS = 300;
+/** Random delays keep the requests of a guild's members at about 50 a second. */
 const JITTER_MS_PER_MEMBER = 20;
-const RETRY_MS = 10_000;
+const RETRY_MS = 5000;
 
-const scheduled = new Set<Id>();
+/** The stale channels of each planned request. */
+const batches = new Map<string, Set<Id>>();
+/** How often each channel became stale. A response from before the last time is outdated. */
+const versions = new Map<Id, number>();
 
-export function scheduleRecount(channelId: Id, delayMs = DELAY_MS): void {
-  if (scheduled.has(channelId)) return;
-  scheduled.add(channelId);
-  const members = guilds[channels[channelId]?.guild_id ?? ""]?.member_count ?? 0;
-  setTimeout(() => void recount(channelId), delayMs + Math.random() * members * JITTER_MS_PER_MEMBER);
+function schedule(channelId: Id, audience: Audience, delayMs = DELAY_MS): void {
+  const channel = channels[channelId];
+  if (!channel) return;
+  versions.set(channelId, (versions.get(channelId) ?? 0) + 1);
+  const guild = guilds[channel.guild_id ?? ""];
+  const key = `${guild && !isArchived(channel) ? guild.id : channelId} ${audience}`;
+  if (batches.get(key)?.add(channelId)) return;
+  const ids = new Set([channelId]);
+  batches.set(key, ids);
+  const jitterMs = audience === "members" ? Math.random() * (guild?.member_count ?? 0) * JITTER_MS_PER_MEMBER : 0;
+  setTimeout(() => {
+    batches.delete(key);
+    const readable = [...ids].filter((id) => hasMessageAccess(channels[id]));
+    void recount(readable, audience);
+  }, delayMs + jitterMs);
 }
 
-async function recount(channelId: Id): Promise<void> {
-  scheduled.delete(channelId);
-  const channel = channels[channelId];
-  if (!channel || (isThread(channel) && !channel.member)) return;
-  const before = JSON.stringify(reads[channelId]);
+const fingerprint = (id: Id) =>
+  JSON.stringify([versions.get(id), reads[id], channels[id]?.last_message_id, channels[id]?.message_count]);
+
+async function recount(ids: Id[], audience: Audience): Promise<void> {
+  const first = channels[ids[0] ?? ""];
+  if (!first || session.phase !== "in") return;
+  const before = new Map(ids.map((id) => [id, fingerprint(id)]));
   try {
-    const reply = await request<{ mention_count: number }>("GET", `/channels/${channelId}/messages/mention-count`);
-    // The reply may or may not include a change that arrived meanwhile.
-    if (JSON.stringify(reads[channelId]) !== before) scheduleRecount(channelId);
-    else if (!isBeingRead(channelId) || reads[channelId]?.mentions) setMentionCount(channelId, reply.mention_count);
+    const states =
+      ids.length > 1 && first.guild_id
+        ? await request<UnreadStateObject[]>("GET", `/guilds/${first.guild_id}/unread-states`)
+        : [await request<UnreadStateObject>("GET", `/channels/${first.id}/unread-state`)];
+    const byId = new Map(states.map((state) => [state.id, state]));
+    batch(() => {
+      for (const id of ids) {
+        const state = byId.get(id);
+        // The response may lack a change that arrived meanwhile, or a thread that was archived.
+        if (state ? before.get(id) !== fingerprint(id) : isArchived(channels[id])) {
+          schedule(id, audience);
+        } else if (state && channels[id]) {
+          setChannelActivity(state);
+          setReadState(state);
+        }
+      }
+    });
   } catch (error) {
-    if (error instanceof Refusal && error.passing) scheduleRecount(channelId, RETRY_MS);
+    if (error instanceof Refusal && error.passing) for (const id of ids) schedule(id, audience, RETRY_MS);
   }
+}
+
+/** Recount a channel when it appears, and when its rule changes: by an event, a response or the end of a mute. */
+function watchRules(): void {
+  let rules = new Map<Id, string>();
+  let sessionId: string | null = null;
+  createEffect(() => {
+    const before = rules;
+    const blocked = Object.keys(relationships).filter(isBlocked).join();
+    rules = new Map();
+    for (const channel of Object.values(channels)) {
+      const rule = countingRule(channel);
+      if (rule === null) continue;
+      rules.set(channel.id, rule + blocked);
+      // READY has the current counts.
+      if (sessionId !== session.sessionId || before.get(channel.id) === rule + blocked) continue;
+      untrack(() => {
+        const isNew = !before.has(channel.id);
+        // Without access to a voice channel's chat, its events did not arrive.
+        if (isNew && isVoice(channel)) outdate(channel.id);
+        const mayDiffer = isNew ? channel.last_message_id || isVoice(channel) : hasNews(channel);
+        if (mayDiffer || reads[channel.id]?.mentions) schedule(channel.id, isNew && !channel.member ? "members" : "user");
+      });
+    }
+    sessionId = session.sessionId;
+  });
+}
+
+let stop: (() => void) | undefined;
+
+/** Keep the badges equal to the server's, from a login on. */
+export function startRecounts(): void {
+  stop?.();
+  onStale(schedule);
+  createRoot((dispose) => {
+    stop = dispose;
+    watchRules();
+  });
 }

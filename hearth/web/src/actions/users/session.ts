@@ -11,11 +11,11 @@ import { apply } from "../../store/index.ts";
 import { forget, keep, read } from "../../store/shell/kept.ts";
 import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
-import { onStaleMentions } from "../../store/notifications/reads.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
-import { scheduleRecount } from "../notifications/recount.ts";
+import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
+import "./strangers.ts";
 
 export let connection: Connection | null = null;
 
@@ -49,7 +49,7 @@ function start(token: string): void {
   useToken(token, lost);
   store.began(token);
   setTimeout(recall, SILENT_MS);
-  onStaleMentions(scheduleRecount);
+  startRecounts();
   connection = new Connection(token, {
     dispatch(name, d) {
       if (name === "READY" || name === "RESUMED") resyncClock();

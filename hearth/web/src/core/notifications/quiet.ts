@@ -54,12 +54,19 @@ function wordsOf(text: string): string[] {
   return fold(prose(parse(text))).replace(KOREAN_GAP, "¶").match(WORDS) ?? [];
 }
 
+/** Return the labels, placeholders and descriptions in components. */
+function labelsOf(value: unknown, key = ""): string[] {
+  if (typeof value === "string") return ["label", "placeholder", "description"].includes(key) ? [value] : [];
+  return Object.entries(value ?? {}).flatMap(([name, child]) => labelsOf(child, name));
+}
+
 /** Return the texts of a message in which keywords count. */
 export function keywordTexts(message: Message): string[] {
   const shown = { ...message, ...message.message_snapshots?.[0]?.message };
   const embeds = shown.embeds.filter((embed) => (embed.type ?? "rich") === "rich");
   return [
     textOf(shown),
+    ...labelsOf(shown.components),
     ...embeds.flatMap((embed) => [embed.title, embed.description, embed.author?.name, embed.footer?.text]),
     ...embeds.flatMap((embed) => embed.fields ?? []).flatMap((field) => [field.name, field.value]),
     shown.poll?.question.text,
@@ -73,7 +80,10 @@ export function keywordTexts(message: Message): string[] {
 export function hasKeyword(text: string, keywords: string[]): boolean {
   if (!keywords.length) return false;
   const words = wordsOf(text);
-  const spaced = ` ${[...words, "¶", ...words.flatMap(stems)].join(" ")} `;
+  // "ue" finds "ü", and each half of a Persian compound finds the whole.
+  const respelled = text.normalize().replace(/[äöü]/giu, "$&e").replace(/[\u200b\u200c™]/gu, " ");
+  const others = respelled === text ? [] : wordsOf(respelled).filter((word) => !words.includes(word));
+  const spaced = ` ${[...words, "¶", ...others, ...words.flatMap(stems)].join(" ")} `;
   return keywords.some((keyword) => {
     const phrase = wordsOf(keyword).join(" ");
     return phrase && spaced.includes(` ${phrase} `) && hasSignedWords(fold(prose(parse(text))), fold(prose(parse(keyword))));

@@ -67,5 +67,5 @@ export const hasThreads = (channel: Typed): boolean => channel?.type === Channel
 
 export const isArchived = (channel: Channel | undefined): boolean => channel?.thread_metadata?.archived ?? false;
 
-/** Return whether a channel is a thread that the person has not joined, or that is archived. Only mentions count there. */
+/** Return whether a channel is a thread that the person has not joined, or that is archived. It has no badge. */
 export const isAside = (channel: Channel): boolean => isThread(channel) && (!channel.member || isArchived(channel));

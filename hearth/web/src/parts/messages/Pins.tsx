@@ -6,16 +6,19 @@ import type { Channel } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels, may } from "../../store/guilds/channels.ts";
 import { Button } from "../../ui/Button.tsx";
+import { loaded } from "../../ui/loaded.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { setPinned } from "../moderation/retention/setPinned.ts";
 import { jumpTo } from "./jump.ts";
 import { CardFoot, MessageCard, MessageList, Panel } from "../shell/Panel.tsx";
+import { keepFresh } from "./keepFresh.ts";
 
 export default function Pins(props: { channel: Channel }): JSX.Element {
   const [pins, { refetch }] = createResource(
     () => [props.channel.id, channels[props.channel.id]?.last_pin_timestamp] as const,
     ([id]) => listPins(id),
   );
+  keepFresh(() => loaded(pins), refetch);
   const can = () => may(channels[props.channel.id], "PIN_MESSAGES");
   return (
     <Panel title={words.pins.title}>

@@ -60,14 +60,20 @@ export function MessageList(props: {
   nothing: string;
   children: (message: Message) => JSX.Element;
 }): JSX.Element {
+  // Unchanged messages keep their elements across a reload, and so the focus.
+  let previous = new Map<string, Message>();
+  const stable = (messages: Message[] = []) => {
+    previous = new Map(messages.map((message) => [JSON.stringify(message), previous.get(JSON.stringify(message)) ?? message]));
+    return [...previous.values()];
+  };
   return (
     <div class={styles.list} tabindex="0" role="group" aria-label={props.label}>
       <LoadError of={props.found}>
         <Suspense fallback={<Loading />}>
           <For
-            each={props.found.latest}
+            each={stable(props.found.latest)}
             fallback={
-              <Show when={!props.found.loading}>
+              <Show when={props.found.state !== "pending"}>
                 <Nothing icon={props.icon}>{props.nothing}</Nothing>
               </Show>
             }

@@ -2,13 +2,15 @@
 // Threads are here if the person has joined them, or once something has referred to them (actions/threads/meeting.ts).
 import { batch } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
+import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { GROUP, GROUP_OWNER, P, type Permission, PRIVATE, resolve, type World } from "../../core/guilds/permissions.ts";
-import { compare, newer } from "../../core/api/snowflake.ts";
-import { isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
+import { compare, createdMs, newer } from "../../core/api/snowflake.ts";
+import { isArchived, isForum, isThread, type ThreadMember } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Guild, type Id, type Message, MessageType, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import type { Reducers } from "../events.ts";
+import { markStale } from "../notifications/stale.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "../shell/place.ts";
 import { myId } from "../users/session.ts";
@@ -188,14 +190,45 @@ export function allowedEmojis(guild: Guild): Guild["emojis"] {
 export const stickerGuilds = (channel: Channel): Guild[] =>
   lenders(channel.guild_id, may(channel, "USE_EXTERNAL_STICKERS")).filter((one) => one.stickers.some((each) => each.available));
 
+/** The messages before each channel's newest, without gaps. Most deletions then need no request. */
+const previousIds = new Map<Id, (Id | null)[]>();
+const MAX_PREVIOUS_IDS = 20;
+
 /** Note the newest message of a channel. */
 export function noteLast(channelId: Id, messageId: Id): void {
-  if (channels[channelId]) setChannels(channelId, "last_message_id", (was) => newer(was, messageId));
+  const last = channels[channelId]?.last_message_id ?? null;
+  if (!channels[channelId] || last === messageId) return;
+  if (newer(last, messageId) === last) return void previousIds.delete(channelId);
+  previousIds.set(channelId, [...(previousIds.get(channelId) ?? []), last].slice(-MAX_PREVIOUS_IDS));
+  setChannels(channelId, "last_message_id", messageId);
+}
+
+/** Return the newer of a channel's stored newest message and the one that the server just named. */
+function mergeLast({ id, last_message_id }: Channel): Id | null {
+  const last = newer(last_message_id, channels[id]?.last_message_id);
+  if (last !== channels[id]?.last_message_id) previousIds.delete(id);
+  return last;
+}
+
+/** Replace a channel's newest message and message count with the server's. */
+export function setChannelActivity({ id, last_message_id, message_count }: UnreadStateObject): void {
+  previousIds.delete(id);
+  setChannels(id, { last_message_id, message_count: message_count ?? undefined });
+}
+
+/** A forum's newest message is its newest active post. */
+function checkForum(post: Pick<Channel, "id" | "parent_id">): void {
+  const forum = channels[post.parent_id ?? ""];
+  if (forum && isForum(forum) && newer(post.id, forum.last_message_id) === post.id) markStale(forum.id);
 }
 
 export function noteChannel(d: Told): void {
+  previousIds.delete(d.id);
   setChannels(d.id, shown(d));
 }
+
+/** How far the server's count of a thread's messages can be behind. */
+const COUNT_LAG_MS = 3000;
 
 /** Note threads. One without the field `member` keeps the membership that is known. */
 export function noteThreads(list: Channel[]): void {
@@ -203,7 +236,10 @@ export function noteThreads(list: Channel[]): void {
     for (const one of list) {
       if (!channels[one.parent_id ?? ""]) continue;
       const member = one.member && { member: { user_id: myId() } };
-      setChannels(one.id, (was) => ({ applied_tags: [], ...one, ...member, last_message_id: newer(one.last_message_id, was?.last_message_id) }));
+      const isRecent = one.last_message_id && one.last_message_id !== one.id && createdMs(one.last_message_id) > serverNow() - COUNT_LAG_MS;
+      const isUncertain = channels[one.id] ? channels[one.id]?.message_count !== one.message_count : isRecent;
+      setChannels(one.id, { applied_tags: [], ...one, ...member, last_message_id: mergeLast(one) });
+      if (isUncertain) markStale(one.id);
     }
   });
 }
@@ -213,7 +249,9 @@ function noteJoined(id: Id, joined: boolean): void {
 }
 
 /** Remove a channel with its threads. */
-function remove({ id }: { id: Id }): void {
+function remove({ id, parent_id }: Pick<Channel, "id" | "parent_id">): void {
+  checkForum({ id, parent_id });
+  previousIds.delete(id);
   setChannels(
     produce((all) => {
       delete all[id];
@@ -225,10 +263,19 @@ function remove({ id }: { id: Id }): void {
 /** The last deleted message. The person's own deletion arrives twice, and must be counted once. */
 let uncounted: Id | undefined;
 
-function uncount(threadId: Id, ids: Id[]): void {
-  const gone = ids.filter((id) => id !== threadId && id !== uncounted).length;
+function uncount(channelId: Id, ids: Id[]): void {
+  const channel = channels[channelId];
+  const gone = ids.filter((id) => id !== channelId && id !== uncounted).length;
   uncounted = ids[0];
-  if (isThread(channels[threadId])) setChannels(threadId, "message_count", (count = 0) => Math.max(0, count - gone));
+  if (!channel) return;
+  if (isThread(channel)) setChannels(channelId, "message_count", (count = 0) => Math.max(0, count - gone));
+  const previous = (previousIds.get(channelId) ?? []).filter((id) => !id || !ids.includes(id));
+  previousIds.set(channelId, previous);
+  if (!ids.includes(channel.last_message_id ?? "")) return;
+  const last = previous.pop();
+  // On the server, an emptied thread keeps its newest ID.
+  if (last === undefined || channel.message_count === 0) markStale(channelId);
+  if (last !== undefined) setChannels(channelId, "last_message_id", last);
 }
 
 interface Whole {
@@ -244,6 +291,7 @@ const ofGuild = (d: Whole) => [...(d.channels ?? []), ...joined(d.threads)].map(
 
 export const reducers: Reducers = {
   READY(d: { guilds: Whole[]; private_channels: Told[] }) {
+    previousIds.clear();
     const all = [...d.guilds.flatMap(ofGuild), ...d.private_channels.map((one) => shown(one))];
     // The thread on screen stays until the server has said whether it is still there.
     const open = channels[place().thread ?? place().channel ?? ""];
@@ -251,7 +299,7 @@ export const reducers: Reducers = {
     setChannels(reconcile(Object.fromEntries(all.map((one) => [one.id, one]))));
   },
   GUILD_CREATE(d: Whole) {
-    for (const channel of ofGuild(d)) setChannels(channel.id, channel);
+    ofGuild(d).forEach(noteChannel);
   },
   GUILD_DELETE(d: { id: Id; unavailable?: boolean }) {
     if (d.unavailable) return;
@@ -265,12 +313,16 @@ export const reducers: Reducers = {
   THREAD_CREATE(d: Channel & { newly_created?: boolean }) {
     noteThreads([d]);
     if (d.newly_created && isForum(channels[d.parent_id ?? ""])) noteLast(d.parent_id as Id, d.id);
+    else if (channels[d.parent_id ?? ""]?.last_message_id !== d.id) checkForum(d);
   },
   CHANNEL_UPDATE(d: Told) {
     // The store merges, and these fields are absent while they have their default.
-    setChannels(d.id, (was) => ({ link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: newer(d.last_message_id, was?.last_message_id) }));
+    setChannels(d.id, { link_previews: undefined, voice_encryption: undefined, ...shown(d), last_message_id: mergeLast(d) });
   },
-  THREAD_UPDATE: (d: Channel) => noteThreads([d]),
+  THREAD_UPDATE(d: Channel) {
+    if (!channels[d.id] || isArchived(channels[d.id]) !== isArchived(d)) checkForum(d);
+    noteThreads([d]);
+  },
   THREAD_LIST_SYNC(d: { threads: Channel[]; members: ThreadMember[] }) {
     const members = new Map(d.members.map((one) => [one.id, one]));
     noteThreads(joined(d.threads.map((one) => ({ ...one, member: members.get(one.id) }))));

@@ -2,11 +2,11 @@
 import { createSignal } from "solid-js";
 import { createStore, produce, reconcile } from "solid-js/store";
 import { compare } from "../../core/api/snowflake.ts";
-import type { Emoji, Guild, Id, Member, Role, Sound, Sticker, User } from "../../core/api/types.ts";
+import { type Emoji, type Guild, type Id, isWebhook, type Member, type Role, type Sound, type Sticker, type User } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import type { Reducers } from "../events.ts";
 import { nicknameOf } from "../users/relationships.ts";
-import { isDeleted, learn, userName, users } from "../users/users.ts";
+import { learn, userName, users } from "../users/users.ts";
 
 const [guilds, setGuilds] = createStore<Record<Id, Guild>>({});
 const [roles, setRoles] = createStore<Record<Id, Record<Id, Role>>>({});
@@ -82,10 +82,9 @@ export function nameIn(guildId: Id | undefined, userId: Id): string {
   return (guildId ? memberOf(guildId, userId)?.nick : nicknameOf(userId)) || userName(users[userId]);
 }
 
-/** Return the name of a message's author. A webhook has one ID and many names, and people who left have no member. */
+/** Return the name of a message's author. A webhook has one ID and many names. */
 export function authorName(guildId: Id | undefined, author: User): string {
-  const known = guildId ? memberOf(guildId, author.id) : nicknameOf(author.id);
-  return known || isDeleted(users[author.id]) ? nameIn(guildId, author.id) : userName(author);
+  return users[author.id] && !isWebhook(author) ? nameIn(guildId, author.id) : userName(author);
 }
 
 /** Return the colour of a member's highest coloured role as CSS, or undefined. */

@@ -39,6 +39,9 @@ const gone = new Set<Id>();
 let events = 0;
 const changed = new Map<Id, number>();
 
+/** The number of each channel's last new message that had no loaded part to join. */
+const skipped = new Map<Id, number>();
+
 /** Return the present moment, for a page that is requested now. */
 export const moment = (): number => events;
 
@@ -72,6 +75,8 @@ export function place(
   since = events,
 ): void {
   batch(() => {
+    // Events that overtook the page had nothing to change yet.
+    stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !gone.has(id) && (changed.get(id) ?? 0) > since);
     // Events that arrived since the request are newer than the page.
     put(page.filter(({ id }) => !messages[id] || (changed.get(id) ?? 0) <= since));
     const ids = page.map((message) => message.id).filter((id) => !gone.has(id));
@@ -89,7 +94,7 @@ export function place(
       ids: sorted([...was.ids, ...ids]),
       atStart: where === "before" ? (full.atStart ?? was.atStart) : was.atStart,
       atEnd: where === "after" ? (full.atEnd ?? was.atEnd) : was.atEnd,
-      stale: was.stale,
+      stale: stale || was.stale,
     });
   });
 }
@@ -126,7 +131,7 @@ function dropIfLost(channelId: Id): void {
 }
 
 /** Have a channel's history loaded again. The one on screen stays meanwhile. */
-function outdate(channelId: Id): void {
+export function outdate(channelId: Id): void {
   const stretch = stretches[channelId];
   if (stretch && viewed.has(channelId)) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
   else drop(channelId);
@@ -211,6 +216,7 @@ export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {
     if (viewed.has(d.channel_id)) setChanges((count) => count + 1);
     const stretch = stretches[d.channel_id];
+    if (!stretch?.atEnd) skipped.set(d.channel_id, ++events);
     if (!stretch?.atEnd || gone.has(d.id)) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];

@@ -51,6 +51,14 @@ export function isHeldBack(authorId: Id, wallMs: number): boolean {
   return !preferences.allowed_user_ids.includes(authorId) && isQuiet(preferences.quiet_hours, preferences.time_zone, wallMs);
 }
 
+/** Return whether a message is plain, a reply or a command's response, as opposed to a system message. */
+export const isUserMessage = (message: Message): boolean => [0, 19, 20, 23].includes(message.type);
+
+/** Return whether a user or bot wrote one of the person's keywords. */
+export function hasOwnKeyword(message: Message): boolean {
+  return preferences.keywords.length > 0 && isUserMessage(message) && keywordTexts(message).some((text) => hasKeyword(text, preferences.keywords));
+}
+
 /** Return why a message notifies the person: it is for them, or they want all messages. Null: it doesn't. */
 export function alertOf(message: Message, wallMs: number): "mention" | "message" | null {
   const channel = channels[message.channel_id];
@@ -64,7 +72,7 @@ export function alertOf(message: Message, wallMs: number): "mention" | "message"
   if (isPrivate(channel)) return level === Level.ALL ? "mention" : null;
   const held = memberOf(guildId, myId())?.roles ?? [];
   if (message.mention_roles.some((id) => held.includes(id)) && !suppressed(guildId, "roles")) return "mention";
-  if (preferences.keywords.length && keywordTexts(message).some((text) => hasKeyword(text, preferences.keywords))) return "mention";
+  if (hasOwnKeyword(message)) return "mention";
   // The first message of a post has its ID, and is news for the whole forum.
   if (isThread(channel) && !channel.member && message.id !== channel.id) return null;
   if (message.mention_everyone && !suppressed(guildId, "everyone")) return "mention";

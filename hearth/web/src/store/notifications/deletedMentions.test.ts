@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
-import { onStaleMentions, reads, reducers } from "./reads.ts";
+import { reads, reducers } from "./reads.ts";
 import { myId } from "../users/session.ts";
+import { onStale } from "./stale.ts";
 
 let recounted: string[];
 const mention = (id: string) =>
@@ -11,7 +12,7 @@ const connect = (count: number) =>
 
 beforeEach(() => {
   recounted = [];
-  onStaleMentions((channelId) => void recounted.push(channelId));
+  onStale((channelId) => void recounted.push(channelId));
   reducers.CHANNEL_DELETE?.({ id: "7" });
 });
 

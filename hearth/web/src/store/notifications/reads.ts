@@ -1,22 +1,27 @@
 // The messages that the person has read, and the badges that follow.
 import { createStore, produce, reconcile } from "solid-js/store";
+import type { UnreadStateObject } from "../../core/api/schema.ts";
 import { compare, createdMs, idAt, newer } from "../../core/api/snowflake.ts";
 import { isAside, isForum, isThread } from "../../core/threads/threads.ts";
 import { type Channel, ChannelType, type Id, type Message, type ReadState } from "../../core/api/types.ts";
 import { channels, hasMessageAccess, isPrivate, isWritten } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { guilds, memberOf } from "../guilds/guilds.ts";
+import { hasOwnKeyword, isUserMessage, preferenceChanges } from "./alerts.ts";
 import { mutedChannel, mutedGuild, suppressed } from "./notify.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myId } from "../users/session.ts";
+import { markStale } from "./stale.ts";
 
 interface Read {
   last: Id;
   mentions: number;
   /** Whether the person marked messages as unread. The channel then stays unread while it is on screen. */
   manual?: boolean;
-  /** The newest mention that came since the client connected. */
-  named?: Id;
+  /** The newest message when the server last counted. Its event may still be on its way. */
+  countedTo?: Id | null;
+  /** The person's newest message, which marked the channel as read. */
+  sent?: Id;
   /** The newest of the counted mentions. The server sends only a number for those from before the connection. */
   mentionIds?: Id[];
 }
@@ -35,14 +40,16 @@ export function lastRead(channel: Channel): Id {
   return joined ? idAt(Date.parse(joined)) : "0";
 }
 
+const hasBadge = (channel: Channel): boolean => !isAside(channel) && hasMessageAccess(channel);
+
 export function mentionsIn(channel: Channel): number {
-  return reads[channel.id]?.mentions ?? 0;
+  const mentions = reads[channel.id]?.mentions;
+  return mentions && hasBadge(channel) ? mentions : 0;
 }
 
 /** Return whether a channel has new messages or posts, muted or not. */
 export function hasNews(channel: Channel): boolean {
-  if (!(isWritten(channel) || isForum(channel)) || !channel.last_message_id || !hasMessageAccess(channel)) return false;
-  if (isAside(channel) && !mentionsIn(channel)) return false;
+  if (!(isWritten(channel) || isForum(channel)) || !channel.last_message_id || !hasBadge(channel)) return false;
   return compare(channel.last_message_id, lastRead(channel)) > 0;
 }
 
@@ -107,19 +114,30 @@ export function isBeingRead(channelId: Id): boolean {
 /** Return whether a message mentions the person, and is highlighted. */
 export function standsOut(message: Message): boolean {
   if (message.author.id === myId()) return false;
-  if (message.mention_everyone || message.mentions.some((user) => user.id === myId())) return true;
-  const held = memberOf(channels[message.channel_id]?.guild_id, myId())?.roles ?? [];
+  if (message.mention_everyone || message.mentions.some((user) => user.id === myId()) || hasOwnKeyword(message)) return true;
+  const held = memberOf(message.guild_id ?? channels[message.channel_id]?.guild_id, myId())?.roles ?? [];
   return message.mention_roles.some((id) => held.includes(id));
 }
+
+/** Return the settings that decide which of a channel's messages count as mentions, or null if it has no badge. */
+export function countingRule(channel: Channel): string | null {
+  if (!hasBadge(channel)) return null;
+  if (mutedChannel(channel)) return "muted";
+  const guildId = channel.guild_id;
+  return [suppressed(guildId, "everyone"), suppressed(guildId, "roles") || memberOf(guildId, myId())?.roles].join();
+}
+
+/** The result of a poll has the author of the poll, who may be away. */
+const isOwn = (message: Message): boolean => message.author.id === myId() && message.type !== 46;
 
 /** Return whether a message counts as a mention in badges. */
 export function names(message: Message): boolean {
   const channel = channels[message.channel_id];
-  if (message.author.id === myId() || isBlocked(message.author.id)) return false;
+  if (isOwn(message) || isBlocked(message.author.id)) return false;
   // A mention adds the person to a thread, which may arrive after the message.
-  if (message.mentions.some((user) => user.id === myId())) return true;
+  if (message.mentions.some((user) => user.id === myId()) || hasOwnKeyword(message)) return true;
   if (!channel || (isThread(channel) && !channel.member)) return false;
-  if (isPrivate(channel)) return !mutedChannel(channel);
+  if (isPrivate(channel)) return isUserMessage(message) && !mutedChannel(channel);
   if (mutedGuild(channel.guild_id) || mutedChannel(channel)) return false;
   if (message.mention_everyone && !suppressed(channel.guild_id, "everyone")) return true;
   if (suppressed(channel.guild_id, "roles")) return false;
@@ -127,24 +145,20 @@ export function names(message: Message): boolean {
   return message.mention_roles.some((id) => held.includes(id));
 }
 
-let recount: (channelId: Id) => void = () => {};
-
-/** Set the function that asks the server for a channel's mention count when events cannot tell. */
-export function onStaleMentions(handler: typeof recount): void {
-  recount = handler;
-}
-
-export function setMentionCount(channelId: Id, mentions: number): void {
-  setReads(channelId, { last: reads[channelId]?.last ?? "0", mentions, mentionIds: [] });
+/** Replace a channel's read position and mention count with the server's. */
+export function setReadState(state: UnreadStateObject): void {
+  setReads(state.id, { last: state.last_read_id, mentions: state.mention_count, mentionIds: [], countedTo: state.last_message_id });
 }
 
 /** Take deleted messages out of a channel's badge. */
 function dropMentions(channelId: Id, deletedIds: Id[]): void {
   const read = reads[channelId];
+  // The server never marks a channel as read for a message that is deleted at once.
+  if (read && read.sent === read.last && deletedIds.includes(read.last)) markStale(channelId, "user");
   if (!read?.mentions) return;
   const known = read.mentionIds ?? [];
   const unidentified = read.mentions - known.length;
-  if (unidentified && deletedIds.some((id) => compare(id, read.last) > 0 && !known.includes(id))) recount(channelId);
+  if (unidentified && deletedIds.some((id) => compare(id, read.last) > 0 && !known.includes(id))) markStale(channelId);
   const mentionIds = known.filter((id) => !deletedIds.includes(id));
   setReads(channelId, { mentions: unidentified + mentionIds.length, mentionIds });
 }
@@ -163,31 +177,45 @@ export const reducers: Reducers = {
     setReads(reconcile(Object.fromEntries(entries.map((one) => [one.id, noted(one)]))));
   },
   MESSAGE_ACK(d: { channel_id: Id; message_id: Id; manual?: boolean; mention_count?: number }) {
+    if (d.manual) return setReads(d.channel_id, { last: d.message_id, mentions: d.mention_count ?? 0, manual: true, mentionIds: [] });
     const was = reads[d.channel_id];
-    const last = d.manual ? d.message_id : (newer(was?.last, d.message_id) as Id);
-    // An acknowledgement from before the newest mention keeps it: only the server can count mentions in between.
-    const keeps = compare(d.message_id, was?.named ?? "0") < 0;
-    const mentions = d.manual ? (d.mention_count ?? 0) : keeps ? (was?.mentions ?? 0) : 0;
-    setReads(d.channel_id, { last, mentions, manual: d.manual ?? false, mentionIds: keeps && !d.manual ? was?.mentionIds : [] });
+    const last = newer(was?.last, d.message_id) as Id;
+    const known = was?.mentionIds ?? [];
+    const mentionIds = known.filter((id) => compare(id, last) > 0);
+    const isPartial = compare(last, channels[d.channel_id]?.last_message_id ?? "0") < 0;
+    const unidentified = isPartial ? (was?.mentions ?? 0) - known.length : 0;
+    if (unidentified) markStale(d.channel_id, "user");
+    setReads(d.channel_id, { last, mentions: unidentified + mentionIds.length, manual: false, mentionIds });
   },
   MESSAGE_CREATE(d: Message) {
     const was = reads[d.channel_id];
-    // The result of a poll has the author of the poll, who may be away.
-    if (d.author.id === myId() && d.type !== 46) noteRead(d.channel_id, d.id);
-    else if (names(d) && !isBeingRead(d.channel_id)) {
-      const channel = channels[d.channel_id];
-      const last = was?.last ?? (channel ? lastRead(channel) : "0");
-      const mentionIds = [...(was?.mentionIds ?? []), d.id].slice(-MAX_MENTION_IDS);
-      setReads(d.channel_id, { last, mentions: (was?.mentions ?? 0) + 1, named: d.id, mentionIds });
+    // An own message arrives twice, possibly with others in between.
+    if (was && compare(d.id, was.last) <= 0) return;
+    if (isOwn(d)) {
+      noteRead(d.channel_id, d.id);
+      return setReads(d.channel_id, "sent", d.id);
     }
+    if (isBeingRead(d.channel_id) && !was?.manual) return;
+    const mayBeCounted = compare(d.id, was?.countedTo ?? "0") <= 0;
+    const counts = names(d);
+    // The server has the last word on keywords, which this page loads only after READY.
+    if (counts ? mayBeCounted || hasOwnKeyword(d) : !preferenceChanges()) markStale(d.channel_id, "user");
+    if (!counts || mayBeCounted) return;
+    const mentionIds = [...(was?.mentionIds ?? []), d.id].slice(-MAX_MENTION_IDS);
+    setReads(d.channel_id, { last: was?.last ?? "0", mentions: (was?.mentions ?? 0) + 1, mentionIds });
+  },
+  MESSAGE_UPDATE(d: Partial<Message> & { id: Id; channel_id: Id }) {
+    const { last = "0", mentions = 0, mentionIds = [] } = reads[d.channel_id] ?? {};
+    if (!d.author || compare(d.id, last) <= 0) return;
+    // An edit can remove a mention. Right after the post, it can also add a keyword.
+    const mayHaveCounted = mentionIds.includes(d.id) || mentions > mentionIds.length;
+    if ((mayHaveCounted && (d.edited_timestamp || d.flags)) || hasOwnKeyword(d as Message)) markStale(d.channel_id);
   },
   MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => dropMentions(d.channel_id, [d.id]),
   MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => dropMentions(d.channel_id, d.ids),
-  MESSAGES_RESTORE(d: { ids: Id[]; channel_id: Id }) {
-    if (d.ids.some((id) => compare(id, reads[d.channel_id]?.last ?? "0") > 0)) recount(d.channel_id);
-  },
+  MESSAGES_RESTORE: (d: { channel_id: Id }) => markStale(d.channel_id),
   THREAD_UPDATE(d: Channel) {
-    // READY has no read state of archived threads. When one comes back, its earlier messages count as read.
+    // READY has no read state of archived threads. When one comes back, its earlier messages count as read until the recount.
     const { thread_metadata: state, last_message_id: last } = d;
     if (state && last && !state.archived && !reads[d.id] && createdMs(last) < Date.parse(state.archive_timestamp)) noteRead(d.id, last);
   },

@@ -1,9 +1,12 @@
 // Chooses between a member's avatar in a guild and their main avatar.
 import { avatarUrl, memberAvatarUrl } from "../../core/api/cdn.ts";
-import type { Id, User } from "../../core/api/types.ts";
+import { type Id, isWebhook, type User } from "../../core/api/types.ts";
 import { memberOf } from "../guilds/guilds.ts";
+import { users } from "./users.ts";
 
-export function avatarIn(guildId: Id | undefined, user: User | undefined): string | undefined {
+export function avatarIn(guildId: Id | undefined, author: User | undefined): string | undefined {
+  // A message has its author as they were when it was loaded.
+  const user = author && !isWebhook(author) ? (users[author.id] ?? author) : author;
   if (!guildId || !user) return avatarUrl(user);
   return memberAvatarUrl(guildId, user.id, memberOf(guildId, user.id)?.avatar) ?? avatarUrl(user);
 }

@@ -61,7 +61,7 @@ function Messages(props: { of: Community }): JSX.Element {
   return (
     <span ref={result} tabindex="-1" aria-live="polite">
       <Show when={usage()} fallback={<Button busy={busy()} aria-label={words.measureOf({ name: props.of.name })} onClick={() => void measure()}>{words.measure}</Button>}>
-        {(one) => words.measured({ count: one().messages, size: bytes(one().message_bytes) })}
+        {(one) => <>{words.measured({ count: one().messages, size: bytes(one().message_bytes) })}</>}
       </Show>
     </span>
   );

@@ -92,8 +92,8 @@ export function AuthorRow(props: Props): JSX.Element {
           <span class={styles.warn}>{text.banned}</span> ·{" "}
         </Show>
         <span class={props.author.claimed_by ? styles.claimed : undefined}>{state()}</span>
-        <Show when={messages()}>{(words) => ` · ${words()}`}</Show>
-        <Show when={oldRoles()}>{(names) => ` · ${text.roles({ names: names() })}`}</Show>
+        <Show when={messages()}>{(words) => <>{` · ${words()}`}</>}</Show>
+        <Show when={oldRoles()}>{(names) => <>{` · ${text.roles({ names: names() })}`}</>}</Show>
       </OldSelf>
       <Show when={props.author.claimed_by && !props.author.restored && props.author.roles.length}>
         <Button class={styles.restore} onClick={restore}>

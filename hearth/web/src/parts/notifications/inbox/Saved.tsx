@@ -9,6 +9,7 @@ import { session } from "../../../store/users/session.ts";
 import { isFuture, today } from "../../../store/time/clock.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { attempt } from "../../../ui/toast.tsx";
+import { keepFresh } from "../../messages/keepFresh.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import { jumpTo } from "../../messages/jump.ts";
 import panel from "../../shell/Panel.module.css";
@@ -27,6 +28,10 @@ export default function Saved(): JSX.Element {
       return true;
     },
   );
+  // The access to a message may have changed since the list was loaded. On failure, the old list stays.
+  const reload = () => saved.list && loadSaved().catch(() => {});
+  void reload();
+  keepFresh(() => saved.list?.flatMap((entry) => entry.message ?? []), reload);
   return (
     <div class={panel.list} tabindex="0" role="group" aria-label={text.saved}>
       <LoadError of={load}>

@@ -16,6 +16,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { calm, loaded } from "../../../ui/loaded.ts";
 import { narrow } from "../../../ui/media.ts";
 import { navigate } from "../../../ui/router.ts";
+import { keepFresh } from "../../messages/keepFresh.ts";
 import { MessagePreview } from "../../messages/markup/Markdown.tsx";
 import { isWrittenByPerson } from "../../messages/messageMenu.ts";
 import panel from "../../shell/Panel.module.css";
@@ -90,13 +91,14 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
   onMount(() => sight.observe(card));
   onCleanup(() => sight.disconnect());
   const last = calm(() => props.channel.last_message_id, AGAIN_MS);
-  const [found] = createResource(
+  const [found, { refetch }] = createResource(
     () => seen() && ([props.channel.id, lastRead(props.channel), last()] as const),
     async ([id, after]) => {
       const [messages, total] = await Promise.all([newest(id, PREVIEWED), countAfter(id, after)]);
       return { total, messages: messages.filter((one) => compare(one.id, after) > 0).reverse() };
     },
   );
+  keepFresh(() => loaded(found)?.messages, refetch, (name, d) => name.startsWith("MESSAGE_DELETE") && d.channel_id === props.channel.id);
   return (
     <article ref={card} class={styles.card} tabindex="0" aria-label={whereIs(props.channel.id)}>
       <header>
@@ -105,7 +107,7 @@ function Card(props: { channel: Channel; onDone: () => void }): JSX.Element {
       </header>
       <p class="soft small">
         <Show when={loaded(found)?.total} fallback={" "}>
-          {(one) => (one().capped ? text.more : text.count)({ count: one().count })}
+          {(one) => <>{(one().capped ? text.more : text.count)({ count: one().count })}</>}
         </Show>
       </p>
       <LoadError of={found}>

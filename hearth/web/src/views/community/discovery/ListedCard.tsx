@@ -24,7 +24,7 @@ export function ListedCard(props: { guild: Listed; children?: JSX.Element }): JS
       <footer>
         <span class="soft small">
           {text.members({ count: props.guild.approximate_member_count })}
-          <Show when={props.guild.approximate_presence_count}>{(count) => ` · ${text.online({ count: count() })}`}</Show>
+          <Show when={props.guild.approximate_presence_count}>{(count) => <>{` · ${text.online({ count: count() })}`}</>}</Show>
         </span>
         {props.children}
       </footer>

@@ -1,0 +1,52 @@
+// Corrects the status of users who share no guild with this one. No event says when their updates start or stop.
+import { request } from "../../api/client.ts";
+import { ChannelType, type Id, type Presence, RelationshipType } from "../../core/api/types.ts";
+import { channels } from "../../store/guilds/channels.ts";
+import { members } from "../../store/guilds/guilds.ts";
+import { addStore } from "../../store/index.ts";
+import { relationships } from "../../store/users/relationships.ts";
+import { myId } from "../../store/users/session.ts";
+import { setStatus, statusOf, users } from "../../store/users/users.ts";
+
+const DELAY_MS = 300;
+
+/** Users with a DM. Their status is visible only if they have it open too, which only the server knows. */
+const uncertain = new Set<Id>();
+let timer: ReturnType<typeof setTimeout> | undefined;
+
+const isStranger = (id: Id) =>
+  id !== myId() && relationships[id]?.type !== RelationshipType.FRIEND && !Object.values(members).some((guild) => guild[id]);
+
+function check(ids: Id[]): void {
+  const strangers = ids.filter(isStranger);
+  if (!strangers.length) return;
+  const withDm = new Set(Object.values(channels).flatMap((dm) => (dm.type === ChannelType.DM && dm.recipient_ids) || []));
+  for (const id of strangers) {
+    if (statusOf(id) !== "offline") setStatus(id, "offline");
+    if (withDm.has(id)) uncertain.add(id);
+  }
+  // On failure they stay offline until their status changes.
+  if (uncertain.size) timer ??= setTimeout(() => void load().catch(() => {}), DELAY_MS);
+}
+
+async function load(): Promise<void> {
+  const ids = new Set(uncertain);
+  uncertain.clear();
+  timer = undefined;
+  for (const { user, status, activities } of await request<Presence[]>("GET", "/users/@me/presences")) {
+    if (ids.has(user.id) && statusOf(user.id) === "offline") setStatus(user.id, status, activities);
+  }
+}
+
+const checkRecipients = (d: { recipients?: { id: Id }[] }) => check(d.recipients?.map(({ id }) => id) ?? []);
+
+addStore({
+  reducers: {
+    RELATIONSHIP_ADD: (d: { id: Id }) => check([d.id]),
+    RELATIONSHIP_REMOVE: (d: { id: Id }) => check([d.id]),
+    CHANNEL_CREATE: checkRecipients,
+    CHANNEL_DELETE: checkRecipients,
+    GUILD_MEMBER_REMOVE: (d: { user: { id: Id } }) => check([d.user.id]),
+    GUILD_DELETE: () => check(Object.keys(users)),
+  },
+});

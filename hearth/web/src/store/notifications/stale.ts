@@ -1,0 +1,15 @@
+// Lets stores ask for the server's unread state of a channel, when events cannot keep it exact.
+import type { Id } from "../../core/api/types.ts";
+
+/** Whom a change affects. All members see a deletion at once, so their requests must be spread out. */
+export type Audience = "user" | "members";
+
+let handler: (channelId: Id, audience: Audience) => void = () => {};
+
+export function onStale(next: typeof handler): void {
+  handler = next;
+}
+
+export function markStale(channelId: Id, audience: Audience = "members"): void {
+  handler(channelId, audience);
+}
