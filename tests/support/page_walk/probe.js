@@ -1,0 +1,46 @@
+// Lets a test cut the gateway connection, navigate, and read what a page shows.
+window.walk = {
+  /** While true, new sockets fail. */
+  offline: false,
+  /** Whether the next RESUME names an unknown session, so that the page has to identify. */
+  forgetSession: false,
+  socket: null,
+
+  disconnect(forgetSession) {
+    Object.assign(this, { offline: true, forgetSession });
+    this.socket.close(4000);
+  },
+
+  reconnect() {
+    this.offline = false;
+    dispatchEvent(new Event("online"));
+  },
+
+  go(path) {
+    history.pushState(null, "", path);
+    dispatchEvent(new PopStateEvent("popstate"));
+  },
+
+  closePanel() {
+    document.querySelector('aside header button[aria-label^="Close"]')?.click();
+  },
+
+  lines() {
+    for (const announcer of document.querySelectorAll("[data-announcer]")) announcer.style.display = "none";
+    const links = [...document.querySelectorAll('nav a[href^="/channels"]')];
+    const labels = links.map((link) => `${link.pathname} ${link.ariaLabel ?? link.textContent}`);
+    return [location.pathname, document.title, ...labels, ...document.body.innerText.split("\n")];
+  },
+};
+
+window.WebSocket = class extends WebSocket {
+  constructor(url) {
+    super(url);
+    walk.socket = this;
+    if (walk.offline) this.close();
+  }
+
+  send(data) {
+    super.send(walk.forgetSession ? data.replace(/"session_id":"\w+"/, '"session_id":"0"') : data);
+  }
+};
