@@ -109,7 +109,7 @@ async def test_badges_and_times_stay_right_on_an_open_page(
     # A channel without a category comes first, so the page opens it.
     channel = (await ann.post(f"/guilds/{guild}/channels", {"name": "first"})).body["id"]
     before_connecting = await post(ann, other, f"<@{user}>")
-    await post(ann, channel, f"<t:{int(time.time()) + 9000}:R>")
+    await post(ann, channel, f"<t:{int(time.time()) + 7500}:R>")
     # It is about noon in this time zone, so the test never runs over midnight.
     zone = f"Etc/GMT{datetime.now(UTC).hour - 12:+}"
     bob = await WebUser.open(browser, server, "bob", timezone_id=zone)
@@ -129,6 +129,6 @@ async def test_badges_and_times_stay_right_on_an_open_page(
     await expect(row).to_contain_text(re.compile("Today.*in 2 hours"))
     # As after sleep, the time jumps and no timer fires early.
     await page.clock.set_system_time(datetime.now(UTC) + timedelta(days=1))
-    await expect(row).to_contain_text(re.compile("Yesterday.*21 hours ago"))
+    await expect(row).to_contain_text(re.compile("Yesterday.*22 hours ago"))
     await expect(page.locator("[data-composer]")).to_be_visible()
     assert bob.faults == []

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sinceWhen, stamp, stampWithin } from "./time.ts";
+import { ago, sinceWhen, stamp, stampWithin } from "./time.ts";
 
 const NOW = new Date(2026, 11, 18, 20, 30).getTime();
 const at = (day: number, hour: number) => new Date(2026, 11, day, hour, 5).getTime();
@@ -13,3 +13,8 @@ test("near days have names, also within a sentence", () => {
 test("the time since a message is as exact as people need it", () => {
   expect([at(18, 9), at(16, 9), at(2, 9)].map((one) => sinceWhen(one, NOW))).toEqual([expect.stringContaining(":05"), "Wednesday", expect.stringContaining("2026")]);
 });
+
+test.each([
+  [0, "now"], [-59, "59 seconds ago"], [3590, "in 1 hour"], [115 * 60, "in 2 hours"], [30 * 3600, "in 1 day"],
+  [47 * 3600, "in 2 days"], [-47 * 3600, "2 days ago"], [-360 * 86_400, "1 year ago"],
+])("%i seconds round to %s", (seconds, text) => expect(ago(seconds * 1000, 0)).toBe(text));

@@ -58,12 +58,16 @@ const UNITS: [Intl.RelativeTimeFormatUnit, number][] = [
   ["second", 1],
 ];
 const relative = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
+/** "In 1 day", because 30 hours from now need not be tomorrow. */
+const counted = new Intl.RelativeTimeFormat(locale);
 
 /** "3 minutes ago", "in 2 days". */
 export function ago(ms: number, nowMs: number): string {
   const seconds = Math.round((ms - nowMs) / 1000);
-  for (const [unit, size] of UNITS) {
-    if (Math.abs(seconds) >= size || size === 1) return relative.format(Math.trunc(seconds / size), unit);
+  for (const [index, [unit, size]] of UNITS.entries()) {
+    // Rounding can fill a unit: 59.6 minutes are an hour, and 12 months a year.
+    const smaller = UNITS[index + 1]?.[1] ?? 1;
+    if (Math.round(Math.abs(seconds) / smaller) >= Math.floor(size / smaller)) return counted.format(Math.sign(seconds) * Math.round(Math.abs(seconds) / size), unit);
   }
   return relative.format(0, "second");
 }
