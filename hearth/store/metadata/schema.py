@@ -55,7 +55,7 @@ from hearth.store.metadata.queries.oauth import (
 )
 from hearth.store.metadata.queries.operator import ALERTS, OPERATOR_LOG, STATISTICS, STORED_SETTINGS
 from hearth.store.metadata.queries.polls import OPEN_POLLS
-from hearth.store.metadata.queries.read_states import MENTIONS, MONOTONIC_READ_STATES
+from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
 from hearth.store.metadata.queries.relationships import (
     DISMISSED_MENTIONS,
     NOTES,
@@ -109,7 +109,7 @@ TABLES: tuple[Table[Any], ...] = (
     COMMANDS,
     COMMAND_PERMISSIONS,
     AUDIT_LOG,
-    MONOTONIC_READ_STATES,
+    READ_STATES,
     MENTIONS,
     RECIPIENTS,
     OPERATOR_LOG,

@@ -39,7 +39,11 @@ from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
 from hearth.store.metadata.queries.polls import PollQueries
-from hearth.store.metadata.queries.read_states import ReadStateQueries
+from hearth.store.metadata.queries.read_states import (
+    MONOTONIC_READ_STATES,
+    READ_STATES,
+    ReadStateQueries,
+)
 from hearth.store.metadata.queries.ready import ReadyQueries
 from hearth.store.metadata.queries.relationships import RelationshipQueries
 from hearth.store.metadata.queries.reports import ReportQueries
@@ -163,6 +167,8 @@ class SqlMetadataStore(
         self, cursors: Mapping[str, int], save: Iterable[Struct], delete: Iterable[Struct]
     ) -> bool:
         saves, deletes = schema.group_by_table(save), schema.group_by_table(delete)
+        # Consumers lag, so a user may have read further meanwhile.
+        saves = [(MONOTONIC_READ_STATES if t is READ_STATES else t, rows) for t, rows in saves]
 
         def step(connection: SqlConnection) -> bool:
             if advanced := consumers.advance(connection, cursors):

@@ -339,5 +339,5 @@ async def test_muting_all_dms_clears_their_badges(app: AppHarness):
     await say(app, ANN, "hello", dm)
     await listed(app, BOB)
     for muted, count in ((False, 1), (True, 0)):
-        await app.call("update_user_guild_settings", BOB, {"muted": muted}, guild_id="@me")
+        await app.call("update_notification_settings", BOB, {"muted": muted}, guild_id="@me")
         assert (await app.call("get_unread_state", BOB, channel_id=dm))["mention_count"] == count

@@ -291,8 +291,7 @@ async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHar
         found = await app.call("list_contact_presences", ANN)
         return [(int(each["user"]["id"]), each["status"]) for each in found]
 
-    params = {"user_id": BOB, "session_id": "s", "client": "web"}
-    await dispatch(app.entry, OPERATIONS["set_session_presence"], SYSTEM, params, PresencePut())
+    await show(app, BOB, "online")
     await app.call("create_dm", ANN, {"recipient_id": str(BOB)})
     assert await listed() == []
     await app.call("create_dm", BOB, {"recipient_id": str(ANN)})

@@ -1,7 +1,7 @@
 // Lets stores ask for the server's unread state of a channel, when events cannot keep it exact.
 import type { Id } from "../../core/api/types.ts";
 
-/** Whom a change affects. All members see a deletion at once, so their requests must be spread out. */
+/** The people who see a change. All members see a deletion at once, so their requests must be spread out. */
 export type Audience = "user" | "members";
 
 let handler: (channelId: Id, audience: Audience) => void = () => {};
