@@ -1,5 +1,6 @@
 """A sans-I/O DAVE client on top of davey, the MLS library of discord.py and discord.js."""
 
+import re
 from contextlib import suppress
 from typing import Any
 
@@ -12,9 +13,10 @@ Response = tuple[int, Any]
 
 
 class DaveClient:
-    """Responds to the server as the whitepaper describes."""
+    """Responds to the server as the whitepaper describes, or as the web client does."""
 
-    def __init__(self, user_id: int, channel_id: int) -> None:
+    def __init__(self, user_id: int, channel_id: int, *, is_browser: bool = False) -> None:
+        self.is_browser = is_browser
         self.user_id, self.channel_id = user_id, channel_id
         self.session = davey.DaveSession(1, user_id, channel_id)
         self.transition_id = 0
@@ -58,8 +60,9 @@ class DaveClient:
                 self.transition_id = int.from_bytes(d[:2])
                 (session.process_commit if op == 29 else session.process_welcome)(d[2:])
                 return [(23, {"transition_id": self.transition_id})]
-        except ValueError:
-            return self.report()
+        except ValueError as error:
+            if not (self.is_browser and re.search("NoMatchingKeyPackage|PendingGroup", str(error))):
+                return self.report()
         return []
 
     def encrypt(self, frame: bytes) -> bytes:

@@ -2,6 +2,8 @@
 
 from collections import deque
 from collections.abc import Callable
+from itertools import permutations
+from math import inf
 from random import Random
 from typing import Any
 
@@ -41,7 +43,7 @@ class Call:
         self.run()
 
     def join(self, user: int) -> None:
-        self.clients[user] = DaveClient(user, CHANNEL)
+        self.clients[user] = DaveClient(user, CHANNEL, is_browser=user != LIBRARY)
         self.inbox[user], self.outbox[user] = deque(), deque()
         self.group.join(user, self.now, is_browser=user != LIBRARY)
         if user == LIBRARY:
@@ -106,6 +108,46 @@ class Call:
 
     def count(self, op: int, user: int | None = None) -> int:
         return sum(entry[1] == op and user in (None, entry[0]) for entry in self.log)
+
+
+class SlowCall(Call):
+    """A call in which some clients take up to `delays` seconds for each step, one at a time."""
+
+    TICK_S = 0.25
+    EXPOSURE_S = 3.5
+    """Browsers pause 5 s after a key holder leaves. The room and the network need some of that."""
+
+    def __init__(self, size: int, seed: int) -> None:
+        super().__init__(size)
+        self.random = Random(seed)
+        self.delays: dict[int, float] = {}
+        self.busy_until: dict[int, float] = {}
+
+    def tick(self) -> None:
+        self.now += self.TICK_S
+        self.advance()
+        while users := [user for user in self.clients if self.is_due(user)]:
+            for user in users:
+                self.busy_until.pop(user, None)
+                self.deliver(user)
+                while self.outbox.get(user):
+                    self.submit(user)
+            self.advance()
+
+    def is_due(self, user: int) -> bool:
+        if not self.inbox[user]:
+            return False
+        delay = self.delays.get(user, 0) if self.inbox[user][0][0] in (24, 27, 29, 30) else 0
+        done_at = self.now + delay * self.random.uniform(0.3, 1)
+        return self.now >= self.busy_until.setdefault(user, done_at)
+
+    def play(self, seconds: float, *audible: int) -> None:
+        """Let time pass. The `audible` users must hear each other throughout."""
+        for _ in range(int(seconds / self.TICK_S)):
+            self.tick()
+            for speaker, listener in permutations(audible, 2):
+                frame = self.clients[speaker].encrypt(b"audio")
+                assert self.clients[listener].decrypt(speaker, frame) == b"audio", self.now
 
 
 def withhold(*ops: int) -> Fault:
@@ -187,6 +229,68 @@ def test_any_interleaving_converges(seed: int) -> None:
         call.check(*call.clients, without=leaver)
 
 
+@pytest.mark.parametrize("seed", sample(range(200)))
+def test_slow_members_get_in_and_never_silence_the_others(seed: int) -> None:
+    call = SlowCall(0, seed)
+    random = call.random
+    call.join(8)
+    call.join(9)
+    for _ in range(25):
+        user = random.randint(1, 5)
+        # A device can become slow at any time.
+        call.delays[user] = random.choice((0, 1.5, 4, 12, 25, 55))
+        if user not in call.clients:
+            call.join(user)
+        elif random.random() < 0.5:
+            call.group.resume(user, call.now)
+        else:
+            call.leave(user)
+            call.play(call.EXPOSURE_S, 8, 9)
+            assert user not in call.clients[8].roster
+        call.play(random.choice((0.25, 0.25, 1, 5, 20)), 8, 9)
+    while any(call.inbox.values()) or call.wake_at < inf:
+        call.play(5, 8, 9)
+        assert call.now < 3000
+    assert call.expelled == {}
+    call.check(*call.clients)
+
+
+@pytest.mark.parametrize("delay_s", [6, 25, 55])
+def test_slow_members_start_a_call_and_keep_their_keys_while_others_join(delay_s: float) -> None:
+    call = SlowCall(0, seed=1)
+    call.delays = dict.fromkeys((1, 2, 3), delay_s)
+    for newcomers in ((1, 2), (3,)):
+        for user in newcomers:
+            call.join(user)
+        call.play(5 * delay_s)
+        call.check(*call.clients)
+    assert call.count(24) == 3
+
+
+def test_slow_founders_do_not_delay_prompt_newcomers() -> None:
+    call = SlowCall(0, seed=1)
+    call.delays = {1: 25, 2: 25}
+    call.join(1)
+    call.join(2)
+    while call.count(26) < 2:
+        call.tick()
+    call.join(3)
+    call.join(4)
+    call.play(2)
+    call.play(150, 3, 4)
+    call.check(1, 2, 3, 4)
+
+
+def test_a_welcome_for_a_replaced_key_package_starts_no_chain_of_resets() -> None:
+    call = SlowCall(2, seed=1)
+    call.delays[3] = 8
+    call.join(3)
+    call.group.resume(3, call.now)
+    call.play(40, 1, 2)
+    call.check(1, 2, 3)
+    assert call.count(31) == 0
+
+
 @pytest.mark.parametrize("others", [(), (4,)])
 def test_the_proposal_for_a_leaver_is_revoked(others: tuple[int, ...]) -> None:
     call = Call(2)
@@ -224,7 +328,7 @@ def test_a_withheld_message_removes_only_its_sender(ops: tuple[int, ...]) -> Non
     call.run()
     assert call.count(22, 1) == executed + 1
     call.check(1, 2, without=leaver)
-    call.run(limits.KEY_PACKAGE_TIMEOUT_S)
+    call.run(limits.KEY_PACKAGE_TIMEOUT_S * limits.BROWSER_TIMEOUT_FACTOR)
     assert call.expelled == {4: "timeout"}
     call.check(1, 2)
 
@@ -248,7 +352,7 @@ def test_only_a_withheld_commit_removes_its_sender(user: int, commit: str) -> No
         call.outbox[user] += delayed
     elif commit == "lost":
         call.group.resume(user, call.now)
-    call.run(60)
+    call.run(limits.COMMIT_TIMEOUT_S * limits.BROWSER_TIMEOUT_FACTOR)
     assert call.expelled == ({user: "timeout"} if commit == "withheld" else {})
     call.check(*call.clients)
 
@@ -278,8 +382,9 @@ def test_a_key_package_that_members_reject_is_left_out() -> None:
 
     call.faults = {1: reject, 2: reject, 3: withhold(28)}
     call.join(3)
-    call.run(20)
-    call.check(1, 2)
+    for seconds in (limits.COMMIT_TIMEOUT_S, 20):
+        call.run(seconds)
+        call.check(1, 2)
     assert call.expelled == {}
 
 

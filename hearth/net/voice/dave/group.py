@@ -19,12 +19,15 @@ COMMITTER_TIMEOUT_S = 1.0
 """How long the preferred committers have before another member gets its turn."""
 
 ROUND_TIMEOUT_S = 3.0
-"""A group without a commit for this long is replaced, which retires its keys too."""
+"""A group that takes this long to remove a leaver is replaced, which retires its keys too."""
 
 FOUNDING_TIMEOUT_S = 10.0
 """The same for a new group, which has no keys to retire."""
 
 TRANSITION_TIMEOUT_S = 2.0
+URGENT_TRANSITION_TIMEOUT_S = 0.5
+"""Applies while a leaver holds the keys, because browsers soon stop sending."""
+
 READY_TIMEOUT_S = 15.0
 """A client that does not confirm a transition starts over. A second miss in a row removes it."""
 
@@ -36,6 +39,12 @@ COMMIT_TIMEOUT_S = 30.0
 
 RESUME_GRACE_S = 2.0
 """Responses that are still missing this long after a resume were lost with the old socket."""
+
+BROWSER_TIMEOUT_FACTOR = 4
+"""Extends a browser's own deadlines. Starting over would only give a slow device more work."""
+
+LAG_FACTOR = 4
+"""How much longer than its recent responses a client's next one may take."""
 
 COMMIT_BYTES_PER_LEAF = 2048
 """Bounds what one member can make the server send to all others."""
@@ -64,6 +73,30 @@ class _Client:
     missed_transitions: int = 0
     resync_at: float = inf
     keyed_at: float = inf
+    lag_s: float = 0.0
+    """The peak of its recent response times."""
+    busy_since: float = inf
+
+    @property
+    def is_slow(self) -> bool:
+        return self.lag_s > COMMITTER_TIMEOUT_S
+
+    def deadline(self, timeout_s: float, now: float) -> float:
+        return now + timeout_s * (BROWSER_TIMEOUT_FACTOR if self.is_browser else 1)
+
+    def record_request(self, now: float) -> None:
+        self.busy_since = min(self.busy_since, now)
+
+    def record_response(self, now: float) -> None:
+        """Measure the lag. A slow browser that works through its backlog gets more time."""
+        self.lag_s = max(now - self.busy_since, self.lag_s / 2)
+        self.busy_since = now if self.packages_owed or self.unconfirmed else inf
+        if not (self.is_browser and self.is_slow):
+            return
+        extended = self.deadline(READY_TIMEOUT_S, now)
+        self.unconfirmed = dict.fromkeys(self.unconfirmed, extended)
+        self.package_deadline = max(self.package_deadline, extended)
+        self.commit_deadline = self.commit_deadline and max(self.commit_deadline, extended)
 
     @property
     def reset_at(self) -> float:
@@ -96,7 +129,7 @@ class _Round:
 class _Transition:
     recipients: list[_Client]
     waiting: set[_Client]
-    deadline: float
+    started_at: float
 
 
 class DaveGroup:
@@ -142,7 +175,7 @@ class DaveGroup:
             return
         client.commit_deadline = None
         if client.packages_owed or client.unconfirmed:
-            client.resync_at = now + RESUME_GRACE_S
+            client.resync_at = now + RESUME_GRACE_S + LAG_FACTOR * client.lag_s
 
     def downgrade(self) -> None:
         """End the group without awaiting confirmations, so a slow client can't delay a newcomer."""
@@ -167,6 +200,10 @@ class DaveGroup:
     def _members(self) -> list[_Client]:
         return [client for client in self._clients.values() if client.leaf_index is not None]
 
+    def _is_exposed(self) -> bool:
+        """Return whether someone who has left holds the keys."""
+        return any(leaf.user_id not in self._clients for leaf in self._leaves.values())
+
     def _request_package(self, client: _Client, now: float, *, prepare_epoch: bool = True) -> None:
         self._expect_package(client, now)
         if prepare_epoch:
@@ -177,7 +214,9 @@ class DaveGroup:
     def _expect_package(self, client: _Client, now: float) -> None:
         self._withdraw(client, now)
         client.packages_owed += 1
-        client.package_deadline = min(client.package_deadline, now + KEY_PACKAGE_TIMEOUT_S)
+        client.record_request(now)
+        deadline = client.deadline(KEY_PACKAGE_TIMEOUT_S, now)
+        client.package_deadline = min(client.package_deadline, deadline)
 
     def _withdraw(self, client: _Client, now: float) -> None:
         """Discard a client's MLS state. The next round removes its leaf."""
@@ -232,6 +271,7 @@ class DaveGroup:
             self._receive_ready(client, message.transition_id, now)
         else:
             self._receive_report(client, message.transition_id, now)
+        client.record_response(now)
         if not client.packages_owed and not client.unconfirmed:
             client.resync_at = inf
 
@@ -319,7 +359,7 @@ class DaveGroup:
         if self._round is not None:
             self._advance_round(self._round, now)
         transition = self._transition
-        if transition is not None and (not transition.waiting or now >= transition.deadline):
+        if transition is not None and (not transition.waiting or now >= self._execute_at()):
             self._execute(transition)
         if self._transition is None:
             if self.epoch and len(self._members()) < 2:
@@ -328,23 +368,38 @@ class DaveGroup:
                 self._propose(now)
         return self._next_deadline(now)
 
+    def _execute_at(self) -> float:
+        if self._transition is None:
+            return inf
+        timeout_s = URGENT_TRANSITION_TIMEOUT_S if self._is_exposed() else TRANSITION_TIMEOUT_S
+        return self._transition.started_at + timeout_s
+
+    def _restart_at(self, round_: _Round) -> float:
+        """Return when to give up on a round. That silences everyone, so only a leave is urgent."""
+        if self._is_exposed() or not round_.asked:
+            return round_.asked_at + ROUND_TIMEOUT_S
+        timeout_s = COMMIT_TIMEOUT_S if self.epoch else FOUNDING_TIMEOUT_S
+        return round_.asked_at + timeout_s + LAG_FACTOR * min(c.lag_s for c in round_.asked)
+
     def _next_deadline(self, now: float) -> float:
-        times = [inf if self._transition is None else self._transition.deadline]
+        times = [self._execute_at()]
         if self._round is not None:
-            timeouts = COMMITTER_TIMEOUT_S, ROUND_TIMEOUT_S, FOUNDING_TIMEOUT_S
-            times += [self._round.asked_at + timeout for timeout in timeouts]
+            times += [self._round.asked_at + COMMITTER_TIMEOUT_S, self._restart_at(self._round)]
         for user_id, client in self._clients.items():
             times += [client.expel_at, client.reset_at, self._reputation.admit_at(user_id)]
         return min((time for time in times if time > now), default=inf)
 
-    def _propose(self, now: float) -> None:
-        members = self._members()
-        stale = sorted(self._leaves.keys() - {member.leaf_index for member in members})
-        packages = {
+    def _admissible_packages(self, now: float) -> dict[_Client, KeyPackage]:
+        return {
             client: client.package
             for user_id, client in self._clients.items()
             if client.package and now >= self._reputation.admit_at(user_id)
         }
+
+    def _propose(self, now: float) -> None:
+        members = self._members()
+        stale = sorted(self._leaves.keys() - {member.leaf_index for member in members})
+        packages = self._admissible_packages(now)
         if not (packages or stale) or len(members) + len(packages) < 2:
             return
         adds = {
@@ -358,8 +413,9 @@ class DaveGroup:
         for client in dict.fromkeys([min(members or adds, key=self._rank), *libraries]):
             self._ask(self._round, client, now)
 
-    def _rank(self, client: _Client) -> tuple[int, int, float]:
-        return self._suspicion(client), len(client.unconfirmed), self._activity(client.user_id)
+    def _rank(self, client: _Client) -> tuple[int, int, bool, float]:
+        activity = self._activity(client.user_id)
+        return self._suspicion(client), len(client.unconfirmed), client.is_slow, activity
 
     def _suspicion(self, client: _Client) -> int:
         return self._reputation.suspicion(client.user_id)
@@ -367,6 +423,7 @@ class DaveGroup:
     def _ask(self, round_: _Round, client: _Client, now: float) -> None:
         round_.asked.append(client)
         round_.asked_at = now
+        client.record_request(now)
         client.commit_deadline = client.commit_deadline or inf
         proposals = round_.encode_for(client)
         self._send(client.user_id, messages.PROPOSALS, _APPEND + mls.vector(proposals))
@@ -385,13 +442,17 @@ class DaveGroup:
                     self._reputation.suspect(client.user_id, now)
                 for client in unasked:
                     self._ask(round_, client, now)
-            elif now >= round_.asked_at + ROUND_TIMEOUT_S:
+            elif now >= self._restart_at(round_):
                 self._restart(now)
+        elif all(client.is_slow for client in round_.adds) and any(
+            not client.is_slow for client in self._admissible_packages(now)
+        ):
+            self._restart(now)  # A newcomer will found the group sooner.
         elif unasked := [client for client in round_.adds if client not in round_.asked]:
             if is_late:
                 self._reputation.suspect(round_.asked[-1].user_id, now)
-                self._ask(round_, min(unasked, key=self._suspicion), now)
-        elif now >= round_.asked_at + FOUNDING_TIMEOUT_S:
+                self._ask(round_, min(unasked, key=self._rank), now)
+        elif now >= self._restart_at(round_):
             if len(round_.adds) > 2:
                 # Everyone may be rejecting the same key package. Try without the newest client.
                 self._reputation.quarantine(next(reversed(round_.adds)).user_id, now)
@@ -412,16 +473,17 @@ class DaveGroup:
         self.epoch, self._round, self._committer_id = self.epoch + 1, None, committer.user_id
         for client in round_.asked:
             if client.commit_deadline == inf:
-                client.commit_deadline = now + COMMIT_TIMEOUT_S
+                client.commit_deadline = client.deadline(COMMIT_TIMEOUT_S, now)
 
         recipients, transition_id = members + added, self._next_transition_id()
         # Between two clients, it is one's word against the other's.
         self._verifiers = {*recipients} - {committer} if len(recipients) > 2 else set()
         # Nobody waits twice for the same client.
         prompt = {c for c in recipients if not c.unconfirmed and not c.missed_transitions}
-        self._transition = _Transition(recipients, prompt, now + TRANSITION_TIMEOUT_S)
+        self._transition = _Transition(recipients, prompt, now)
         for client in recipients:
-            client.unconfirmed[transition_id] = now + READY_TIMEOUT_S
+            client.unconfirmed[transition_id] = client.deadline(READY_TIMEOUT_S, now)
+            client.record_request(now)
         announcement = transition_id.to_bytes(2) + commit.commit
         with_proposals = {"data": announcement, "proposals": round_.encode_for(committer)}
         for client in members:

@@ -17,6 +17,8 @@ const GRACE_MS = { first: 1_000, interrupted: 2_000, retry: 6_000 };
 /** Without a relay, ICE finds a path within this many round trips, even over TCP. */
 const ICE_ROUND_TRIPS = 4;
 const MIN_GRACE_MS = 600;
+/** A busy page stretches each step. It learns late that ICE has succeeded, and a WebSocket would burden it further. */
+const GRACE_STEPS = 10;
 const PING_TIMEOUT_MS = 3_000;
 const PING_RETRY_MS = 500;
 const FIRST_PROBE_MS = 2_000;
@@ -65,11 +67,12 @@ export class Fallback {
     this.timer = undefined;
   }
 
-  private startGrace(): void {
+  private startGrace(steps = GRACE_STEPS): void {
     this.timer = setTimeout(() => {
+      if (steps > 1) return this.startGrace(steps - 1);
       this.stop();
       this.listener.expired();
-    }, this.graceMs[this.stage]);
+    }, this.graceMs[this.stage] / GRACE_STEPS);
   }
 
   /** Delay the grace period while the whole network is down. A WebSocket wouldn't help, and WebRTC recovers by itself. */

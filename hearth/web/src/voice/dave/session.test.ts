@@ -192,10 +192,19 @@ test("a welcome to a group with a hidden member is rejected", () => {
   expect([bob.speak(), bob.hear("1", ann.speak())]).toEqual([SILENCE, null]);
 });
 
+test("a member that has started over ignores a welcome and a commit for its previous keys", () => {
+  const [ann, bob] = [new Member("1", ["2"]), new Member("2", ["1"])];
+  propose(ann, bob);
+  bob.prepare();
+  bob.receive(OP.COMMIT, announce(ann, bob));
+  expect(bob.sent.map(({ op }) => op)).toEqual([OP.KEY_PACKAGE, OP.KEY_PACKAGE]);
+  expect(group(undefined, bob)[0].hear("2", bob.speak())).toEqual(SPEECH);
+});
+
 test("a member rejoins after an invalid commit, but not forever", () => {
   const [, bob] = group();
-  const corrupt = () => bob.receive(OP.COMMIT, base64([0, 2, 1, 2, 3]));
-  corrupt();
+  const corrupt = (op = OP.WELCOME) => bob.receive(op, base64([0, 2, 1, 2, 3]));
+  corrupt(OP.COMMIT);
   const [ann] = group(undefined, bob);
   expect(ann.hear("2", bob.speak())).toEqual(SPEECH);
   for (let i = 0; i < 5; i += 1) corrupt();

@@ -8,6 +8,8 @@ const RETENTION_MS = 10_000;
 /** Failed handshakes in a row after which the connection is replaced. */
 const MAX_FAILURES = 5;
 const APPEND = 0;
+/** davey's errors for a welcome or commit that was on its way when we started over. */
+const OUTDATED = /NoMatchingKeyPackage|PendingGroup/;
 
 const decode = (d: unknown, field = "data"): Bytes => Uint8Array.from(atob((d as Record<string, string>)[field] ?? ""), (char) => char.charCodeAt(0));
 const encode = (bytes: Iterable<number>) => ({ data: btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")) });
@@ -164,8 +166,14 @@ export class Session {
   /** davey switches the sending key at once, so there is nothing left to do when the server executes the transition. */
   private enterEpoch(mls: MlsSession, op: number, data: Bytes): void {
     this.transitionId = new DataView(data.buffer).getUint16(0);
-    if (op === OP.COMMIT) mls.processCommit(data.slice(2));
-    else mls.processWelcome(data.slice(2));
+    try {
+      if (op === OP.COMMIT) mls.processCommit(data.slice(2));
+      else mls.processWelcome(data.slice(2));
+    } catch (error) {
+      // Starting over again would outdate the next welcome too.
+      if (!mls.ready && OUTDATED.test(String(error))) return;
+      throw error;
+    }
     // davey checks the users in proposals, but not those in the resulting group.
     const members = mls.getUserIds();
     if (new Set(members).size < members.length || members.some((userId) => !this.announced.has(userId))) throw new Error("unexpected group member");
