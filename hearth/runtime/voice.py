@@ -45,6 +45,8 @@ def apply_voice_changes(
     aggregate: Aggregate,
     changes: Sequence[VoiceStateChange],
     events: Iterable[Event] = (),
+    *,
+    by_moderator: bool = False,
 ) -> None:
     """Apply voice state changes, with their events and their effects on channels."""
     snapshot = aggregate.snapshot
@@ -68,7 +70,9 @@ def apply_voice_changes(
             states.pop(before.user_id, None)
             aggregate.tickets.pop(before.user_id, None)
             delete.append(before)
-            pending_events.append(VoiceStateUpdate(before, before.channel_id, gone=True))
+            pending_events.append(
+                VoiceStateUpdate(before, before.channel_id, gone=True, by_moderator=by_moderator)
+            )
     occupied = {state.channel_id for state in states.values()}
     for channel_id in touched:
         if snapshot.guild is None:

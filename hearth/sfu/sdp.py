@@ -332,9 +332,11 @@ def _media_lines(section: MediaSection, own: SsrcPair | None, *, stereo: bool) -
     for codec in section.codecs:
         number = codec.payload_type
         if codec.name == "opus":
+            # Silence suppression would cut the quiet passages from a screen's audio.
+            mode = "stereo=1" if stereo else "usedtx=1"
             lines += [
                 f"a=rtpmap:{number} opus/48000/2",
-                f"a=fmtp:{number} minptime=10;useinbandfec=1;usedtx=1{';stereo=1' * stereo}",
+                f"a=fmtp:{number} minptime=10;useinbandfec=1;{mode}",
             ]
             continue
         lines.append(f"a=rtpmap:{number} {codec.name}/90000")

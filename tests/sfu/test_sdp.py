@@ -54,7 +54,7 @@ def test_an_inactive_section_keeps_its_layers_extensions_and_feedback():
 def test_stereo_is_requested_only_for_chosen_sections(stereo: tuple[str, ...]):
     audio = answered(OFFER, *stereo)[1]
     (format_line,) = [line for line in audio if line.startswith("a=fmtp:111 ")]
-    assert ("stereo=1" in format_line) == (stereo == ("0",))
+    assert ("stereo=1" in format_line) == ("usedtx" not in format_line) == (stereo == ("0",))
 
 
 @pytest.mark.parametrize(

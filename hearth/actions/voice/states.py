@@ -237,7 +237,7 @@ class VoiceModeration:
             await scope.write_audit(
                 AuditDraft(AuditAction.MEMBER_DISCONNECT, None, options=options)
             )
-            apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)])
+            apply_voice_changes(scope.runtime, scope.aggregate, [(state, None)], by_moderator=True)
         elif self.target.id != state.channel_id:
             options = {"channel_id": str(self.target.id), "count": "1"}
             await scope.write_audit(AuditDraft(AuditAction.MEMBER_MOVE, None, options=options))

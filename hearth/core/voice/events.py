@@ -35,6 +35,8 @@ class VoiceStateUpdate(Event):
     """The channel that the user left, or None."""
     gone: bool = False
     """Whether the user is in no channel now. `state` is then the old one."""
+    by_moderator: bool = False
+    """Whether a moderator disconnected the user. Only their own client is told."""
 
     @property
     def channel_id(self) -> int:

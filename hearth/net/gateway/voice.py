@@ -141,7 +141,13 @@ class VoiceSessionTracker:
             for session in cohort.sessions:
                 if not session.intents & event.intent:
                     continue
-                if sees_new or session.user_id == event.user_id:
+                if event.by_moderator and session.is_user and session.user_id == event.user_id:
+                    d = {
+                        **msgspec.json.decode(_encode(event.data(aggregate))),
+                        "by_moderator": True,
+                    }
+                    self._send(session, Payload.from_json(event.name, _encode(d)))
+                elif sees_new or session.user_id == event.user_id:
                     full = full or Payload.from_json(event.name, _encode(event.data(aggregate)))
                     self._send(session, full)
                 elif sees_old:

@@ -93,7 +93,7 @@ class Callers:
             await page.wait_for_selector("[data-voice=connected]")
             yield await page.evaluate("window.clickedAt")
             _check_transport("Chromium", await page.evaluate(USES_WEBRTC_JS), webrtc)
-            await page.get_by_role("button", name="Disconnect").click()
+            await page.get_by_role("button", name="Disconnect").last.click()
 
     @asynccontextmanager
     async def join_firefox(self, *, webrtc: bool, script: str = "") -> AsyncGenerator[float]:

@@ -211,7 +211,7 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     await hears(ann, 880)
     await bob.hears(440)
     # A user who leaves is not seen or heard any more.
-    await ann.click("button", "Leave voice")
+    await ann.click("button", "Disconnect")
     await bob.hears()
     await expect(bob.voice("General", "ann")).to_have_count(0)
     assert ann.faults == bob.faults == []

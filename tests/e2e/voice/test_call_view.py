@@ -114,6 +114,15 @@ async def test_volume_quality_and_reloads_on_a_phone(
     await hears_level(bob, 0.8, 1)
     await page.keyboard.press("Escape")
 
+    # The input and output volume apply to a running call.
+    for percent, low, high in (("25", 0.09, 0.13), ("100", 0.8, 1)):
+        for user, label in ((ann, "Input volume"), (bob, "Output volume")):
+            await user.page.get_by_role("button", name="Settings", exact=True).click()
+            await user.page.get_by_role("link", name="Voice and video").click()
+            await user.page.get_by_role("slider", name=label).fill(percent)
+            await user.page.get_by_role("button", name="Close settings").click()
+        await hears_level(bob, low, high)
+
     # Amplified audio follows the output device too.
     await page.get_by_role("button", name="Output device").click()
     await page.get_by_role("menuitemradio", name="Fake Audio Output 2").click()
@@ -134,6 +143,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     # Its audio is stereo, so the level is the mean of a loud and a silent channel.
     await hears_level(bob, 0.22, 0.28)
     await bob.until(SIDES)
+    await ann.until(f"{SENDERS}.at(-1).getParameters().encodings[0].maxBitrate === 128000")
     # Recorded system audio must not contain the voices of the call.
     for options in ("screenOptions.audio", "navigator.mediaDevices.getSupportedConstraints()"):
         assert await ann.page.evaluate(f"{options}.restrictOwnAudio")
@@ -155,6 +165,7 @@ async def test_volume_quality_and_reloads_on_a_phone(
     # A moderator's disconnect outlasts a reload.
     await owner.patch(f"/guilds/{guild_id}/members/{state['user_id']}", {"channel_id": None})
     await expect(page.locator("[data-voice]")).to_have_attribute("data-voice", "failed")
+    await expect(page.locator("[data-note=failure]")).to_contain_text("A moderator removed you.")
     await page.reload()
     await bob.connected()
 

@@ -45,7 +45,7 @@ INTERFACE: list[Step] = [
 """Steps that one transport is enough for."""
 
 NOT_PRESSED = {
-    "Disconnect": "test_voice.py",
+    "Retry microphone|No microphone: try again": "test_failures.py",
     r"\d+ viewers?: .*": "only lists people",
     ".*: show details": "only shows statistics",
     "Copy privacy code": "only copies text",

@@ -197,7 +197,7 @@ async def test_an_unavailable_microphone_is_explained(
     await strip.get_by_role("button", name="Mute").click()
     await ann.hears()
     await strip.get_by_role("link").click()
-    await room.get_by_role("button", name="Leave voice").click()
+    await room.get_by_role("button", name="Disconnect").click()
     await expect(ann.voice("Kitchen", "bob")).to_have_count(0)
     assert ann.faults == bob.faults == eye.faults == []
 
@@ -262,6 +262,12 @@ async def test_blocked_routes_are_avoided_or_explained(
     await expect(panel.get_by_text("needs Safari or iOS 26")).to_be_visible()
     await bob.page.evaluate("shut = ''")
     await panel.get_by_role("button", name="Try again").click()
+    await bob.is_in()
+    await bob.hears(440)
+    # A connection that looks healthy but decrypts nothing is reported and replaced.
+    await bob.page.evaluate("""sockets.findLast(({ url }) => url.includes('/voice')).onmessage(
+      { data: JSON.stringify({ op: 5, d: { user_id: '1', mid: '2' } }) })""")
+    await expect(bob.page.locator("[data-voice]")).to_have_text("Reconnecting…")
     await bob.is_in()
     await bob.hears(440)
     assert ann.faults == bob.faults == eye.faults == []

@@ -87,7 +87,7 @@ async def test_two_users_talk_and_a_moderator_mutes_and_moves_them(
     await bob.hears(440)
     assert await shared_code(ann, bob) != code
     # A user who leaves disappears for everyone.
-    await bob.page.get_by_role("button", name="Disconnect").click()
+    await bob.page.get_by_role("button", name="Disconnect").last.click()
     await expect(ann.voice("Attic", "bob")).to_have_count(0)
     await ann.hears()
     await expect(bob.page.locator("[data-voice]")).to_have_count(0)
@@ -423,6 +423,6 @@ async def test_a_call_rings_until_it_is_answered(
     await ann.hears(880)
     await bob.page.keyboard.press("Control+Alt+Shift+v")
     await expect(bob.page.locator("[data-composer]")).to_be_focused()
-    await ann.page.get_by_role("button", name="Disconnect").click()
+    await ann.page.get_by_role("button", name="Disconnect").last.click()
     await bob.hears()
     assert ann.faults == bob.faults == []

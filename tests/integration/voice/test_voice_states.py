@@ -75,6 +75,20 @@ async def test_a_session_gets_the_address_and_token_for_voice(guild_env: Gateway
     assert "VOICE_SERVER_UPDATE" not in other.names()
 
 
+async def test_only_the_user_learns_that_a_moderator_removed_them(guild_env: GatewayEnv) -> None:
+    bob, cat = [await guild_env.connect(f"token{who}") for who in (BOB, CAT)]
+    for channel in (TALK, None, TALK):
+        join(bob, channel)
+        await guild_env.settle()
+    await guild_env.call(
+        "update_guild_member", OPERATOR, {"channel_id": None}, guild_id=GUILD_ID, user_id=BOB
+    )
+    await guild_env.settle()
+    for client, last in ((bob, True), (cat, None)):
+        flags = [d.get("by_moderator") for t, d in client.take() if t == "VOICE_STATE_UPDATE"]
+        assert flags == [None, None, None, last]
+
+
 async def test_voice_states_need_their_intent(guild_env: GatewayEnv) -> None:
     ann = await guild_env.connect(f"token{ANN}")
     with_intent = await guild_env.connect(f"token{BOT}", intents=GUILDS | VOICE)

@@ -89,7 +89,7 @@ async def rejoin(me: Caller) -> None:
     me.other.keeps_watching |= me.other.watching
     me.joined = me.watching = me.keeps_watching = me.other.watching = False
     me.camera = me.screen = 0
-    await me.press("Leave voice")
+    await me.press("Disconnect")
     await me.check()
     me.joined = True
     me.sessions += 1

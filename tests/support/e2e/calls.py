@@ -168,7 +168,7 @@ class Speaker(WebUser):
 
     async def leave(self) -> None:
         """Leave the voice channel."""
-        await self.page.get_by_role("button", name="Disconnect").click()
+        await self.page.get_by_role("button", name="Disconnect").last.click()
         await expect(self.page.locator("[data-voice]")).to_have_count(0)
 
     async def is_in(self) -> None:

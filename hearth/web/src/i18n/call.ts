@@ -18,7 +18,9 @@ export const call = texts("call", {
     move: "Move to next corner",
     close: "Hide video",
   },
+  volume: { inputs: "Input volume", outputs: "Output volume" },
   menu: {
+    all: "Call options",
     inputs: "Input device",
     outputs: "Output device",
     cameras: "Video device",

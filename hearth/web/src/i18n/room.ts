@@ -9,7 +9,6 @@ export const room = texts("room", {
   notNow: "Not now",
   quiet: "No one is speaking yet.",
   alone: "No one else is here yet.",
-  listenOnly: "You can listen here, but not speak.",
   calling: "Calling {names}…",
   door: {
     locked: "You can't join this channel. Ask a moderator for access.",

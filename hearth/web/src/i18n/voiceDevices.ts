@@ -26,6 +26,8 @@ export const voiceDevices = texts("voiceDevices", {
     screen: "Couldn't share your screen: {reason}.",
     way: "Try again, or use another browser.",
   },
+  pending: { text: "Waiting for your microphone.", way: "If your browser asks for access, allow it." },
+  interrupted: { text: "Your device has turned off the microphone.", way: "Check its mute switch, and end other calls or recordings." },
   unknown: "unknown error",
   names: { microphone: "Microphone {number}", speaker: "Speaker {number}", camera: "Camera {number}" },
 });

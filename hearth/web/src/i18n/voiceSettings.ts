@@ -20,6 +20,8 @@ export const voiceSettings = texts("voiceSettings", {
   send: { label: "Input mode", activity: "Voice activity", push: "Push to talk" },
   sensitivity: {
     label: "Input sensitivity {level}",
+    auto: "Automatic input sensitivity",
+    autoHint: "Adapts to the background noise in your room.",
     always: "always on",
     slider: "Input sensitivity in decibels",
     hint: "Test your microphone while staying silent, then set the slider just above the noise level.",

@@ -1,4 +1,5 @@
 // The direct connection to the other person of a private call. It exists beside the one to the server (docs/develop/design/voice.md).
+import { SCREEN_AUDIO_BITRATE } from "../core/voice/quality.ts";
 import { type Carried, Counting } from "./counting.ts";
 import type { Encryption } from "./dave/encryption.ts";
 import { EVERY_MS, Handover, type Output } from "./handover.ts";
@@ -255,10 +256,10 @@ export class Direct {
     for (const [i, kind] of KINDS.entries()) {
       const sender = (this.ours[i] as RTCRtpTransceiver).sender;
       if (sender.track !== tracks[kind]) await sender.replaceTrack(tracks[kind]);
-      if (isSound(kind)) continue;
+      if (kind === "microphone") continue;
       const now = sender.getParameters();
-      const wanted = mine[kind]?.wanted ?? false;
-      const bitrate = kind === "screen" ? this.listener.screenBitrate() : CAMERA_BITS;
+      const wanted = kind === "sound" || (mine[kind]?.wanted ?? false);
+      const bitrate = { screen: this.listener.screenBitrate(), camera: CAMERA_BITS, sound: SCREEN_AUDIO_BITRATE }[kind];
       if (!now.encodings.some((each) => (each.active ?? true) !== wanted || each.maxBitrate !== bitrate)) continue;
       now.encodings.forEach((each) => {
         each.active = wanted;

@@ -12,11 +12,16 @@ const DELAY_S = 0.03;
 const HOLD_S = 0.3;
 const TELL_S = 0.03;
 const RAMP_S = 0.005;
+/** The automatic threshold stays this far above the noise, within limits that let quiet speech through. */
+const AUTO_DB = { margin: 12, min: -60, max: -38, risePerS: 4 };
 
 export interface Rule {
   /** `auto` opens the gate for sound above the threshold. */
   gate: "auto" | "open" | "shut";
-  thresholdDb: number;
+  /** Null follows the background noise. */
+  thresholdDb: number | null;
+  /** The input volume in percent. It doesn't affect the threshold. */
+  volume?: number;
   /** A remote holds the gate open for this long. The audio thread counts it down, because hidden tabs delay timers. */
   openMs?: number;
 }
@@ -38,6 +43,7 @@ class Gate extends AudioWorkletProcessor {
   private sum = 0;
   private counted = 0;
   private db = -100;
+  private autoDb = AUTO_DB.min;
 
   constructor() {
     super();
@@ -55,8 +61,8 @@ class Gate extends AudioWorkletProcessor {
     const input = inputs[0]?.[0];
     let block = 0;
     for (let i = 0; i < output.length; i += 1) block += (input?.[i] ?? 0) ** 2;
-    const { gate, thresholdDb } = this.rule;
-    if (10 * Math.log10(block / output.length + 1e-10) >= thresholdDb) this.held = HOLD_S * sampleRate;
+    const { gate, thresholdDb, volume = 100 } = this.rule;
+    if (10 * Math.log10(block / output.length + 1e-10) >= (thresholdDb ?? this.autoDb)) this.held = HOLD_S * sampleRate;
     else this.held = Math.max(0, this.held - output.length);
     this.openSamples = Math.max(0, this.openSamples - output.length);
     const remote = this.openSamples > 0 && Date.now() < this.openUntil;
@@ -64,14 +70,17 @@ class Gate extends AudioWorkletProcessor {
     const step = 1 / (RAMP_S * sampleRate);
     for (let i = 0; i < output.length; i += 1) {
       this.gain = open ? Math.min(1, this.gain + step) : Math.max(0, this.gain - step);
-      output[i] = (this.ring[this.at] as number) * this.gain;
+      output[i] = Math.max(-1, Math.min(1, ((this.ring[this.at] as number) * this.gain * volume) / 100));
       this.ring[this.at] = input?.[i] ?? 0;
       this.at = (this.at + 1) % this.ring.length;
     }
     this.sum += block;
     this.counted += output.length;
     if (this.counted >= TELL_S * sampleRate) {
-      this.db = Math.max(10 * Math.log10(this.sum / this.counted + 1e-10), this.db - 3);
+      const db = 10 * Math.log10(this.sum / this.counted + 1e-10);
+      this.db = Math.max(db, this.db - 3);
+      // Each pause in speech pulls the threshold back down, so only steady sound raises it.
+      this.autoDb = Math.max(AUTO_DB.min, Math.min(AUTO_DB.max, db + AUTO_DB.margin, this.autoDb + AUTO_DB.risePerS * TELL_S));
       this.sum = this.counted = 0;
       this.port.postMessage({ db: this.db, open } satisfies Told);
     }

@@ -66,8 +66,8 @@ test("a spent token is renewed, also where no word came to the first Identify", 
 });
 
 test("other ends are named, with the way out", () => {
-  expect(joined().closed(4014, 50).at(-1)).toMatchObject({ do: "dismissed", failure: { text: "You were disconnected from voice." } });
-  for (const code of [4012, 4020, 4021, 4022]) {
+  for (const code of [4014, 4022]) expect(joined().closed(code, 50).at(-1)).toEqual({ do: "dismissed" });
+  for (const code of [4012, 4020, 4021]) {
     const machine = joined();
     expect(machine.closed(code, 50).at(-1)).toMatchObject({ do: "failed", failure: { text: expect.any(String), way: expect.any(String) } });
     expect([machine.wakeAt(), machine.start(60)]).toEqual([null, []]);

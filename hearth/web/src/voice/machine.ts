@@ -29,8 +29,8 @@ export type Output =
   | { do: "wanted"; streams: Record<number, number> }
   /** The token is used up: ask the main gateway for another one. */
   | { do: "renew" }
-  /** A moderator removed or moved the person. The main gateway says where to. */
-  | { do: "dismissed"; failure: Failure }
+  /** The server removed or moved the person. The main gateway says why. */
+  | { do: "dismissed" }
   | { do: "failed"; failure: Failure };
 
 /** `waiting`: the socket is gone, but media may still arrive. `ready`: messages can be sent. */
@@ -100,16 +100,14 @@ const MOST_TRIES = 8;
 
 /** Close codes after which a new token is needed. */
 const RENEW = new Set([4003, 4004, 4006, 4009, 4011]);
-const DISMISSED = 4014;
+const DISMISSED = new Set([4014, 4022]);
 export const ENCRYPTION_REQUIRED: Failure = { ...callEncryption.required, again: true };
 const FINAL: Record<number, Failure> = {
-  [DISMISSED]: { ...text.dismissed, again: true },
   4012: { ...text.outdated, again: false },
   4016: { ...text.outdated, again: false },
   4017: ENCRYPTION_REQUIRED,
   4020: { ...text.rejected, again: true },
   4021: { ...text.tooMuch, again: true },
-  4022: { ...text.callEnded, again: false },
 };
 
 /** One connection to one channel. Times are monotonic milliseconds. `random` returns 0 ≤ x < 1. */
@@ -206,7 +204,7 @@ export class Machine {
     if (this.state === "over" || this.line.waits) return [];
     this.answerBy = null;
     const failure = FINAL[code];
-    if (failure && code === DISMISSED) return [...this.end(), { do: "dismissed", failure }];
+    if (DISMISSED.has(code)) return [...this.end(), { do: "dismissed" }];
     if (failure) return this.fail(failure);
     // A token can identify only once. Without Ready, another one is needed.
     if (RENEW.has(code) || (this.identified && !this.ready)) return [...this.end(), { do: "renew" }];

@@ -32,7 +32,7 @@ beforeEach(async () => {
   vi.stubGlobal("AudioWorkletNode", FakeNode);
   const node = () => new FakeNode();
   // A real context also reports "running" for a while after `close`.
-  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamDestination: node, createMediaStreamSource: node, resume: vi.fn(), close: vi.fn() });
+  microphoneContext.mockReturnValue({ state: "running", audioWorklet: { addModule: vi.fn() }, createMediaStreamDestination: node, createMediaStreamSource: node, resume: () => Promise.resolve(), close: vi.fn() });
   microphone = await Microphone.make({ level: vi.fn(), plain: vi.fn(), ended });
   openMicrophone.mockResolvedValueOnce((headset = new FakeStream()));
   await microphone.open("", TREAT);

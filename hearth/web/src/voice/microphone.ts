@@ -10,6 +10,8 @@ export interface MicrophoneListener {
   level(db: number, open: boolean): void;
   /** The device or its processing stopped, for example because it was unplugged. Open it again. */
   ended(): void;
+  /** The system has muted or unmuted the device. */
+  changed?(): void;
   /** Whether the browser's noise suppression replaces the strong one, which does not work here. */
   plain(on: boolean): void;
 }
@@ -74,13 +76,14 @@ export class Microphone {
     this.pending = null;
     this.treat = treat;
     this.release();
-    void this.context.resume();
+    this.context.resume().catch(() => {});
     this.media = next;
     this.input = suppressor;
     this.connect(next);
     this.listener.plain(strong && !suppressor);
     const track = next.getAudioTracks()[0];
     if (track) track.onended = () => this.media === next && this.listener.ended();
+    if (track) track.onmute = track.onunmute = () => this.listener.changed?.();
     return true;
   }
 
@@ -99,6 +102,14 @@ export class Microphone {
   /** The device in use. It differs from the chosen one while that is unplugged. */
   get deviceId(): string | undefined {
     return this.media?.getAudioTracks()[0]?.getSettings().deviceId;
+  }
+
+  /** Whether the device delivers audio. Phones mute it for a phone call, and in the background. */
+  get isLive(): boolean {
+    // `dropBacklog` is reopening it.
+    if (this.pending && this.treat && !this.media) return true;
+    const track = this.media?.getAudioTracks()[0];
+    return track?.readyState === "live" && !track.muted;
   }
 
   /** Say when sound is sent. */

@@ -174,7 +174,7 @@ export class Peer {
 
   /** Apply bitrates. This needs no new offer. */
   configure(encoders: Encoders): void {
-    for (const source of ["microphone", "camera", "screen"] as const) {
+    for (const source of ["microphone", "camera", "screen", "screenSound"] as const) {
       const apply = () => configureSender(this[source]?.sender, encoders[source]);
       // If the browser refuses a setting, the call continues with the previous one.
       this.obeying = this.obeying.then(apply, apply).catch(() => {});

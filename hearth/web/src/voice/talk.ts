@@ -21,13 +21,14 @@ import { enterCallMode } from "./playback/callMode.ts";
 import { resumeAudio } from "./playback/resume.ts";
 import { judge, type Quality } from "./quality.ts";
 import { Speaking } from "./speaking.ts";
+import { Watchdog, WATCHDOG_INTERVAL_MS } from "./watchdog.ts";
 import type { SocketTransport } from "./websocket/transport.ts";
 
 export interface TalkListener {
   phase(phase: "connecting" | "connected" | "waiting"): void;
   failed(failure: Failure): void;
-  /** A moderator removed or moved the person. */
-  dismissed(failure: Failure): void;
+  /** The server removed or moved the person. */
+  dismissed(): void;
   /** The token is used up. This stay is over, and another one may begin. */
   renew(): void;
   speaking(userId: string, on: boolean): void;
@@ -41,6 +42,10 @@ export interface TalkListener {
   plain(on: boolean): void;
   /** Whether the browser needs a user gesture before it plays audio. */
   audioBlocked(blocked: boolean): void;
+  /** Return whether someone is speaking whom the user should hear. */
+  expectsAudio(): boolean;
+  /** Whether that audio fails to arrive. */
+  stalled(isStalled: boolean): void;
   encryption(status: EncryptionStatus): void;
   /** Return whether WebRTC can reach the media server. */
   probe(): Promise<boolean>;
@@ -61,7 +66,10 @@ export interface Wishes {
   held: boolean;
   /** When the press of a remote's talk key expires, as `performance.now()`. */
   remoteUntil: number;
-  thresholdDb: number;
+  /** Null is automatic. */
+  thresholdDb: number | null;
+  inputVolume: number;
+  outputVolume: number;
   microphone: string;
   speaker: string;
   treat: Treatment;
@@ -153,6 +161,8 @@ export class Talk {
   private flows = false;
   private over = false;
   private audioWasStopped = false;
+  private watchdog = new Watchdog();
+  private readonly watchdogTimer = setInterval(() => this.checkAudio(), WATCHDOG_INTERVAL_MS);
   private readonly leaveCallMode = enterCallMode();
 
   constructor(url: string, identity: Identity, wishes: Wishes, shows: Shows, listener: TalkListener, gateway: Connection | null) {
@@ -171,7 +181,7 @@ export class Talk {
     this.listener = listener;
     this.wishes = wishes;
     this.shows = { camera: shows.camera, screen: shows.screen };
-    this.hearing = new Hearing((id, screen) => (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)));
+    this.hearing = new Hearing((id, screen) => (screen ? (this.wishes.streamVolumes[id] ?? 0) : (this.wishes.volumes[id] ?? 100)) * (this.wishes.outputVolume / 100));
     this.hearing.adjust(wishes.deafened);
     this.hearing.useSpeaker(wishes.speaker);
     this.pairing = this.pair();
@@ -271,6 +281,7 @@ export class Talk {
     clearTimeout(this.lowering);
     clearInterval(this.counting);
     clearInterval(this.watching);
+    clearInterval(this.watchdogTimer);
     this.leaveCallMode();
     this.pairing.close();
     this.speaking.close();
@@ -395,6 +406,16 @@ export class Talk {
       // Without a round trip, a slow network would look like a machine that hangs.
       if (still > 1 && this.roundTripMs !== null) this.spare?.check(still === 2 ? "sound stopped" : "silence", this.roundTripMs);
     }, PULSE_MS);
+  }
+
+  /** Replace a connection that looks healthy but stays silent. That renews its keys, slots and decoders. */
+  private checkAudio(): void {
+    if (!this.flows) this.watchdog = new Watchdog();
+    const verdict = this.watchdog.check(this.transport?.pulse() ?? "", !this.pairing.direct && this.listener.expectsAudio());
+    this.listener.stalled(verdict !== "ok");
+    if (verdict !== "broken" || this.machine.state !== "ready" || performance.now() - rebuiltAt < MIN_REBUILD_INTERVAL_MS) return;
+    rebuiltAt = performance.now();
+    this.driver.run(this.machine.abandon());
   }
 
   private awaitRoute(ms = ROUTE_MS, failure = NO_ROUTE): void {
@@ -597,7 +618,7 @@ export class Talk {
       case "dismissed":
         this.spare?.check("room gone", this.roundTripMs ?? 0);
         this.end();
-        return this.listener.dismissed(output.failure);
+        return this.listener.dismissed();
       case "failed":
         this.end();
         return this.listener.failed(output.failure);

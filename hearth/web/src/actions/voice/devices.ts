@@ -1,12 +1,12 @@
 // Which microphones, speakers and cameras there are, and trying one that is not used yet.
+import { createEffect, createRoot } from "solid-js";
 import * as store from "../../store/voice/voiceDevice.ts";
-import { Output } from "../../voice/playback/output.ts";
 
 const loadDevices = () => import("../../voice/devices.ts");
 
 /** Hear the level of a microphone that is only tried; gives the way to end it. `play` lets the person hear themself. */
-export async function tryMicrophone(level: (db: number) => void, play: boolean): Promise<() => void> {
-  const { Microphone } = await import("../../voice/microphone.ts");
+export async function tryMicrophone(level: (db: number, open: boolean) => void, play: boolean): Promise<() => void> {
+  const [{ Microphone }, { Hearing }] = await Promise.all([import("../../voice/microphone.ts"), import("../../voice/hearing.ts")]);
   const open = () => mic.open(store.microphone(), { echo: store.echo(), noise: store.noise(), gain: store.gain() });
   const mic = await Microphone.make({ level, ended: () => void open().catch(() => {}), plain: store.setPlainNoise });
   try {
@@ -15,14 +15,20 @@ export async function tryMicrophone(level: (db: number) => void, play: boolean):
     mic.close();
     throw error;
   }
-  const output = play ? new Output(new MediaStream([mic.track])) : null;
-  if (output) {
-    mic.obey({ gate: store.threshold() <= -80 ? "open" : "auto", thresholdDb: store.threshold() });
-    output.setDevice(store.speaker());
-    output.element.muted = false;
-  }
+  const hearing = play ? new Hearing(store.outputVolume) : null;
+  hearing?.useSpeaker(store.speaker());
+  hearing?.add("test", mic.track);
+  const stopFollowing = createRoot((dispose) => {
+    createEffect(() => {
+      const thresholdDb = store.autoThreshold() ? null : store.threshold();
+      mic.obey({ gate: thresholdDb !== null && thresholdDb <= -80 ? "open" : "auto", thresholdDb, volume: store.inputVolume() });
+      hearing?.adjust();
+    });
+    return dispose;
+  });
   return () => {
-    output?.close();
+    stopFollowing();
+    hearing?.close();
     mic.close();
   };
 }

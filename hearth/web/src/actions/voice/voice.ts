@@ -1,16 +1,16 @@
 // Joining and leaving voice, calls, muting, and what moderators do to others in voice.
-import { createEffect, createRoot, on } from "solid-js";
+import { createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
 import { request } from "../../api/client.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { voice as text } from "../../i18n/voice.ts";
-import { channels } from "../../store/guilds/channels.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
 import { myId, session } from "../../store/users/session.ts";
+import { disconnectCause, expectsAudio } from "../../store/voice/status.ts";
 import * as store from "../../store/voice/voice.ts";
 import * as device from "../../store/voice/voiceDevice.ts";
 import * as room from "../../store/voice/voiceRoom.ts";
 import { preloadWorker } from "../../voice/dave/loader.ts";
-import { NO_ANSWER, NO_ROUTE } from "../../voice/failures.ts";
+import { MICROPHONE_SUSPENDED, NO_ANSWER, NO_ROUTE } from "../../voice/failures.ts";
 import { obstacle, supportsFallback } from "../../voice/features.ts";
 import type { Failure } from "../../voice/machine.ts";
 import type { TalkListener } from "../../voice/talk.ts";
@@ -19,8 +19,10 @@ import { ask, currentTalk, differs, encryptionMode, playSound, replaceTalk, send
 import { hide } from "./voiceVideo.ts";
 
 const ASK_MS = 10_000;
-/** How long both gateways may take to say where a moderator moved the person. */
-const MOVE_MS = 4_000;
+/** How long to wait for the events that explain a disconnect. */
+const CAUSE_MS = 1_000;
+/** How long the server may take to confirm a mute or deafen. */
+const FLAGS_MS = 8_000;
 /** Maximum tokens in a row that lead to no connection. */
 const MOST_RENEWALS = 4;
 
@@ -42,6 +44,7 @@ function begin(): void {
   asking = setTimeout(() => fail(NO_ANSWER), ASK_MS);
   // The server sends a token only for a request that changes nothing.
   const voice = store.myVoice();
+  sessionId = "";
   if (voice?.channel_id === channelId && differs(voice)) ask(channelId, guildId);
   ask(channelId, guildId);
 }
@@ -60,12 +63,34 @@ function fail(failure: Failure): void {
   store.ownIs({ phase: "failed", failure: needsFallback ? { ...failure, ...text.failure.noFallback } : failure });
 }
 
-/** Wait for the channel that a moderator moved the person to. Without one, they were disconnected. */
-function awaitMove(failure: Failure): void {
+/** Connect again, unless the user was removed or has moved on to another device. */
+function reconnect(): void {
+  const cause = session.connection === "ready" && disconnectCause(sessionId);
+  if (cause) fail(cause);
+  else begin();
+}
+
+function renew(): void {
+  renewals += 1;
+  if (renewals > MOST_RENEWALS) fail(NO_ANSWER);
+  else reconnect();
+}
+
+/** End a connection that the server has dropped, and wait for a new token or the cause. */
+function awaitCause(expectsToken = !currentTalk()): void {
   clearTimeout(asking);
-  // If the voice state is unchanged, the room has moved, and the main gateway is on the machine that has failed.
-  const told = () => session.connection === "ready" && store.myVoice()?.session_id !== sessionId;
-  asking = setTimeout(() => (told() ? fail(failure) : awaitMove(failure)), MOVE_MS);
+  replaceTalk(null)?.stop();
+  room.roomEnded();
+  store.ownIs({ phase: "waiting" });
+  asking = setTimeout(() => {
+    const { guildId, channelId } = store.own;
+    const cause = disconnectCause(sessionId);
+    // If the voice state is unchanged, the room has moved, and the main gateway is on the machine that has failed.
+    if (session.connection !== "ready" || (expectsToken && !cause && store.myVoice())) awaitCause(expectsToken);
+    else if (cause) fail(cause);
+    else if (guildId || store.calls[channelId ?? ""]) renew();
+    else fail({ ...text.failure.callEnded, again: false });
+  }, CAUSE_MS);
 }
 
 /** Join a channel's voice, and leave the current one. */
@@ -78,7 +103,8 @@ export function join(channel: Channel): void {
   const { phase, guildId: was } = store.own;
   if (phase !== "none" && was !== guildId) leave();
   renewals = 0;
-  store.ownIs({ again: false, channelId: channel.id, guildId, selfMute: device.muted(), selfDeaf: device.deafened(), deafMic: null });
+  sessionId = "";
+  store.ownIs({ again: false, removedByModerator: false, channelId: channel.id, guildId, selfMute: device.muted(), selfDeaf: device.deafened(), deafMic: null });
   begin();
 }
 
@@ -114,6 +140,8 @@ export function retry(): void {
   const channel = store.myChannel();
   if (!channel) return store.ownEnded();
   renewals = 0;
+  sessionId = "";
+  store.ownIs({ removedByModerator: false });
   begin();
 }
 
@@ -125,6 +153,7 @@ export function retryMicrophone(): void {
 export function setMuted(on: boolean): void {
   device.setMuted(on);
   if (!on) device.setDeafened(false);
+  if (!on && store.own.deafMic?.again) retryMicrophone();
   store.ownIs({ selfMute: on, selfDeaf: device.deafened() });
   tellFlags(on);
 }
@@ -139,7 +168,12 @@ export function setDeafened(on: boolean): void {
 function tellFlags(off: boolean): void {
   if (store.own.phase === "none" || store.own.phase === "failed") return;
   playSound(off ? "mute" : "unmute");
-  if (store.own.phase !== "asking") sendFlags();
+  syncFlags();
+}
+
+/** Without a connection, the request would rejoin. The next connection sends the flags itself. */
+function syncFlags(): void {
+  if (store.own.phase !== "asking" && currentTalk()) sendFlags();
 }
 
 /** Mute, deafen, move or disconnect another person. */
@@ -159,21 +193,16 @@ const listener = (): TalkListener => ({
     }
     store.ownIs({ phase });
   },
-  dismissed(failure) {
+  dismissed() {
     replaceTalk(null);
-    room.roomEnded();
-    store.ownIs({ phase: "waiting" });
-    awaitMove(failure);
+    if (store.own.phase !== "asking") awaitCause();
   },
   failed: fail,
   renew() {
     replaceTalk(null);
     room.roomEnded();
     // The main gateway has reconnected as well, so a token was requested already.
-    if (store.own.phase === "asking") return;
-    renewals += 1;
-    if (renewals > MOST_RENEWALS) return fail(NO_ANSWER);
-    begin();
+    if (store.own.phase !== "asking") renew();
   },
   speaking: room.speakingIs,
   streams: room.streamsAre,
@@ -183,7 +212,14 @@ const listener = (): TalkListener => ({
     store.ownIs({ quality });
     room.setFigures(figures);
   },
-  microphone: (failure) => store.ownIs({ deafMic: failure }),
+  microphone(failure) {
+    const { text: cause, way } = MICROPHONE_SUSPENDED;
+    if (store.own.deafMic?.text === cause) room.setNotice(`${cause} ${way}`);
+    store.ownIs({ deafMic: failure });
+    syncFlags();
+  },
+  expectsAudio,
+  stalled: room.setStalled,
   plain: device.setPlainNoise,
   audioBlocked: room.setAudioBlocked,
   encryption: room.setEncryption,
@@ -198,12 +234,14 @@ async function connect(server: store.Server): Promise<void> {
   clearTimeout(asking);
   replaceTalk(null)?.stop();
   room.roomEnded();
-  store.ownIs({ phase: "connecting", channelId: voice.channel_id, failure: null, quality: null });
+  // A channel that the user has asked for is no move.
+  if (sessionId && voice.channel_id !== channelId) room.setMoved({ from: channelId, to: voice.channel_id });
+  sessionId = voice.session_id;
+  store.ownIs({ phase: "connecting", reconnected: store.own.again, channelId: voice.channel_id, failure: null, quality: null });
   const { Talk } = await loadTalk();
   if (store.server() !== server || store.own.phase !== "connecting" || currentTalk()) return;
   const mine = store.myVoice();
   if (mine && differs(mine)) ask(voice.channel_id, guildId);
-  sessionId = voice.session_id;
   const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };
   replaceTalk(new Talk(`${location.origin.replace(/^http/, "ws")}/voice?v=8`, identity, wishes(), store.own, listener(), connection));
   reportListed();
@@ -221,8 +259,8 @@ function reportListed(): void {
 createRoot(() => {
   createEffect(on(store.server, (server) => server && void connect(server)));
   // The main gateway has a new session, and the voice state ended with the old one.
-  createEffect(on(store.renewed, () => store.own.phase !== "none" && store.own.phase !== "failed" && begin(), { defer: true }));
-  createEffect(on(() => session.connection, (state) => state === "ready" && store.own.phase === "asking" && begin(), { defer: true }));
+  createEffect(on(store.renewed, () => store.own.phase !== "none" && store.own.phase !== "failed" && reconnect(), { defer: true }));
+  createEffect(on(() => session.connection, (state) => state === "ready" && store.own.phase === "asking" && reconnect(), { defer: true }));
   createEffect(() => {
     if (session.phase === "out") leave();
   });
@@ -231,16 +269,23 @@ createRoot(() => {
     currentTalk()?.wish(next);
   });
   createEffect(reportListed);
-  // A moderator, or another window of the same person, ended the connection.
+  // The voice state has ended, or belongs to another tab now.
   createEffect(
-    on(store.myVoice, (voice, before) => {
-      if (before && !voice && !["none", "asking", "failed"].includes(store.own.phase) && session.connection === "ready") {
-        const gone = !store.own.channelId || !channels[store.own.channelId];
-        fail(gone ? { text: text.failure.deleted, way: "", again: false } : { ...text.failure.dismissed, again: true });
-      }
-      if (voice?.channel_id && store.own.phase === "connected" && voice.channel_id !== store.own.channelId) store.ownIs({ channelId: voice.channel_id });
+    on(() => store.myVoice()?.session_id, (current) => {
+      if (sessionId && current !== sessionId && !["none", "asking", "failed"].includes(store.own.phase) && session.connection === "ready") awaitCause();
     }),
   );
+  // A request that was lost with its socket or rate limited would leave the user muted on the server.
+  const unconfirmedFlags = createMemo(() => {
+    const voice = store.own.phase === "connected" && session.connection === "ready" && store.myVoice();
+    const wanted = [store.isMuted(), store.own.selfDeaf].join();
+    return voice && [voice.self_mute, voice.self_deaf].join() !== wanted ? wanted : "";
+  });
+  createEffect(() => {
+    if (!unconfirmedFlags()) return;
+    const timer = setInterval(() => ask(store.own.channelId, store.own.guildId), FLAGS_MS);
+    onCleanup(() => clearInterval(timer));
+  });
   createEffect(() => {
     const channel = store.myChannel();
     if (channel && store.own.phase === "connected") currentTalk()?.fit(store.speakersIn(channel).length);
@@ -261,4 +306,4 @@ createRoot(() => {
   );
 });
 
-if (typeof addEventListener === "function") addEventListener("online", () => store.own.phase === "asking" && begin());
+if (typeof addEventListener === "function") addEventListener("online", () => store.own.phase === "asking" && reconnect());

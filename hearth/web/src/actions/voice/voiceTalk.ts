@@ -2,7 +2,7 @@
 import { encodersFor } from "../../core/voice/quality.ts";
 import type { Channel, Id, VoiceState } from "../../core/api/types.ts";
 import { isPrivate, may } from "../../store/guilds/channels.ts";
-import { isStage, myChannel, own, silenced } from "../../store/voice/voice.ts";
+import { isMuted, isStage, myChannel, myVoice, own, silenced } from "../../store/voice/voice.ts";
 import * as device from "../../store/voice/voiceDevice.ts";
 import { watchedUsers } from "../../store/voice/voiceRoom.ts";
 import type { Sound } from "../../voice/sounds.ts";
@@ -32,12 +32,14 @@ export function wishes(): Wishes {
   const channel = myChannel();
   const push = device.mode() === "push" || (channel !== undefined && !may(channel, "USE_VAD"));
   return {
-    muted: own.selfMute || silenced(),
+    muted: isMuted() || silenced() || Boolean(myVoice()?.mute),
     deafened: own.selfDeaf,
     push,
     held,
     remoteUntil,
-    thresholdDb: device.threshold(),
+    thresholdDb: device.autoThreshold() ? null : device.threshold(),
+    inputVolume: device.inputVolume(),
+    outputVolume: device.outputVolume(),
     microphone: device.microphone(),
     speaker: device.speaker(),
     treat: { echo: device.echo(), noise: device.noise(), gain: device.gain() },
@@ -58,7 +60,7 @@ export function holdRemotely(until: number): void {
 }
 
 export function playSound(which: Sound): void {
-  if (device.sounds()) void import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker()));
+  if (device.sounds()) void import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker(), device.outputVolume() / 100));
 }
 
 /** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */
@@ -68,16 +70,17 @@ export function ask(channelId: Id | null, guildId: Id | null): void {
 }
 
 /** Send the flags if they have changed. The server takes a repeated request as a wish to reconnect. */
-export function sendFlags(): void {
-  if (JSON.stringify(flags()) !== sentFlags) ask(own.channelId, own.guildId);
+export function sendFlags(alreadyApplied = false): void {
+  if (alreadyApplied) sentFlags = JSON.stringify(flags());
+  else if (JSON.stringify(flags()) !== sentFlags) ask(own.channelId, own.guildId);
 }
 
-const flags = () => ({ self_mute: own.selfMute || own.selfDeaf, self_deaf: own.selfDeaf, self_video: own.camera !== null });
+const flags = () => ({ self_mute: isMuted(), self_deaf: own.selfDeaf, self_video: own.camera !== null });
 
 /** Return whether the server's voice state is out of date. */
 export function differs(voice: VoiceState): boolean {
-  const { selfMute, selfDeaf, camera } = own;
-  return voice.self_mute !== (selfMute || selfDeaf) || voice.self_deaf !== selfDeaf || voice.self_video !== (camera !== null);
+  const { selfDeaf, camera } = own;
+  return voice.self_mute !== isMuted() || voice.self_deaf !== selfDeaf || voice.self_video !== (camera !== null);
 }
 
 /** Return whether a key types text into a field. */

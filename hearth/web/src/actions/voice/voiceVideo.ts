@@ -3,6 +3,7 @@ import { createEffect, createRoot, on } from "solid-js";
 import { screenConstraints, type StreamQuality } from "../../core/voice/quality.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import { voice as text } from "../../i18n/voice.ts";
+import { may } from "../../store/guilds/channels.ts";
 import { isStage, myChannel, own, ownIs, silenced } from "../../store/voice/voice.ts";
 import { camera, setStreamQuality, streamQuality } from "../../store/voice/voiceDevice.ts";
 import { popped, setNotice, setPopped, setWatched, watched, watchNothing } from "../../store/voice/voiceRoom.ts";
@@ -12,6 +13,11 @@ import { currentTalk, sendFlags } from "./voiceTalk.ts";
 const loadDevices = () => import("../../voice/devices.ts");
 /** The size of each video on the page in pixels, by SSRC. */
 const onPage: Record<"room" | "floating", Record<string, number>> = { room: {}, floating: {} };
+
+function isForbidden(): boolean {
+  const channel = myChannel();
+  return Boolean(channel?.guild_id && !may(channel, "STREAM"));
+}
 
 /** Turn the camera on or off. Throws `NoDevice`. */
 export async function setCameraOn(on: boolean): Promise<void> {
@@ -64,7 +70,8 @@ async function show(what: keyof Shows, media: MediaStream | null): Promise<void>
   }
   const talk = currentTalk();
   if (!talk) return;
-  if (what === "camera") sendFlags();
+  // The server turns off a forbidden camera itself, and would take the same flags as a wish to reconnect.
+  if (what === "camera") sendFlags(isForbidden());
   await talk.show(what, media);
 }
 
@@ -108,6 +115,11 @@ createRoot(() => {
       watchNothing();
     }, { defer: true }),
   );
+  createEffect(() => {
+    if (!(own.camera || own.screen) || !isForbidden()) return;
+    setNotice(text.restricted.video);
+    for (const what of ["camera", "screen"] as const) if (own[what]) void show(what, null);
+  });
   // The audience of a stage shows nothing.
   createEffect(
     on(silenced, (silent) => {

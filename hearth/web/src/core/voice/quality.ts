@@ -20,8 +20,9 @@ export interface EncoderSettings {
   degradationPreference?: RTCDegradationPreference;
 }
 
-export type Encoders = Record<"microphone" | "camera" | "screen", EncoderSettings>;
+export type Encoders = Record<"microphone" | "camera" | "screen" | "screenSound", EncoderSettings>;
 
+export const SCREEN_AUDIO_BITRATE = 128_000;
 const DEFAULT_VOICE_BITRATE = 64_000;
 const BITRATE_1080P30 = 4_000_000;
 /** The media server drops what exceeds 12 Mbit/s, and keyframes need headroom. */
@@ -51,5 +52,6 @@ export function encodersFor(
         ? { maxBitrate: 2_500_000, degradationPreference: "maintain-resolution" }
         : { maxBitrate: 1_700_000 },
     screen: { maxBitrate: screenBitrate(stream) },
+    screenSound: { maxBitrate: SCREEN_AUDIO_BITRATE },
   };
 }

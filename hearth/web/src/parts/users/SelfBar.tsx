@@ -8,6 +8,7 @@ import { shell } from "../../i18n/shell.ts";
 import { me, myId, session } from "../../store/users/session.ts";
 import { settings } from "../../store/users/settings.ts";
 import { userName } from "../../store/users/users.ts";
+import { isMuted } from "../../store/voice/voice.ts";
 import { deafened, muted } from "../../store/voice/voiceDevice.ts";
 import { StatusSign } from "../../ui/Avatar.tsx";
 import { IconButton } from "../../ui/Button.tsx";
@@ -20,6 +21,8 @@ import { openDialog } from "../shell/dialogs.ts";
 import { Face } from "./Face.tsx";
 import { copyIdItem } from "../shell/copyId.ts";
 import styles from "./SelfBar.module.css";
+
+const micOff = () => muted() || deafened() || isMuted();
 
 const text = shell.status;
 
@@ -56,7 +59,7 @@ export function SelfBar(): JSX.Element {
           </Show>
         </span>
       </button>
-      <IconButton {...inputMenu.handlers} icon={muted() || deafened() ? "micOff" : "mic"} class={muted() || deafened() ? styles.off : undefined} label={muted() || deafened() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!(muted() || deafened()))} />
+      <IconButton {...inputMenu.handlers} icon={micOff() ? "micOff" : "mic"} class={micOff() ? styles.off : undefined} label={micOff() ? shell.unmute : shell.mute} tip="above" onClick={() => setMuted(!micOff())} />
       <IconButton {...outputMenu.handlers} icon={deafened() ? "earsOff" : "ears"} class={deafened() ? styles.off : undefined} label={deafened() ? shell.undeafen : shell.deafen} tip="above" onClick={() => setDeafened(!deafened())} />
       <IconButton icon="gear" label={shell.settings} tip="above" onClick={() => navigate("/settings")} />
       <Show when={menu()}>{(at) => <Menu label={text.own} at={at()} items={items()} onClose={() => setMenu(null)} />}</Show>

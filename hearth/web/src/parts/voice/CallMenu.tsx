@@ -28,7 +28,6 @@ function deviceItems(kind: keyof Devices, available: Devices): MenuItem[] {
   return [
     { text: text.defaultDevice, note, checked: usesDefault, run: () => select("") },
     ...available[kind].map(({ id, name }) => ({ text: name, checked: id === selected(), run: () => select(id) })),
-    { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") },
   ];
 }
 
@@ -66,6 +65,18 @@ function streamItems(): MenuItem[] {
   return items;
 }
 
+function menuItems(kind: CallMenuKind, available: Devices): MenuItem[] {
+  if (kind === "stream") return streamItems();
+  const settings: MenuItem = { text: text.settings, icon: "gear", apart: true, run: () => navigate("/settings/voice") };
+  if (kind !== "all") return [...deviceItems(kind, available), settings];
+  const kinds = (["inputs", "outputs", "cameras"] as const).filter((name) => available[name].length);
+  return [
+    ...kinds.map((name) => ({ text: text.menu[name], items: deviceItems(name, available) })),
+    ...(own.screen ? streamItems() : []),
+    settings,
+  ];
+}
+
 export default function CallMenu(props: { kind: CallMenuKind; at: Spot; onClose: () => void }): JSX.Element {
   const [available, setAvailable] = createSignal<Devices>();
   const refresh = () => void attempt(() => devices().then(setAvailable));
@@ -78,7 +89,7 @@ export default function CallMenu(props: { kind: CallMenuKind; at: Spot; onClose:
         <Menu
           label={text.menu[props.kind]}
           at={props.at}
-          items={props.kind === "stream" ? streamItems() : deviceItems(props.kind, list())}
+          items={menuItems(props.kind, list())}
           onClose={props.onClose}
         />
       )}

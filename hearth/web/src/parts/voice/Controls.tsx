@@ -10,7 +10,7 @@ import { isPrivate, may } from "../../store/guilds/channels.ts";
 import { isStage, own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import type { IconName } from "../../ui/Icon.tsx";
-import { touch } from "../../ui/media.ts";
+import { narrow, touch } from "../../ui/media.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { Quality } from "./Quality.tsx";
 import { StageControls } from "./room/Stage.tsx";
@@ -38,14 +38,16 @@ function SplitButton(props: SplitButtonProps): JSX.Element {
         disabled={props.disabled}
         onClick={() => props.onClick()}
       />
-      <IconButton
-        icon="chevron"
-        label={call.menu[props.menu]}
-        tip="above"
-        aria-haspopup="menu"
-        aria-expanded={menu.isOpen()}
-        onClick={(event) => menu.open(event.currentTarget)}
-      />
+      <Show when={!narrow()}>
+        <IconButton
+          icon="chevron"
+          label={call.menu[props.menu]}
+          tip="above"
+          aria-haspopup="menu"
+          aria-expanded={menu.isOpen()}
+          onClick={(event) => menu.open(event.currentTarget)}
+        />
+      </Show>
       <menu.Host />
     </div>
   );
@@ -91,6 +93,7 @@ function SpeakerControls(props: { channel: Channel }): JSX.Element {
 }
 
 export function Controls(props: { channel: Channel; fullScreen: boolean; onFullScreen: () => void }): JSX.Element {
+  const menu = createCallMenu("all");
   return (
     <div class={styles.bar}>
       <div class={styles.buttons} role="group" aria-label={voice.region} data-controls>
@@ -104,10 +107,22 @@ export function Controls(props: { channel: Channel; fullScreen: boolean; onFullS
           state={own.selfDeaf ? "off" : undefined}
           onClick={() => setDeafened(!own.selfDeaf)}
         />
-        <IconButton icon="hangUp" label={voice.leave} tip="above" class={styles.leave} onClick={leave} />
+        <IconButton icon="hangUp" label={voice.disconnect} tip="above" class={styles.leave} onClick={leave} />
       </div>
       <Show when={own.phase === "connected"}>
         <Quality words class={styles.quality} />
+      </Show>
+      <Show when={narrow()}>
+        <IconButton
+          icon="gear"
+          label={call.menu.all}
+          tip="above"
+          class={styles.options}
+          aria-haspopup="menu"
+          aria-expanded={menu.isOpen()}
+          onClick={(event) => menu.open(event.currentTarget)}
+        />
+        <menu.Host />
       </Show>
       <IconButton
         icon={props.fullScreen ? "exitFullScreen" : "fullScreen"}

@@ -79,7 +79,7 @@ function Frame(props: { channel: Channel; tile: Tile; onClose: () => void }): JS
       on:touchstart={(event) => event.stopPropagation()}
     >
       <Show when={room.pictures[ssrc()]}>
-        {(media) => <Picture media={media()} mirrored={false} whole={isScreen()} />}
+        {(media) => <Picture media={media()} mirrored={false} />}
       </Show>
       <button type="button" class={styles.surface} aria-label={text.open({ name: name() })} {...drag.handlers} />
       <span class={`cut ${styles.name}`}>{name()}</span>

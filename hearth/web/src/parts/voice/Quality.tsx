@@ -1,6 +1,7 @@
 // The quality of the voice connection: bars, and a panel with details and advice.
 import { createEffect, createUniqueId, For, type JSX, on, Show } from "solid-js";
 import { voiceQuality } from "../../i18n/voiceQuality.ts";
+import { callStatus } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
 import { encryption } from "../../store/voice/voiceRoom.ts";
 import { boxOf, putBeside } from "../../ui/beside.ts";
@@ -28,7 +29,7 @@ export function Quality(props: { class?: string; words?: boolean }): JSX.Element
   let button!: HTMLButtonElement;
   let panel!: HTMLDivElement;
   const place = () => putBeside(panel, boxOf(button), "above");
-  const state = () => own.quality?.words ?? text.unknown;
+  const state = () => (callStatus() === "connected" && own.quality?.words) || text.unknown;
   const rows = (): [name: string, value: string, word: string][] => {
     const now = own.quality;
     if (!now) return [];

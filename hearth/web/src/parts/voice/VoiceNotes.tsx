@@ -5,6 +5,7 @@ import { call } from "../../i18n/call.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { chatting, place } from "../../store/shell/place.ts";
 import { session } from "../../store/users/session.ts";
+import { callStatus, restriction } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
 import { plainNoise } from "../../store/voice/voiceDevice.ts";
 import { audioBlocked, setAudioBlocked } from "../../store/voice/voiceRoom.ts";
@@ -16,15 +17,16 @@ import styles from "./VoiceNotes.module.css";
 
 /** Return the state of the connection in a few words. */
 export function phaseWords(): string {
-  if (own.phase === "none") return "";
-  if (own.phase === "failed" || own.phase === "connected") return text.phase[own.phase];
-  if (session.connection === "ready") return text.phase[own.again ? "waiting" : own.phase];
+  const status = callStatus();
+  if (status === "none") return "";
+  if (own.phase === "failed" || own.phase === "connected") return text.phase[status];
+  if (session.connection === "ready") return text.phase[own.again ? "waiting" : status];
   return navigator.onLine ? text.phase.server : text.phase.offline;
 }
 
 /** The same, but with the quality of the connection while it lasts. */
 export function stayWords(): string {
-  if (own.phase !== "connected" || !own.quality) return phaseWords();
+  if (callStatus() !== "connected" || !own.quality) return phaseWords();
   if (own.quality.grade !== "good") return own.quality.words;
   return own.quality.direct ? text.phase.direct : phaseWords();
 }
@@ -67,6 +69,11 @@ export function VoiceNotes(props: { more?: JSX.Element }): JSX.Element {
           </div>
         </Match>
       </Switch>
+      <Show when={restriction()}>
+        <div class={styles.note} data-note="restriction">
+          <p role="status">{restriction()}</p>
+        </div>
+      </Show>
       <EncryptionNote class={styles.note} />
       <Show when={audioBlocked()}>
         <div class={styles.note} data-note="audio">

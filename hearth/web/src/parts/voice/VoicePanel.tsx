@@ -1,25 +1,25 @@
 // The panel of the voice connection, below the channel list: channel, quality, camera, screen and disconnecting.
-import { createEffect, type JSX, on, Show } from "solid-js";
+import { type JSX, Show } from "solid-js";
 import { leave } from "../../actions/voice/voice.ts";
 import { setCameraOn, setScreenOn } from "../../actions/voice/voiceVideo.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { channelName, isPrivate, may } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
+import { callStatus } from "../../store/voice/status.ts";
 import { isStage, myChannel, own, silenced } from "../../store/voice/voice.ts";
-import { notice } from "../../store/voice/voiceRoom.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
-import { attempt, say } from "../../ui/toast.tsx";
+import { attempt } from "../../ui/toast.tsx";
 import { createCallMenu } from "./menuTrigger.tsx";
 import { uncoverCall } from "./showCall.ts";
 import { Quality } from "./Quality.tsx";
 import { SoundboardPart } from "./soundboard/PanelPart.tsx";
 import { roomInSight, stayWords, VoiceNotes } from "./VoiceNotes.tsx";
+import "./notices.ts";
 import styles from "./VoicePanel.module.css";
 
 export default function VoicePanel(): JSX.Element {
-  createEffect(on(notice, (text) => say(text), { defer: true }));
   const cameraMenu = createCallMenu("cameras");
   const streamMenu = createCallMenu("stream");
   const where = () => {
@@ -30,7 +30,7 @@ export default function VoicePanel(): JSX.Element {
   };
   const href = () => `/channels/${own.guildId ?? "@me"}/${own.channelId}`;
   const direct = () => own.phase === "connected" && (own.quality?.direct ?? false);
-  const state = () => (own.phase === "connected" ? (own.quality?.grade ?? "good") : own.phase === "failed" ? "failed" : "wait");
+  const state = () => (callStatus() === "connected" ? (own.quality?.grade ?? "good") : own.phase === "failed" ? "failed" : "wait");
   const shows = () => {
     const channel = myChannel();
     return channel !== undefined && (isPrivate(channel) || may(channel, "STREAM")) && !(isStage(channel) && silenced());
@@ -42,7 +42,7 @@ export default function VoicePanel(): JSX.Element {
           <Quality class={styles.quality} />
         </Show>
         <div class={styles.words}>
-          <p class={`cut ${styles.state}`} role="status" data-voice={own.phase} data-direct={direct() || undefined}>
+          <p class={`cut ${styles.state}`} role="status" data-voice={callStatus()} data-direct={direct() || undefined}>
             {stayWords()}
           </p>
           <a class={`cut ${styles.where}`} href={href()} onClick={(event) => { follow(event); uncoverCall(); }}>

@@ -3,7 +3,8 @@ import { type JSX, Show } from "solid-js";
 import { leave, setMuted } from "../../actions/voice/voice.ts";
 import { voice as text } from "../../i18n/voice.ts";
 import { channelName } from "../../store/guilds/channels.ts";
-import { myChannel, own } from "../../store/voice/voice.ts";
+import { callStatus } from "../../store/voice/status.ts";
+import { isMuted, myChannel, own } from "../../store/voice/voice.ts";
 import { IconButton } from "../../ui/Button.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { narrow } from "../../ui/media.ts";
@@ -11,11 +12,11 @@ import { follow } from "../../ui/router.ts";
 import { uncoverCall } from "./showCall.ts";
 import { Bars } from "./Quality.tsx";
 import { roomInSight, stayWords } from "./VoiceNotes.tsx";
+import "./notices.ts";
 import styles from "./VoiceStrip.module.css";
 
 /** A `standalone` strip is the call bar outside the main window, at any width. */
 export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element {
-  const muted = () => own.selfMute || own.selfDeaf;
   return (
     <Show when={props.standalone || narrow()}>
       {/* For screen readers: the panel that announces changes is hidden on narrow screens. */}
@@ -24,8 +25,8 @@ export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element
       </p>
       <Show when={props.standalone || !roomInSight()}>
         <section class={styles.strip} aria-label={text.strip}>
-          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={own.phase}>
-            <Show when={own.phase === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
+          <a href={`/channels/${own.guildId ?? "@me"}/${own.channelId}`} onClick={(event) => { follow(event); uncoverCall(); }} data-state={callStatus()}>
+            <Show when={callStatus() === "connected"} fallback={<Icon name={own.phase === "failed" ? "warning" : "signal"} size={18} />}>
               <Bars />
             </Show>
             <span class="cut">
@@ -33,9 +34,9 @@ export default function VoiceStrip(props: { standalone?: boolean }): JSX.Element
             </span>
           </a>
           <Show when={own.phase !== "failed"}>
-            <IconButton icon={muted() ? "micOff" : "mic"} label={muted() ? text.unmute : text.mute} class={muted() ? styles.off : undefined} onClick={() => setMuted(!muted())} />
+            <IconButton icon={isMuted() ? "micOff" : "mic"} label={isMuted() ? text.unmute : text.mute} class={isMuted() ? styles.off : undefined} onClick={() => setMuted(!isMuted())} />
           </Show>
-          <IconButton icon="hangUp" label={text.leave} class={styles.off} onClick={leave} />
+          <IconButton icon="hangUp" label={text.disconnect} class={styles.off} onClick={leave} />
         </section>
       </Show>
     </Show>

@@ -7,7 +7,7 @@ import { addStore } from "../index.ts";
 import { remembered } from "../shell/kept.ts";
 import { isBlocked } from "../users/relationships.ts";
 import { myVoice, own } from "./voice.ts";
-import { speaker, volumeOf } from "./voiceDevice.ts";
+import { outputVolume, speaker, volumeOf } from "./voiceDevice.ts";
 import { setNotice } from "./voiceRoom.ts";
 
 /** Maximum length of a sound. A file can be longer than its header says. */
@@ -30,7 +30,7 @@ export const soundUrl = (soundId: Id): string => `/cdn/soundboard-sounds/${sound
 /** Play a file on this device, at a volume from 0 to 1. */
 export async function playFile(source: string | Blob, volume: number, by = ""): Promise<void> {
   playing.get(by)?.abort();
-  const loudness = Math.min(1, (volume * boardVolume()) / 100);
+  const loudness = Math.min(1, (volume * boardVolume() * outputVolume()) / 10_000);
   if (loudness <= 0) return;
   const controller = new AbortController();
   playing.set(by, controller);

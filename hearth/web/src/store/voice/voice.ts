@@ -16,6 +16,8 @@ const [calls, setCalls] = createStore<Record<Id, Call>>({});
 /** Channel → its live stage. */
 const [stages, setStages] = createStore<Record<Id, Stage>>({});
 export { calls, stages };
+/** The guilds that an outage kept out of this session. */
+export const unavailableGuilds = new Set<Id>();
 
 /** The person's own connection. `asking`: waiting for a token. `waiting`: interrupted. */
 export type Phase = "none" | "asking" | "connecting" | "connected" | "waiting" | "failed";
@@ -24,10 +26,13 @@ interface Own {
   phase: Phase;
   /** Whether the person was connected before, so that this is a reconnection. */
   again: boolean;
+  /** Whether the current connection has replaced an earlier one. */
+  reconnected: boolean;
   /** The channel, unless the phase is "none". */
   channelId: Id | null;
   guildId: Id | null;
   failure: Failure | null;
+  removedByModerator: boolean;
   /** Why the microphone does not work. The person can still listen. */
   deafMic: Failure | null;
   quality: Quality | null;
@@ -39,7 +44,7 @@ interface Own {
 
 const NOWHERE: Own = {
   phase: "none", again: false, channelId: null, guildId: null, failure: null, deafMic: null, quality: null,
-  selfMute: false, selfDeaf: false, camera: null, screen: null,
+  selfMute: false, selfDeaf: false, camera: null, screen: null, removedByModerator: false, reconnected: false,
 };
 const [own, setOwn] = createStore<Own>({ ...NOWHERE });
 export { own };
@@ -98,6 +103,9 @@ export function silenced(): boolean {
   return state !== undefined && (state.suppress || (channel !== undefined && isStage(channel) && !isSpeaker(state)));
 }
 
+/** Return whether the user appears muted, by choice or for lack of a microphone. */
+export const isMuted = (): boolean => own.selfMute || own.selfDeaf || own.deafMic !== null;
+
 export function voiceOf(home: Id | null | undefined, userId: Id): VoiceState | undefined {
   return home ? states[home]?.[userId] : undefined;
 }
@@ -110,6 +118,11 @@ export function myChannel(): Channel | undefined {
 /** Return the person's voice state if it belongs to this window. */
 export function myVoice(): VoiceState | undefined {
   return own.phase === "none" ? undefined : voiceOf(own.guildId ?? own.channelId, myId());
+}
+
+/** Return the user's voice states on all devices. */
+export function allMyVoices(): VoiceState[] {
+  return Object.values(states).flatMap((home) => home[myId()] ?? []);
 }
 
 /** Return whether a channel is full for the person. */
@@ -152,10 +165,11 @@ function homeOfState(d: VoiceState): Id | undefined {
   return Object.keys(states).find((home) => channels[home] && isPrivate(channels[home]) && states[home]?.[d.user_id]?.session_id === d.session_id);
 }
 
-function note(d: VoiceState): void {
+function note(d: VoiceState & { by_moderator?: boolean }): void {
   const home = homeOfState(d);
   if (!home) return;
   const { member, ...state } = d;
+  if (d.by_moderator && home === own.guildId) setOwn("removedByModerator", true);
   if (popped()?.userId === d.user_id && home === (own.guildId ?? own.channelId) && d.channel_id !== own.channelId) setPopped(null);
   if (member && d.guild_id && guilds[d.guild_id]) noteMember(d.guild_id, member);
   if (d.channel_id === null) setStates(home, produce((all) => void delete all?.[d.user_id]));
@@ -183,10 +197,13 @@ export const reducers: Reducers = {
   READY(d: { guilds: Told[] }) {
     setStates(reconcile(Object.fromEntries(d.guilds.map((guild) => [guild.id, byUser(guild.voice_states)]))));
     setCalls(reconcile({}));
+    unavailableGuilds.clear();
+    for (const guild of d.guilds) if (guild.unavailable) unavailableGuilds.add(guild.id);
     setStages(reconcile(Object.fromEntries(d.guilds.flatMap((guild) => guild.stage_instances ?? []).map((one) => [one.channel_id, one]))));
     setRenewed((count) => count + 1);
   },
   GUILD_CREATE(d: Told) {
+    unavailableGuilds.delete(d.id);
     setStates(d.id, reconcile(byUser(d.voice_states)));
     noteStages(d.id, d.stage_instances ?? []);
   },

@@ -3,7 +3,7 @@ import { createSignal } from "solid-js";
 import { DEFAULT_STREAM_QUALITY } from "../../core/voice/quality.ts";
 import type { Id } from "../../core/api/types.ts";
 import type { Noise } from "../../voice/devices.ts";
-import { remembered } from "../shell/kept.ts";
+import { read, remembered } from "../shell/kept.ts";
 
 export type { Noise };
 export type Mode = "activity" | "push";
@@ -11,6 +11,11 @@ export type Mode = "activity" | "push";
 export const [mode, setMode] = remembered<Mode>("voice.mode", "activity");
 /** Quieter sound is not sent, in dB below full scale. The lowest value sends everything. */
 export const [threshold, setThreshold] = remembered<number>("voice.threshold", -60);
+/** Whether the threshold follows the background noise. A user who has chosen one keeps it. */
+export const [autoThreshold, setAutoThreshold] = remembered<boolean>("voice.autoThreshold", read("voice.threshold", null) === null);
+/** Both are in percent. */
+export const [inputVolume, setInputVolume] = remembered<number>("voice.inputVolume", 100);
+export const [outputVolume, setOutputVolume] = remembered<number>("voice.outputVolume", 100);
 /** The push-to-talk key, as `KeyboardEvent.code`. */
 export const [pushKey, setPushKey] = remembered<string>("voice.key", "Backquote");
 export const [microphone, setMicrophone] = remembered<string>("voice.microphone", "");
@@ -37,7 +42,7 @@ export const [muted, setMuted] = remembered<boolean>("voice.muted", false);
 export const [deafened, setDeafened] = remembered<boolean>("voice.deafened", false);
 
 /** Settings that stay after a log-out, because they belong to the device. */
-export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
+export const VOICE_DEVICE = ["voice.mode", "voice.threshold", "voice.autoThreshold", "voice.inputVolume", "voice.outputVolume", "voice.key", "voice.microphone", "voice.speaker", "voice.camera", "voice.echo", "voice.noise", "voice.gain", "voice.sounds", "voice.soundboard", "voice.streamQuality"];
 
 export function volumeOf(userId: Id): number {
   return volumes()[userId] ?? 100;

@@ -34,11 +34,17 @@ export const screenKey = (userId: Id, index = 0): string => `${userId} ${index}`
 /** Whether the browser needs a user gesture before it plays the call. */
 export const [audioBlocked, setAudioBlocked] = createSignal(false);
 
+/** Whether others are speaking, but their audio doesn't arrive. */
+export const [stalled, setStalled] = createSignal(false);
+
 /** Null until the connection knows. */
 export const [encryption, setEncryption] = createSignal<EncryptionStatus | null>(null);
 
 /** A message about voice that is shown once. */
 export const [notice, setNotice] = createSignal("", { equals: false });
+
+/** The last time that someone else moved the user. */
+export const [moved, setMoved] = createSignal<{ from: Id | null; to: Id }>();
 
 /** The video in a separate window. */
 export interface Popped {
@@ -67,6 +73,7 @@ export function roomEnded(): void {
   interrupted.clear();
   setFigures({});
   setAudioBlocked(false);
+  setStalled(false);
   setEncryption(null);
 }
 

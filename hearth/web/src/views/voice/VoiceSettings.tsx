@@ -2,9 +2,11 @@
 import { createEffect, createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { devices, onDevices, tryMicrophone } from "../../actions/voice/devices.ts";
+import { call } from "../../i18n/call.ts";
 import {
   camera, direct, echo, gain, microphone, mode, noise, plainNoise, pushKey, setCamera, setDirect, setEcho, setGain, setMicrophone,
   setMode, setNoise, setPushKey, setSounds, setSpeaker, setThreshold, sounds, speaker, threshold,
+  autoThreshold, inputVolume, outputVolume, setAutoThreshold, setInputVolume, setOutputVolume,
 } from "../../store/voice/voiceDevice.ts";
 import { voiceSettings as text } from "../../i18n/voiceSettings.ts";
 import { Button } from "../../ui/Button.tsx";
@@ -26,9 +28,15 @@ export function keyName(code: string): string {
   return names[code] ?? code.replace(/^(Key|Digit)/, "");
 }
 
+function Volume(props: { label: string; value: number; onInput: (percent: number) => void }): JSX.Element {
+  const label = () => <>{props.label} <b>{call.percent({ number: props.value })}</b></>;
+  return <Slider label={label()} aria-label={props.label} min="0" max="200" step="5" value={props.value} onInput={(event) => props.onInput(Number(event.currentTarget.value))} />;
+}
+
 export default function VoiceSettings(): JSX.Element {
   const [found, { refetch }] = createResource(devices);
   const [level, setLevel] = createSignal(LOWEST);
+  const [loud, setLoud] = createSignal(false);
   const [testing, setTesting] = createSignal<"level" | "hear" | null>(null);
   const [binding, setBinding] = createSignal(false);
   let end: (() => void) | null = null;
@@ -41,7 +49,10 @@ export default function VoiceSettings(): JSX.Element {
   const test = async (how: "level" | "hear") => {
     stop();
     await attempt(async () => {
-      end = await tryMicrophone(setLevel, how === "hear");
+      end = await tryMicrophone((db, open) => {
+        setLevel(db);
+        setLoud(open);
+      }, how === "hear");
       setTesting(how);
       void refetch();
     });
@@ -93,13 +104,15 @@ export default function VoiceSettings(): JSX.Element {
             </>
           )}
         </Show>
+        <Volume label={call.volume.inputs} value={inputVolume()} onInput={setInputVolume} />
+        <Volume label={call.volume.outputs} value={outputVolume()} onInput={setOutputVolume} />
         <div>
           <p class={styles.label} id="level">
             {text.level}
           </p>
-          <div class={styles.meter} role="meter" aria-labelledby="level" aria-valuemin={LOWEST} aria-valuemax={0} aria-valuenow={Math.round(level())} aria-valuetext={testing() ? text.decibels({ number: Math.round(level()) }) : text.notMeasured} data-loud={testing() && level() >= threshold() ? "" : undefined}>
+          <div class={styles.meter} role="meter" aria-labelledby="level" aria-valuemin={LOWEST} aria-valuemax={0} aria-valuenow={Math.round(level())} aria-valuetext={testing() ? text.decibels({ number: Math.round(level()) }) : text.notMeasured} data-loud={testing() && loud() ? "" : undefined}>
             <span style={{ width: `${testing() ? percent(level()) : 0}%` }} />
-            <Show when={mode() === "activity" && !always()}>
+            <Show when={mode() === "activity" && !autoThreshold() && !always()}>
               <i style={{ left: `${percent(threshold())}%` }} />
             </Show>
           </div>
@@ -129,16 +142,21 @@ export default function VoiceSettings(): JSX.Element {
         <Show
           when={mode() === "push"}
           fallback={
-            <Slider
-              label={text.sensitivity.label({ level: <b>{always() ? text.sensitivity.always : text.decibels({ number: threshold() })}</b> })}
-              hint={text.sensitivity.hint}
-              min={LOWEST}
-              max="-10"
-              step="1"
-              value={threshold()}
-              aria-label={text.sensitivity.slider}
-              onInput={(event) => setThreshold(Number(event.currentTarget.value))}
-            />
+            <>
+              <Switch label={text.sensitivity.auto} hint={text.sensitivity.autoHint} checked={autoThreshold()} onChange={setAutoThreshold} />
+              <Show when={!autoThreshold()}>
+                <Slider
+                  label={text.sensitivity.label({ level: <b>{always() ? text.sensitivity.always : text.decibels({ number: threshold() })}</b> })}
+                  hint={text.sensitivity.hint}
+                  min={LOWEST}
+                  max="-10"
+                  step="1"
+                  value={threshold()}
+                  aria-label={text.sensitivity.slider}
+                  onInput={(event) => setThreshold(Number(event.currentTarget.value))}
+                />
+              </Show>
+            </>
           }
         >
           <div class={styles.key}>

@@ -42,6 +42,7 @@ export class Encryption {
   /** Until then, the worker's messages belong to an earlier connection. */
   private started = false;
   private closed = false;
+  private hasPolicy = false;
   private readonly slots = new WeakMap<RTCRtpTransceiver, string>();
   private slotCount = 0;
 
@@ -75,8 +76,10 @@ export class Encryption {
   /** Observe a message from the voice gateway. */
   signal(op: number, d: unknown): void {
     if (SIGNALS.has(op)) this.post({ type: "signal", signal: { op, d } });
-    if (this.worker || op !== DAVE_OP.POLICY) return;
-    const { reason, user_ids: userIds } = d as Policy;
+    // A server without DAVE sends no policy.
+    if (this.worker || (op !== DAVE_OP.POLICY && (op !== DAVE_OP.SESSION || this.hasPolicy))) return;
+    this.hasPolicy = true;
+    const { reason = null, user_ids: userIds = [] } = d as Partial<Policy>;
     this.listener.status({ state: "unencrypted", code: "", reason, userIds });
   }
 

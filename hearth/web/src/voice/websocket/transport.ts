@@ -123,6 +123,7 @@ export class SocketTransport {
 
   configure(encoders: Encoders): void {
     this.senders.audio.setBitrate(encoders.microphone.maxBitrate);
+    this.senders.screen_audio.setBitrate(encoders.screenSound.maxBitrate);
   }
 
   /** Pause a video that nobody wants. There is only one layer. */

@@ -9,6 +9,7 @@ import { voice } from "../../../i18n/voice.ts";
 import { channelName, isPrivate, may } from "../../../store/guilds/channels.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
+import { callStatus } from "../../../store/voice/status.ts";
 import { audienceOf, calls, homeOf, isFull, isStage, own, speakersIn, voicesIn } from "../../../store/voice/voice.ts";
 import { room, setSpotlight, spotlight, watched } from "../../../store/voice/voiceRoom.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -83,7 +84,6 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
   );
   /** People who are being called. */
   const called = () => (calls[props.channel.id]?.ringing ?? []).filter((id) => id !== myId());
-  const speaks = () => isPrivate(props.channel) || may(props.channel, "SPEAK");
   return (
     <section ref={keepFocus} class={styles.room} data-fills data-strip={props.strip || undefined} data-region data-immersive={immersive() || undefined} data-spotlight={focused() ? "" : undefined} data-stage={stage() || undefined} data-outside={!here() || undefined} aria-label={text.label({ channel: channelName(props.channel) })}>
       <Show when={immersive()}>
@@ -132,7 +132,7 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
         }
       >
         <div class={styles.notes}>
-          <Show when={own.phase !== "connected"}>
+          <Show when={callStatus() !== "connected"}>
             <p class={styles.phase}>
               <i aria-hidden="true" /> {phaseWords()}
             </p>
@@ -146,7 +146,6 @@ export default function Room(props: { channel: Channel; strip?: boolean }): JSX.
           <Show when={!props.strip && !stage() && !immersive()}>
             <p>
               <Show when={own.phase === "connected" && users().length === 1}>{text.alone} </Show>
-              <Show when={!speaks()}>{text.listenOnly}</Show>
             </p>
           </Show>
           <Controls channel={props.channel} fullScreen={fullScreen.active()} onFullScreen={fullScreen.toggle} />

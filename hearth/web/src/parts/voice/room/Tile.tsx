@@ -57,7 +57,7 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
             </Button>
           </div>
         </Match>
-        <Match when={media()}>{(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video" && !facesAway(stream())} whole={props.tile.kind === "screen" || props.focused} />}</Match>
+        <Match when={media()}>{(stream) => <Picture media={stream()} mirrored={mine() && props.tile.kind === "video" && !facesAway(stream())} />}</Match>
         <Match when={props.tile.kind === "screen"}>
           <p class={styles.waits} role="status">
             {text.waiting}
@@ -106,12 +106,12 @@ export function Tile(props: { tile: OneTile; home: Id; guildId?: Id; focused: bo
 
 const facesAway = (camera: MediaStream) => camera.getVideoTracks()[0]?.getSettings().facingMode === "environment";
 
-export function Picture(props: { media: MediaStream; mirrored: boolean; whole: boolean }): JSX.Element {
+export function Picture(props: { media: MediaStream; mirrored: boolean }): JSX.Element {
   let video!: HTMLVideoElement;
   createEffect(() => {
     video.srcObject = props.media;
     void video.play().catch(() => {});
     onCleanup(keepPlaying(video));
   });
-  return <video ref={video} class={styles.picture} data-mirrored={props.mirrored || undefined} data-whole={props.whole || undefined} autoplay playsinline muted />;
+  return <video ref={video} class={styles.picture} data-mirrored={props.mirrored || undefined} autoplay playsinline muted />;
 }

@@ -1,0 +1,56 @@
+// What the screen says about the user's call: whether audio flows, what restricts it, and why it has ended.
+import { voice as text } from "../../i18n/voice.ts";
+import type { Failure } from "../../voice/machine.ts";
+import { isPrivate, isReadOnly, may } from "../guilds/channels.ts";
+import { guilds } from "../guilds/guilds.ts";
+import { myId } from "../users/session.ts";
+import { users } from "../users/users.ts";
+import { allMyVoices, isStage, myChannel, myVoice, own, type Phase, unavailableGuilds } from "./voice.ts";
+import { mode } from "./voiceDevice.ts";
+import { audioBlocked, encryption, room, stalled } from "./voiceRoom.ts";
+
+type Status = Phase | "paused";
+
+function expectedStatus(): Status {
+  if (own.phase !== "connected") return own.phase;
+  const keys = encryption();
+  if (!keys || keys.awaitsKeys) return own.reconnected ? "waiting" : "connecting";
+  return audioBlocked() || keys.state === "blocked" || keys.state === "exposed" ? "paused" : "connected";
+}
+
+/** Return the state to display. Unlike the transport's phase, it's "connected" only while audio can be heard. */
+export const callStatus = (): Status => (expectedStatus() === "connected" && stalled() ? "waiting" : expectedStatus());
+
+/** Return whether someone is speaking whom the user should hear. Bots may claim to speak without sending. */
+export function expectsAudio(): boolean {
+  if (expectedStatus() !== "connected" || own.selfDeaf || myVoice()?.deaf) return false;
+  return Object.entries(room.speaking).some(([id, isSpeaking]) => isSpeaking && id !== myId() && users[id] && !users[id].bot);
+}
+
+/** Return why the user can't hear or be heard although their own controls allow it, or "". */
+export function restriction(): string {
+  const [voice, channel] = [myVoice(), myChannel()];
+  if (!voice || !channel || isPrivate(channel) || own.phase === "failed") return "";
+  if (voice.deaf) return text.restricted.deafened;
+  if (voice.mute) return text.restricted.muted;
+  if (isStage(channel)) return "";
+  if (channel.id === guilds[own.guildId ?? ""]?.afk_channel_id) return text.restricted.afk;
+  if (voice.suppress) return text.restricted.speak;
+  return mode() === "activity" && !may(channel, "USE_VAD") ? text.restricted.pushToTalk : "";
+}
+
+/** Return why this tab must not reconnect, or null if it may. `sessionId` is its voice session, or "" while unknown. */
+export function disconnectCause(sessionId: string): Failure | null {
+  const because = (way: string, again = false) => ({ text: text.disconnected.title, way, again });
+  const channel = myChannel();
+  if (own.removedByModerator) return because(text.disconnected.moderator, true);
+  if (myVoice()?.session_id === sessionId && channel) return null;
+  if (sessionId && allMyVoices().some((voice) => voice.session_id !== sessionId))
+    return because(text.disconnected.elsewhere, true);
+  if (unavailableGuilds.has(own.guildId ?? "")) return null;
+  if (own.guildId && !guilds[own.guildId]) return because(text.disconnected.community);
+  if (!channel) return because(own.guildId ? text.disconnected.channel : text.disconnected.group);
+  if (isPrivate(channel) || myVoice()) return null;
+  if (isReadOnly(channel.guild_id)) return because(text.disconnected.timeout);
+  return may(channel, "CONNECT") ? null : because(text.disconnected.permission);
+}

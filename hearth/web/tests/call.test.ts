@@ -1,0 +1,194 @@
+// @vitest-environment happy-dom
+// What the user is told about their call, after each change from outside the tab.
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { join, leave, setMuted } from "../src/actions/voice/voice.ts";
+import "../src/parts/voice/notices.ts";
+import { began, connectionIs } from "../src/store/users/session.ts";
+import { callStatus, expectsAudio, restriction } from "../src/store/voice/status.ts";
+import { own, ownIs } from "../src/store/voice/voice.ts";
+import { setSounds } from "../src/store/voice/voiceDevice.ts";
+import { navigate, path } from "../src/ui/router.ts";
+import type { EncryptionStatus } from "../src/voice/dave/protocol.ts";
+import type { TalkListener } from "../src/voice/talk.ts";
+import {
+  ann,
+  bob,
+  cat,
+  channel,
+  GROUP,
+  GUILD,
+  guild,
+  logIn,
+  member,
+  NEW,
+  ready,
+  receive,
+  role,
+  storedChannel,
+  VOICE,
+} from "./support/session.ts";
+
+const { command, listeners } = vi.hoisted(() => ({ command: vi.fn(), listeners: [] as TalkListener[] }));
+vi.mock("../src/actions/users/session.ts", () => ({ command, connection: null }));
+vi.mock("../src/actions/voice/remotes/receiver.ts", () => ({}));
+vi.mock("../src/voice/talk.ts", () => ({
+  Talk: function (...parameters: TalkListener[]) {
+    listeners.push(parameters[4] as TalkListener);
+    return { stop() {}, wish() {}, fit() {}, setListed() {}, show() {} };
+  },
+}));
+
+const [STREAM, VIEW, CONNECT, SPEAK, USE_VAD] = [1 << 9, 1 << 10, 1 << 20, 1 << 21, 1 << 25];
+const KEYS: EncryptionStatus = { state: "encrypted", code: "1", reason: null, userIds: [] };
+const STATE = {
+  user_id: ann.id,
+  guild_id: GUILD,
+  channel_id: VOICE,
+  session_id: "here",
+  self_mute: false,
+  self_deaf: false,
+  self_video: false,
+};
+let talk: TalkListener;
+
+const everyone = (denied = 0) => ({
+  ...role(GUILD, "@everyone"),
+  permissions: String((STREAM | VIEW | CONNECT | SPEAK | USE_VAD) & ~denied),
+});
+const deny = (bits: number) => receive("GUILD_ROLE_UPDATE", { guild_id: GUILD, role: everyone(bits) });
+const update = (change = {}) => receive("VOICE_STATE_UPDATE", { ...STATE, ...change });
+const drop = () => update({ channel_id: null });
+const newSession = (...states: object[]) =>
+  receive(
+    "READY",
+    ready({ guilds: [guild(GUILD, { roles: [everyone()], channels: [channel(VOICE, { type: 2 })], voice_states: states })] }),
+  );
+const requests = () => command.mock.calls.map(([, d]) => d as typeof STATE).filter((d) => d.channel_id);
+
+async function connect(change = {}): Promise<void> {
+  update(change);
+  receive("VOICE_SERVER_UPDATE", { guild_id: GUILD, token: "token" });
+  await vi.dynamicImportSettled();
+  talk = listeners.pop() as TalkListener;
+  talk.phase("connected");
+}
+
+beforeEach(async () => {
+  vi.useFakeTimers();
+  vi.stubGlobal("RTCPeerConnection", {});
+  setSounds(false);
+  began("token");
+  logIn();
+  deny(0);
+  connectionIs("ready");
+  setMuted(false);
+  join(storedChannel(VOICE));
+  await connect();
+  command.mockClear();
+});
+afterEach(() => {
+  leave();
+  localStorage.clear();
+});
+
+const DISCONNECTS: [cause: string, ...steps: (() => void)[]][] = [
+  ["A moderator", () => update({ channel_id: null, by_moderator: true })],
+  ["another tab", () => update({ session_id: "there" })],
+  ["another tab", drop, () => update({ guild_id: null, channel_id: GROUP, session_id: "there" })],
+  ["another tab", () => newSession({ ...STATE, session_id: "there" })],
+  ["deleted", () => receive("CHANNEL_DELETE", channel(VOICE)), drop],
+  ["access to this community", drop, () => receive("GUILD_DELETE", { id: GUILD })],
+  [
+    "timed out",
+    () => receive("GUILD_MEMBER_UPDATE", member(ann, { communication_disabled_until: "2999-01-01T00:00:00Z" })),
+    drop,
+  ],
+  ["permission", () => deny(CONNECT), drop],
+];
+
+for (const order of ["voice socket first", "main gateway first", "while offline"]) {
+  test.each(DISCONNECTS)(`a disconnect names its cause, and is final: %s, ${order}`, (cause, ...steps) => {
+    if (order === "voice socket first") talk.dismissed();
+    if (order === "while offline") {
+      connectionIs("waiting");
+      talk.renew();
+    }
+    for (const step of steps) step();
+    connectionIs("ready");
+    vi.advanceTimersByTime(2_000);
+    expect(own.failure?.way).toContain(cause);
+    expect(requests()).toEqual([]);
+  });
+}
+
+test.each([drop, () => newSession(), () => receive("READY", ready({ guilds: [{ id: GUILD, unavailable: true }] }))])(
+  "a connection that was only lost is restored (%#)",
+  (lose) => {
+    lose();
+    vi.advanceTimersByTime(2_000);
+    expect([own.phase, own.failure, requests().length]).toEqual(["asking", null, 1]);
+  },
+);
+
+test("the view follows a move", async () => {
+  navigate(`/channels/${GUILD}/${VOICE}`);
+  receive("CHANNEL_CREATE", channel(NEW, { type: 2 }));
+  talk.dismissed();
+  await connect({ channel_id: NEW });
+  expect(path()).toBe(`/channels/${GUILD}/${NEW}`);
+});
+
+test.each<[string, () => void]>([
+  ["muted you", () => update({ mute: true })],
+  ["deafened you", () => update({ deaf: true })],
+  ["permission to speak", () => update({ suppress: true })],
+  ["inactive channel", () => receive("GUILD_UPDATE", { id: GUILD, afk_channel_id: VOICE, roles: [everyone()] })],
+  ["push to talk", () => deny(USE_VAD)],
+])("a restriction is explained: %s", (words, restrict) => {
+  expect(restriction()).toBe("");
+  restrict();
+  expect(restriction()).toContain(words);
+});
+
+test("the camera stops when its permission is revoked", () => {
+  const stop = vi.fn();
+  ownIs({ camera: { getTracks: () => [{ stop }] } as unknown as MediaStream });
+  deny(STREAM);
+  expect([own.camera, stop.mock.calls.length, requests()]).toEqual([null, 1, []]);
+});
+
+test.each<[string, () => void]>([
+  ["connecting", () => talk.encryption({ ...KEYS, awaitsKeys: true })],
+  ["paused", () => talk.encryption({ ...KEYS, state: "exposed" })],
+  ["paused", () => talk.encryption({ ...KEYS, state: "blocked" })],
+  ["paused", () => talk.audioBlocked(true)],
+  ["waiting", () => talk.stalled(true)],
+])("a silent call is %s, not connected", (status, silence) => {
+  expect(callStatus()).toBe("connecting");
+  talk.encryption(KEYS);
+  expect(callStatus()).toBe("connected");
+  silence();
+  expect(callStatus()).toBe(status);
+});
+
+test("audio is expected only from other people, and not while deafened", () => {
+  talk.encryption(KEYS);
+  const bot = { ...cat, id: NEW, bot: true };
+  update({ user_id: bot.id, member: member(bot) });
+  for (const speaker of [ann, bot, bob]) {
+    talk.speaking(speaker.id, true);
+    expect(expectsAudio()).toBe(speaker === bob);
+  }
+  update({ deaf: true });
+  expect(expectsAudio()).toBe(false);
+});
+
+test("others see a failed microphone as muted, and a lost unmute is repeated", () => {
+  talk.microphone({ text: "blocked", way: "", again: true });
+  update({ self_mute: true });
+  talk.microphone(null);
+  vi.advanceTimersByTime(10_000);
+  update();
+  vi.advanceTimersByTime(60_000);
+  expect(requests().map((d) => d.self_mute)).toEqual([true, false, false]);
+});
