@@ -8,12 +8,15 @@ const SOURCES = `${import.meta.dirname}/../../src`;
 type Usage = [file: string, text: string];
 type Describe = (args: NodePath[]) => string[];
 
+/** Each call of an imported function, with the source text of the top-level declaration around it. */
+const declarations: [...Usage, source: string][] = [];
+
 const sources = globSync("**/*.{ts,tsx}", { cwd: SOURCES, exclude: ["**/*.test.*"] }).map(
   (file) => [file, readFileSync(`${SOURCES}/${file}`, "utf8")] as const,
 );
 
 /** Visit the files that match `hint`, because parsing all of them is slow. */
-function scan(hint: RegExp, visitor: (report: (texts: string[]) => void) => Visitor): Usage[] {
+function scan(hint: RegExp, visitor: (report: (texts: string[]) => void, file: string, source: string) => Visitor): Usage[] {
   const usages: Usage[] = [];
   for (const [file, source] of sources.filter(([, text]) => hint.test(text))) {
     const tree = babel.parseSync(source, {
@@ -21,7 +24,7 @@ function scan(hint: RegExp, visitor: (report: (texts: string[]) => void) => Visi
       browserslistConfigFile: false,
       parserOpts: { plugins: file.endsWith("x") ? ["typescript", "jsx"] : ["typescript"] },
     });
-    babel.traverse(tree as t.File, visitor((texts) => void usages.push(...texts.map((text): Usage => [file, text]))));
+    babel.traverse(tree as t.File, visitor((texts) => void usages.push(...texts.map((text): Usage => [file, text])), file, source));
   }
   return usages;
 }
@@ -31,10 +34,15 @@ const describeUse = (reference: NodePath, describe: Describe): string[] =>
   reference.key === "callee" && reference.parentPath?.isCallExpression() ? describe(reference.parentPath.get("arguments")) : [UNKNOWN];
 
 function importedCalls(name: string, describe: Describe): Usage[] {
-  return scan(new RegExp(String.raw`import \{[^}]*\b${name}\b`), (report) => ({
+  return scan(new RegExp(String.raw`import \{[^}]*\b${name}\b`), (report, file, source) => ({
     ImportSpecifier({ node, scope }) {
       if (!babel.types.isIdentifier(node.imported, { name })) return;
-      for (const reference of scope.getBinding(node.local.name)?.referencePaths ?? []) report(describeUse(reference, describe));
+      for (const reference of scope.getBinding(node.local.name)?.referencePaths ?? []) {
+        const texts = describeUse(reference, describe);
+        const { start, end } = (reference.find(({ parent }) => parent.type === "Program") ?? reference).node;
+        for (const text of texts) declarations.push([file, text, source.slice(start ?? 0, end ?? 0)]);
+        report(texts);
+      }
     },
   }));
 }
@@ -78,5 +86,5 @@ export function eventHandlers(): Usage[] {
 
 if (import.meta.main) {
   const applied = importedCalls("apply", ([name]) => possibleStrings(name));
-  process.stdout.write(JSON.stringify({ requests: requests(), handlers: eventHandlers(), applied }));
+  process.stdout.write(JSON.stringify({ requests: requests(), handlers: eventHandlers(), applied, declarations }));
 }
