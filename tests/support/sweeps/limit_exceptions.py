@@ -14,9 +14,12 @@ UNTRIED = {
     r".* _?MAX_(ATTEMPTS|ERRORS|CONFLICTS|DRAIN_ROUNDS)": "It ends a retry loop.",
     r".* MAX_(PROBLEMS|DETAILS|FINDINGS|ROOMS|STAGES|SAMPLE_MEMBERS|WIDGET_MEMBERS|LISTED_RESETS"
     r"|DECISIONS|(MENTION_)?POSTS|(MISSED|COUNTED)_MESSAGES|BADGE_CHANNELS"
-    r"|(TEXT|FIELD|SUMMARY|ALERT|TITLE|NAME)_LENGTH)|.* get_guild_person MAX_ACTIONS": (
+    r"|NAMED_RULES|COUNTED_ACTIONS"
+    r"|(TEXT|FIELD|SUMMARY|ALERT|TITLE|NAME)_LENGTH)|.* get_guild_person MAX_ACTIONS"
+    r"|.* list_manual_changes MAX_ENTRIES": (
         "It shortens a summary for display."
     ),
+    r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
     r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",
     r"imports.(authors|convert\w+|link_rewriting) \w+ _?MAX_(REASON_LENGTH|ASSET_BYTES|STICKERS"

@@ -118,8 +118,6 @@ async def _preview(scope: ChannelScope, url: str) -> EmbedObject | None:
     file = link and await find_shareable_file(scope, link)
     if not link or not file or not file.content_type or file.filename.startswith("SPOILER_"):
         return None
-    if not await can_copy(runtime, file.channel_id, scope.channel.id):
-        return None
     is_video = file.content_type.startswith("video/")
     if not is_video and file.content_type not in IMAGE_MIME_TYPES.values():
         return None
