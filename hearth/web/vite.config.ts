@@ -53,7 +53,7 @@ function rnnoise(): Plugin {
 }
 
 /** Files that the client can do without while there is no server. */
-const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-/;
+const LATER = /\.(wasm|txt)$|^assets\/(prism|dave\.worker)-|^assets\/inter-(?!latin-wght)/;
 
 /** Return the files that open the client without a server, and a hash of their content. */
 async function shellOf(assets: [string, string | Uint8Array][]): Promise<{ files: string[]; version: string }> {

@@ -15,13 +15,14 @@ import { Authorize, Console, Entry, entryOf, GlobalLayer, Invite, isOpen, MailPa
 import { awaited, setAwaited } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
-import { whenSettled } from "./store/shell/settled.ts";
+import { painted, whenSettled } from "./store/shell/settled.ts";
 import { Flame } from "./ui/Icon.tsx";
 import "./ui/install.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
 import { showTips } from "./ui/tips.ts";
 import { say, Toasts } from "./ui/toast.tsx";
+import { addTypeface } from "./ui/typeface.ts";
 import { unlockEffectsOnGesture } from "./voice/playback/effects.ts";
 import "./ui/tokens.css";
 import "./ui/base.css";
@@ -151,6 +152,14 @@ function Splash(): JSX.Element {
 const safe = withoutSecret(path());
 if (safe) navigate(safe, { replace: true });
 applyPrefs();
+createRoot((dispose) =>
+  createEffect(() => {
+    // The first channel gets the bandwidth, unless the service worker already has the font.
+    if (!painted() && session.phase !== "out" && !navigator.serviceWorker?.controller) return;
+    addTypeface();
+    dispose();
+  }),
+);
 // Chromium can keep the boxes that it drew before the emoji font arrived, until a font property changes.
 document.fonts.addEventListener("loadingdone", () => (document.body.style.textRendering = "optimizeLegibility"));
 createRoot(() => whenSettled(() => import("./parts/notifications/alerts.ts").then((alerts) => alerts.startAlerts())));

@@ -47,7 +47,7 @@ const PAIRS: [text: string, on: string[], least: number][] = [
   ["info", ["side", "main"], 4.5],
   // Focus rings.
   ["info", PANES, 3],
-  ["on-ember", ["ember"], 4.5],
+  ["on-ember", ["ember", "ember-hover"], 4.5],
   ["on-bad", ["bad-fill"], 4.5],
   ["control-line", ["main"], 3],
 ];
