@@ -69,7 +69,10 @@ async def test_emoji_keep_their_skin_tone(server: Server, browser: Browser) -> N
     await expect(picker.get_by_role("button", name="People", exact=True)).to_have_attribute(
         "aria-current", "true"
     )
-    await picker.get_by_role("button", name=":wave:").click()
+    await picker.get_by_role("button", name=":wave:").click(modifiers=["Shift"])
+    await expect(picker).to_be_visible()
+    await keys.press("Escape")
+    await expect(box).to_be_focused()
     await expect(box).to_have_value("👋🏾")
     await page.reload()
     await reader.connected()

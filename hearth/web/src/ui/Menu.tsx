@@ -51,7 +51,7 @@ export const atPointer = (x: number, y: number): Spot => pointBox(x, y);
 export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
   let menu!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
-  const items = createMemo(() => shorten(props.items, narrow()));
+  const items = createMemo(() => shorten(props.items, narrow() && touch()));
   const outside = (event: PointerEvent) => {
     if (!menu.contains(event.target as Node)) props.onClose();
   };

@@ -2,6 +2,7 @@
 import { batch, createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import type { Planned } from "../../../actions/messages/scheduled.ts";
+import { loadEmoji } from "../../../actions/messages/emojiNames.ts";
 import * as actions from "../../../actions/messages/messages.ts";
 import { send, type Written } from "../../../actions/messages/send.ts";
 import { type ActionIntent, parseAction, parseMessage, scheduledContent } from "../../../core/messages/editor/shorthand.ts";
@@ -145,6 +146,7 @@ export function Composer(props: { channel: Channel; name: string }): JSX.Element
   const write = (next: string) => batch(() => draft(id, next));
   typeAnywhere(() => (isActive() ? area() : undefined));
   whenSettled(() => loadScheduledLine().then(() => setLineLoaded(true)));
+  whenSettled(() => Promise.all([ExpressionPicker.preload(), loadEmoji()]));
   whenSettled(() => loadCommands().then(() => setCommandsLoaded(true)));
 
   const input = (value: string) => {

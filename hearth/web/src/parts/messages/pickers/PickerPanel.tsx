@@ -25,7 +25,7 @@ function focusTarget(opener: HTMLElement | null | undefined): HTMLElement | null
 export function PickerPanel(props: Props): JSX.Element {
   let panel!: HTMLDivElement;
   const opener = anchorOf(props.at)?.closest("button");
-  const returnTo = focusTarget(opener);
+  let returnTo = focusTarget(opener);
   const listeners = new AbortController();
 
   function dismiss(event: Event): void {
@@ -50,6 +50,8 @@ export function PickerPanel(props: Props): JSX.Element {
     panel.focus({ preventScroll: true });
     const options = { capture: true, signal: listeners.signal };
     addEventListener("pointerdown", closeIfOutside, options);
+    // After several emoji, typing continues in the field that received them.
+    addEventListener("input", ({ target }) => target instanceof HTMLTextAreaElement && !touch() && (returnTo = target), options);
     // The focus falls to the body when a focused tile is removed.
     addEventListener("keydown", (event) => event.target === document.body && closeOnEscape(event), options);
     opener?.addEventListener("click", dismiss, options);
