@@ -34,13 +34,33 @@ def prepare(revision: str) -> Path:
     tree = BUILD / "commits" / parsed.stdout.strip()
     client = tree / "hearth/web/dist"
     if not client.is_symlink():
-        tree.mkdir(parents=True, exist_ok=True)
-        archive = subprocess.check_output(["git", "archive", tree.name], cwd=ROOT)
-        subprocess.run(["tar", "-x"], input=archive, cwd=tree, check=True)
+        _export(tree)
         _warm_up(tree)
         client.symlink_to(ROOT / "hearth/web/dist")
     _warm_up(ROOT)
     return tree
+
+
+def prepare_with_client(commit: str) -> Path:
+    """Export a commit and build its own web client, unless an earlier run has."""
+    tree = BUILD / "clients" / commit
+    built = tree / "hearth/web/dist/sw.js.gz"
+    if not built.exists():
+        progress(f"  building the web client of {commit}")
+        _export(tree)
+        subprocess.run([sys.executable, "packaging/build_web.py"], cwd=tree, check=False)
+    if not built.exists():
+        raise BenchmarkError(f"the web client of {commit} could not be built")
+    return tree
+
+
+def _export(tree: Path) -> None:
+    command = ["git", "archive", tree.name]
+    archive = subprocess.run(command, cwd=ROOT, capture_output=True, check=False)
+    if archive.returncode:
+        raise BenchmarkError(f"{tree.name} is not in this clone; fetch the full history")
+    tree.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x"], input=archive.stdout, cwd=tree, check=True)
 
 
 def compare(tree: Path, name: str, scale: Scale) -> list[Result]:

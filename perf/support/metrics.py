@@ -407,6 +407,24 @@ METRICS = {
     "load.cold": MetricLabel(
         "web client", "9 Mbit/s, 170 ms, 4× CPU throttling", "first channel", "ms"
     ),
+    "interactions.cold": MetricLabel(
+        "web client",
+        "demo community, 9 Mbit/s, 170 ms, 4× CPU throttling",
+        "first channel / commit 107eb605",
+        "×",
+    ),
+    **{
+        f"interactions.{kind}": MetricLabel(
+            "web client", "demo community, 4× CPU throttling", f"p95 to paint {result}", "ms"
+        )
+        for kind, result in {
+            "keystroke": "a keystroke",
+            "switch": "a visited channel",
+            "picker": "the emoji picker",
+            "menu": "a message's menu",
+            "switcher": "the quick switcher",
+        }.items()
+    },
     "standby.postgres": MetricLabel(
         "storage", "PostgreSQL fails, standby promoted after 1 s", "write downtime", "s"
     ),

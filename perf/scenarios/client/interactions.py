@@ -1,0 +1,213 @@
+"""Measures how quickly the web client responds and loads in the demo community, on a slow CPU."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import math
+import os
+import subprocess
+import sys
+import urllib.request
+from collections import defaultdict
+from collections.abc import Awaitable, Generator
+from contextlib import AsyncExitStack, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from playwright.async_api import Browser, Page, async_playwright
+
+from perf.scenarios.client.cold_load import CPU_SLOWDOWN, ThrottlingProxy, open_channel
+from perf.support import comparison
+from perf.support.harness import (
+    BenchmarkError,
+    format_spread,
+    free_port,
+    median,
+    progress,
+    rotate_order,
+)
+from perf.support.registry import Result, Scale, scenario
+from tests.demo.content import MEMBER
+from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS
+from tests.support.harness import PASSWORD
+from tests.support.paths import ROOT
+
+BASELINE = "107eb605"
+GOAL_MS = 200
+GOAL_RATIO = 0.8
+SAMPLES_PER_ROUND = 4
+KINDS = "keystroke", "switch", "picker", "menu", "switcher"
+CHANNELS = "photos", "formatting", "alerts", "general"
+TEXT = "Who is **in** tonight? "
+
+MEASURE_JS = """([type, selector]) => {
+  window.latency = new Promise((resolve, reject) => {
+    setTimeout(reject, 30000, new Error(`${type} did not show ${selector}`));
+    const start = (event) => {
+      if (event.key === "Control") return;
+      removeEventListener(type, start, true);
+      const finish = () => resolve(performance.now() - event.timeStamp);
+      const check = () => document.querySelector(selector)?.checkVisibility()
+        ? scheduler.postTask(finish, { priority: "user-blocking" })
+        : requestAnimationFrame(check);
+      requestAnimationFrame(check);
+    };
+    addEventListener(type, start, true);
+  });
+}"""
+"""Times the next input event, until the main thread has painted a frame that shows `selector`."""
+
+IDLE_JS = """async () => {
+  for (const _ of [1, 2]) await new Promise((done) => requestIdleCallback(done, { timeout: 2000 }));
+}"""
+
+
+@dataclass
+class DemoServer:
+    """A running `make demo`, as its ordinary member sees it."""
+
+    port: int
+    token: str = ""
+    paths: dict[str, str] = field(default_factory=dict[str, str])
+
+    def call(self, path: str, body: dict[str, str] | None = None) -> Any:
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.port}/api/v10{path}",
+            None if body is None else json.dumps(body).encode(),
+            {"Content-Type": "application/json"}
+            | ({"Authorization": self.token} if self.token else {}),
+        )
+        with urllib.request.urlopen(request, timeout=30) as response:
+            return json.loads(response.read() or "null")
+
+    def log_in(self) -> None:
+        """Log in and mark the channels as read, so that every round opens the same messages."""
+        self.token = self.call("/auth/login", {"login": MEMBER, "password": PASSWORD})["token"]
+        guild = self.call("/users/@me/guilds")[0]["id"]
+        for channel in self.call(f"/guilds/{guild}/channels"):
+            if channel["name"] in CHANNELS:
+                self.paths[channel["name"]] = f"/channels/{guild}/{channel['id']}"
+                newest = f"/channels/{channel['id']}/messages/{channel['last_message_id']}"
+                self.call(f"{newest}/ack", {})
+
+
+@scenario("interactions.cold", *(f"interactions.{kind}" for kind in KINDS))
+def interactions(scale: Scale) -> list[Result]:
+    """Time everyday actions, and alternate cold loads with those of the baseline commit."""
+    baseline = comparison.prepare_with_client(BASELINE)
+    with _demo(ROOT) as ours, _demo(baseline) as theirs:
+        return asyncio.run(_measure(ours, theirs, scale.rounds))
+
+
+@contextmanager
+def _demo(tree: Path) -> Generator[DemoServer]:
+    server = DemoServer(free_port())
+    command = [sys.executable, "-m", "tests.demo", "--port", str(server.port)]
+    env = os.environ | {"PYTHONPATH": str(tree)}
+    with subprocess.Popen(command, cwd=tree, env=env, stdout=subprocess.PIPE, text=True) as process:
+        try:
+            if not any(f":{server.port}" in line for line in process.stdout or ()):
+                raise BenchmarkError(f"the demo did not start in {tree}")
+            server.log_in()
+            yield server
+        finally:
+            process.terminate()
+
+
+async def _measure(ours: DemoServer, theirs: DemoServer, rounds: int) -> list[Result]:
+    async with async_playwright() as playwright:
+        browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
+        page = await _open_desktop(browser, ours)
+        samples = await _interact(page, ours, rounds * SAMPLES_PER_ROUND)
+        await page.context.close()
+        loads = await _cold_loads(browser, {"checkout": ours, BASELINE: theirs}, rounds)
+        await browser.close()
+    results: list[Result] = []
+    for kind, times in samples.items():
+        p95 = sorted(times)[math.ceil(0.95 * len(times)) - 1]
+        text = f"{p95:.0f}; median {median(times):.0f}"
+        progress(f"  {kind}: {' '.join(f'{ms:.0f}' for ms in times)} ms")
+        results.append(Result(f"interactions.{kind}", text, f"≤ {GOAL_MS}", p95 <= GOAL_MS))
+    now, before = median(loads["checkout"]), median(loads[BASELINE])
+    text = f"{now / before:.2f}; {now:.0f} ms versus {before:.0f} ms"
+    detail = {name: format_spread(times, 0) for name, times in loads.items()}
+    met = now / before <= GOAL_RATIO
+    return [*results, Result("interactions.cold", text, f"≤ {GOAL_RATIO}", met, detail)]
+
+
+async def _open_desktop(browser: Browser, server: DemoServer) -> Page:
+    """Visit each channel once, and then throttle the CPU."""
+    context = await browser.new_context(viewport={"width": 1440, "height": 900})
+    stored = json.dumps(json.dumps(server.token))
+    await context.add_init_script(f"localStorage.setItem('hearth.token', {stored})")
+    page = await context.new_page()
+    await page.goto(f"http://127.0.0.1:{server.port}{server.paths['general']}")
+    for name in CHANNELS:
+        await page.click(f'nav a[href="{server.paths[name]}"]:has-text("{name}")')
+        await page.wait_for_selector(_messages(server.paths[name]))
+    await page.evaluate("navigator.serviceWorker.ready.then(() => {})")
+    devtools = await context.new_cdp_session(page)
+    await devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWDOWN})  # pyright: ignore[reportUnknownMemberType]
+    return page
+
+
+def _messages(path: str) -> str:
+    return f'[data-timeline="{path.rsplit("/", 1)[1]}"] article'
+
+
+async def _interact(page: Page, server: DemoServer, count: int) -> dict[str, list[float]]:
+    samples: dict[str, list[float]] = defaultdict(list)
+
+    async def measure(kind: str, event: str, selector: str, action: Awaitable[None]) -> None:
+        await page.evaluate(IDLE_JS)
+        await page.evaluate(MEASURE_JS, [event, selector])
+        await action
+        samples[kind].append(await page.evaluate("window.latency"))
+
+    async def measure_popup(kind: str, event: str, selector: str, action: Awaitable[None]) -> None:
+        await measure(kind, event, selector, action)
+        await page.keyboard.press("Escape")
+        await page.wait_for_selector(selector, state="hidden")
+
+    for name in CHANNELS * (count // len(CHANNELS)):
+        path = server.paths[name]
+        await page.hover(f'nav a[href="{path}"]:has-text("{name}")')
+        await page.mouse.down()
+        await measure("switch", "pointerup", _messages(path), page.mouse.up())
+    await page.focus("[data-composer]")
+    for key in (TEXT * count)[: 2 * count]:
+        await measure("keystroke", "keydown", "[data-composer]", page.keyboard.press(key))
+    for _ in range(count):
+        await page.focus("[data-composer]")
+        emoji = "[role=dialog] [data-tile]"
+        await measure_popup("picker", "keydown", emoji, page.keyboard.press("Control+e"))
+    for _ in range(count):
+        place = "dialog[open] [role=option]"
+        await measure_popup("switcher", "keydown", place, page.keyboard.press("Control+k"))
+    await page.locator("[data-timeline] article").last.hover(position={"x": 4, "y": 4})
+    for _ in range(count):
+        await measure_popup("menu", "pointerdown", "[role=menu]", page.mouse.down(button="right"))
+        await page.mouse.up(button="right")
+    return samples
+
+
+async def _cold_loads(
+    browser: Browser, servers: dict[str, DemoServer], rounds: int
+) -> dict[str, list[float]]:
+    times: dict[str, list[float]] = defaultdict(list)
+    async with AsyncExitStack() as stack:
+        for order in rotate_order(rounds + 1, list(servers)):
+            for name in order:
+                server = servers[name]
+                proxy = await asyncio.start_server(
+                    ThrottlingProxy(server.port).accept, "127.0.0.1", 0
+                )
+                stack.callback(proxy.close)
+                url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
+                took, _ = await open_channel(browser, url, server.paths["general"], server.token)
+                times[name].append(took)
+                progress(f"  cold load of {name}: {took:.0f} ms")
+    # The first round warms up the servers.
+    return {name: values[1:] for name, values in times.items()}
