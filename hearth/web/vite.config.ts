@@ -1,12 +1,13 @@
 // Builds dist/: hashed chunks, each with its .br and .gz beside it, for hearth/net/rest/static.py.
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { basename, join } from "node:path";
 import { brotliCompressSync, constants, gzipSync } from "node:zlib";
 import { build, type Plugin } from "vite";
 import solid from "vite-plugin-solid";
 import { defineConfig } from "vitest/config";
 import { PHONE_QUERY } from "./src/ui/layout/breakpoints.ts";
+import { classNames, inlineClasses } from "./vite.classNames.ts";
 
 /** What the browser gets is compressed once, here. */
 function precompressed(): Plugin {
@@ -82,7 +83,7 @@ async function oneScript(file: string, define: Record<string, string> = {}): Pro
 }
 
 let first: Promise<string> | undefined;
-const firstScript = (): Promise<string> => (first ??= oneScript("src/gateway/early.ts"));
+const firstScript = (): Promise<string> => (first ??= oneScript("src/gateway/bootstrap.ts"));
 
 /** Put the first script into the page, before the stylesheet: scripts in a page wait for those above them. */
 function early(): Plugin {
@@ -93,7 +94,13 @@ function early(): Plugin {
       order: "post",
       handler: async (page) => {
         const script = await firstScript();
-        return page.replace(/<meta charset[^>]*>/, (meta) => `${meta}\n    <script>${script}</script>`);
+        const [bundle = ""] = /<script type="module".*?<\/script>/.exec(page) ?? [];
+        const preload = bundle.replace('<script type="module"', '<link rel="modulepreload"').replace("src=", "href=").replace("</script>", "");
+        // The bundle is requested first, and runs once the body exists, without waiting for the stylesheet.
+        return page
+          .replace(bundle, preload)
+          .replace("</body>", `${bundle.replace("<script", "<script async")}</body>`)
+          .replace(/<meta charset[^>]*>/, (meta) => `${meta}\n    <script>${script}</script>`);
       },
     },
   };
@@ -122,48 +129,23 @@ function worker(): Plugin {
   };
 }
 
-/** Let the browser fetch the conversations together with the first script, which would ask for them later. */
-function preloaded(): Plugin {
-  return {
-    name: "preloaded",
-    apply: "build",
-    transformIndexHtml: {
-      order: "post",
-      handler: (_, { bundle }) =>
-        Object.keys(bundle ?? {})
-          .filter((name) => /^assets\/(conversations|Shell)-[^/]*\.js$/.test(name))
-          .map((name) => ({ tag: "link", attrs: { rel: "modulepreload", crossorigin: true, href: `/${name}` }, injectTo: "head" })),
-    },
-  };
-}
-
 interface Graph {
   getModuleInfo(id: string): { importedIds: string[] } | null;
 }
 
-/** The files that every page loads, and those that the conversations add. */
-const FIRST = { base: "src/main.tsx", conversations: "src/views/shell/Shell.tsx" };
-/** The chunks that the page itself requests. */
-const FIRST_CHUNK = /^(base|conversations|Shell)-/;
-const reached = new Map<string, string>();
+const reached = new Set<string>();
 
 /**
- * Return the chunk of a module: one for each of the files above, with all that it imports statically.
+ * Return "base" for the modules that main.tsx imports statically.
  *
  * Without this, modules that two pages share get chunks of their own: 55 requests before the first message.
  */
 function chunkOf(id: string, graph: Graph): string | null {
   if (!reached.size) {
-    for (const [name, file] of Object.entries(FIRST)) {
-      const left = [join(import.meta.dirname, file)];
-      for (let one = left.pop(); one; one = left.pop()) {
-        if (reached.has(one)) continue;
-        reached.set(one, name);
-        left.push(...(graph.getModuleInfo(one)?.importedIds ?? []));
-      }
-    }
+    reached.add(join(import.meta.dirname, "src/main.tsx"));
+    for (const module of reached) for (const next of graph.getModuleInfo(module)?.importedIds ?? []) reached.add(next);
   }
-  return reached.get(id) ?? null;
+  return reached.has(id) ? "base" : null;
 }
 
 /** Route every `import()` through src/api/chunks.ts, and start each lazy chunk with the list of its dependencies. */
@@ -175,29 +157,17 @@ function chunkLoader(): Plugin {
       handler(_, bundle) {
         const chunks = new Map(Object.values(bundle).flatMap((file) => (file.type === "chunk" ? [[basename(file.fileName), file]] : [])));
         for (const chunk of chunks.values()) {
-          chunk.code = chunk.code.replace(/\bimport\(["`]\.\/([\w.-]+\.js)["`]\)/g, (call, name) => (FIRST_CHUNK.test(name) ? call : `importChunk("${name}")`));
+          chunk.code = chunk.code.replace(/\bimport\(["`]\.\/([\w.-]+\.js)["`]\)/g, 'importChunk("$1")');
+          // V8 then compiles the whole chunk in the background as it arrives, instead of each function at its first call.
+          if (chunk.name === "base") chunk.code = `//# allFunctionsCalledOnLoad\n${chunk.code}`;
           const needed = new Set(chunk.imports);
           for (const file of needed) for (const next of chunks.get(basename(file))?.imports ?? []) needed.add(next);
-          const names = [...needed].map((file) => basename(file)).filter((name) => !FIRST_CHUNK.test(name));
+          const names = [...needed].map((file) => basename(file)).filter((name) => chunks.get(name)?.name !== "base");
           if (names.length) chunk.code = `// needs ${names.join(" ")}\n${chunk.code}`;
         }
       },
     },
   };
-}
-
-const SHEETS = readdirSync(join(import.meta.dirname, "src"), { recursive: true, encoding: "utf8" })
-  .filter((name) => name.endsWith(".module.css"))
-  .sort();
-
-/** Name a class by the number of its file and its own name, which is shorter and compresses better than a hash. */
-function classNames(): Plugin {
-  const generateScopedName = (name: string, file: string) => {
-    const number = SHEETS.indexOf(relative(join(import.meta.dirname, "src"), file.split("?")[0] as string));
-    if (number < 0) throw new Error(`${file} is not in src/.`);
-    return `${name}_${number}`;
-  };
-  return { name: "class-names", apply: "build", config: () => ({ css: { modules: { generateScopedName } } }) };
 }
 
 /** Expands `@media (--phone)`, which browsers do not support yet. */
@@ -212,7 +182,7 @@ const phoneMedia = {
 
 export default defineConfig({
   css: { postcss: { plugins: [phoneMedia] } },
-  plugins: [solid(), classNames(), preloaded(), early(), precompressed(), rnnoise(), chunkLoader(), worker()],
+  plugins: [solid({ babel: inlineClasses }), classNames(), early(), precompressed(), rnnoise(), chunkLoader(), worker()],
   worker: {
     format: "es",
     // Only the highlighter's worker has chunks. The prefix keeps them out of the precache.

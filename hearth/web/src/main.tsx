@@ -11,13 +11,14 @@ import { common as text } from "./i18n/common.ts";
 import { refusals } from "./i18n/refusals.ts";
 import { LoadStatus, Placeholder } from "./parts/shell/LoadStatus.tsx";
 import { watchUpdates } from "./parts/shell/update.ts";
-import { Authorize, Console, Entry, entryOf, GlobalLayer, Invite, isOpen, MailPage, Move, Settings, Setup, Shell, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
+import { Authorize, Console, Entry, entryOf, Invite, isOpen, MailPage, Move, Settings, Setup, Sso, TalkButton, Trust, UseTemplate, VoiceCheck, Welcome, withoutSecret } from "./routes.ts";
 import { awaited, setAwaited } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
 import { Flame } from "./ui/Icon.tsx";
 import "./ui/install.ts";
+import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
 import { guardImeKeys } from "./ui/text/ime.ts";
 import { showTips } from "./ui/tips.ts";
@@ -29,6 +30,9 @@ import "./ui/base.css";
 import "./ui/keyboard.ts";
 import "./ui/phone.css";
 import "./main.css";
+// Their styles override the shared ones above.
+import Shell from "./views/shell/Shell.tsx";
+import { GlobalLayer } from "./views/shell/GlobalLayer.tsx";
 
 declare global {
   interface Window {
@@ -173,6 +177,4 @@ keepStatus();
 createRoot(rejoinAfterReload);
 watchUpdates();
 tellOfLimits((seconds) => say(refusals.slowed({ time: duration(seconds) })));
-// The page of a person who is logged in loads while the connection is made.
-if (session.phase !== "out") Shell.preload().catch(() => {});
-render(() => <App />, document.getElementById("root") as HTMLElement);
+whenStyled(() => render(() => <App />, document.getElementById("root") as HTMLElement));

@@ -11,8 +11,6 @@ export const Sso = lazy(() => import("./views/users/auth/Sso.tsx"));
 export const Invite = lazy(() => import("./views/guilds/Invite.tsx"));
 export const Move = lazy(() => import("./views/imports/Move.tsx"));
 export const Authorize = lazy(() => import("./views/oauth/Authorize.tsx"));
-export const Shell = lazy(() => import("./views/shell/Shell.tsx"));
-export const GlobalLayer = lazy(() => import("./views/shell/Shell.tsx").then((shell) => ({ default: shell.GlobalLayer })));
 export const VoiceCheck = lazy(() => import("./views/voice/VoiceCheck.tsx"));
 export const TalkButton = lazy(() => import("./views/voice/remotes/TalkButton.tsx"));
 export const Setup = lazy(() => import("./views/console/setup/Setup.tsx"));

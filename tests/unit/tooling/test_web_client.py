@@ -57,7 +57,7 @@ def test_vitest() -> None:
 
 
 def test_the_first_page_stays_within_its_size_budget() -> None:
-    """Count the page's script and all imports of the two first views."""
+    """Count the page's script, which includes the main window, and all of its imports."""
     if not (DIST / "index.html").exists():
         pytest.skip("the web client is not built: make setup")
     page = (DIST / "index.html").read_text()
@@ -66,11 +66,7 @@ def test_the_first_page_stays_within_its_size_budget() -> None:
     assert len(re.findall(r"<script(?![^>]*\bsrc=)", page)) == 1
     assert csp_for(page.encode()).count("'sha256-") == 1
     first = set(re.findall(r"assets/[\w.-]+\.js", page))
-    shell = {f"assets/{path.name}" for path in (DIST / "assets").glob("Shell-*.js")}
-    assert len(shell) == 1
-    size = sum(
-        len(gzip.compress((DIST / name).read_bytes())) for name in _with_imports(first | shell)
-    )
+    size = sum(len(gzip.compress((DIST / name).read_bytes())) for name in _with_imports(first))
     assert 20_000 < size <= BUDGET_BYTES
 
 

@@ -87,8 +87,22 @@ if (typeof document !== "undefined") document.documentElement.lang = language;
 /** The English texts by area, for tests only. */
 export const english: Record<string, Message> = {};
 
+/** Whether the texts are in English because the translation didn't load. */
+export let translationFailed = false;
+
+async function loadTranslation(retries = 2): Promise<Record<string, Message>> {
+  try {
+    return (await files[`./languages/${language}.json`]?.()) ?? {};
+  } catch {
+    if (retries) return new Promise((resolve) => setTimeout(() => resolve(loadTranslation(retries - 1)), 1000));
+    translationFailed = true;
+    document.documentElement.lang = "en";
+    return {};
+  }
+}
+
 // Modules that import this one run after the translation has arrived.
-const translated = language === "en" ? {} : ((await files[`./languages/${language}.json`]?.()) ?? {});
+const translated = language === "en" ? {} : await loadTranslation();
 
 /** Return the texts of an area, translated where the reader's language has them. */
 export function texts<const English extends { readonly [name: string]: Message }>(area: string, own: English): Words<English> {
@@ -105,8 +119,8 @@ export function words(english: Message, other: Message | undefined, tongue: stri
   const group = typeof other === "object" ? other : undefined;
   if ("other" in english) {
     const forms = (group ?? english) as Record<string, string>;
-    const plural = new Intl.PluralRules(group ? tongue : "en");
-    return (values: Values) => fill(forms[plural.select(Number(values.count))] ?? (forms.other as string), values, tongue);
+    let plural: Intl.PluralRules | undefined;
+    return (values: Values) => fill(forms[(plural ??= new Intl.PluralRules(group ? tongue : "en")).select(Number(values.count))] ?? (forms.other as string), values, tongue);
   }
   return Object.fromEntries(Object.entries(english).map(([name, each]) => [name, words(each, group?.[name], tongue)]));
 }
@@ -116,7 +130,7 @@ type Values = Record<string, JSX.Element>;
 function fill(text: string, values: Values, tongue: string): JSX.Element {
   const parts = text.split(/\{(\w+)\}/).map((part, at) => {
     const value = at % 2 ? values[part] : part;
-    return typeof value === "number" ? new Intl.NumberFormat(tongue).format(value) : value;
+    return typeof value === "number" ? value.toLocaleString(tongue) : value;
   });
   return parts.every((part) => typeof part === "string") ? parts.join("") : parts;
 }

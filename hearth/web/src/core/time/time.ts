@@ -3,10 +3,16 @@ import { locale } from "../../i18n/index.ts";
 import { markup } from "../../i18n/markup.ts";
 import { time as text } from "../../i18n/time.ts";
 
-const clock = new Intl.DateTimeFormat(locale, { timeStyle: "short" });
-const short = new Intl.DateTimeFormat(locale, { dateStyle: "short", timeStyle: "short" });
-const long = new Intl.DateTimeFormat(locale, { dateStyle: "full", timeStyle: "short" });
-const date = new Intl.DateTimeFormat(locale, { dateStyle: "long" });
+/** Return a formatter that is created at its first use, because most pages need few of them. */
+function dateFormat(options: Intl.DateTimeFormatOptions): { format: (ms: number) => string } {
+  let formatter: Intl.DateTimeFormat | undefined;
+  return { format: (ms) => (formatter ??= new Intl.DateTimeFormat(locale, options)).format(ms) };
+}
+
+const clock = dateFormat({ timeStyle: "short" });
+const short = dateFormat({ dateStyle: "short", timeStyle: "short" });
+const long = dateFormat({ dateStyle: "full", timeStyle: "short" });
+const date = dateFormat({ dateStyle: "long" });
 
 /** Return midnight of the day that a time is in, in the reader's time zone. */
 export function dayOf(ms: number): number {
@@ -40,7 +46,7 @@ export function longDate(ms: number): string {
   return date.format(ms);
 }
 
-const weekday = new Intl.DateTimeFormat(locale, { weekday: "long" });
+const weekday = dateFormat({ weekday: "long" });
 
 /** "14:02" for today, "Tuesday" for the last days, "27 November 2026" for earlier ones. */
 export function sinceWhen(ms: number, nowMs: number): string {

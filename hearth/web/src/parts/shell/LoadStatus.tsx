@@ -7,10 +7,14 @@ import { failures, isTransient, type Load, retryFailures, showInline, unreported
 import { pendingComponents } from "../../ui/loading/lazy.ts";
 import styles from "../../ui/loading/loading.module.css";
 import { reload } from "./update.ts";
+import { translationFailed } from "../../i18n/index.ts";
 
 /** A spinner for a shorter wait would only flicker. */
 const SPINNER_DELAY_MS = 200;
 const BAR_DELAY_MS = 800;
+
+/** Texts are read once, so only a reload can translate them. */
+const TRANSLATION: Load = { kind: "code", error: () => true, loading: () => false, retry: reload };
 
 const [placeholders, setPlaceholders] = createSignal(0);
 const isCode = (load: Load) => load.kind === "code";
@@ -78,24 +82,35 @@ function Bar(props: { children: JSX.Element }): JSX.Element {
   return null;
 }
 
+function retryAll(): void {
+  retryFailures();
+  // Browsers never retry a broken image by themselves.
+  for (const image of document.images) {
+    const source = image.getAttribute("src");
+    if (source && image.complete && !image.naturalWidth) image.src = source;
+  }
+}
+
 /** Report the loads that have no place of their own, such as a menu's code, and retry all when the network is back. */
 export function LoadStatus(): JSX.Element {
   const [dismissed, setDismissed] = createSignal<Load[]>([]);
-  const shown = createMemo(() => unreportedFailures().filter((load) => !dismissed().includes(load)));
+  const shown = createMemo(() =>
+    [...unreportedFailures(), ...(translationFailed ? [TRANSLATION] : [])].filter((load) => !dismissed().includes(load)),
+  );
   createEffect(
     on(
       () => session.connection,
-      (state) => state === "ready" && retryFailures(),
+      (state) => state === "ready" && retryAll(),
     ),
   );
-  addEventListener("online", retryFailures);
-  onCleanup(() => removeEventListener("online", retryFailures));
+  addEventListener("online", retryAll);
+  onCleanup(() => removeEventListener("online", retryAll));
   return (
     <>
       <Show when={shown().length}>
         <Bar>
           <Failure loads={shown()} />
-          <IconButton icon="close" label={common.dismiss} onClick={() => setDismissed(failures())} />
+          <IconButton icon="close" label={common.dismiss} onClick={() => setDismissed([...failures(), TRANSLATION])} />
         </Bar>
       </Show>
       <Show when={pendingComponents() && !placeholders() && !shown().length && !failures().some(isCode)}>

@@ -11,8 +11,7 @@ import { trackActiveConversation } from "../../parts/messages/composer/active.ts
 import { Composer } from "../../parts/messages/composer/Composer.tsx";
 import { ModalHost } from "../../parts/bots/ComponentsHost.tsx";
 import { ChannelTree } from "../../parts/guilds/channels/ChannelTree.tsx";
-import { Dialogs } from "../../parts/shell/Dialogs.tsx";
-import { openDialog } from "../../parts/shell/dialogs.ts";
+import { openDialog, dialog, question } from "../../parts/shell/dialogs.ts";
 import { EmojiPickerHost } from "../../parts/messages/pickers/EmojiPickerHost.tsx";
 import { GuildHead } from "../../parts/guilds/GuildHead.tsx";
 import { Header } from "../../parts/shell/Header.tsx";
@@ -49,13 +48,11 @@ import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/f
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import styles from "./Shell.module.css";
 
-// Shortcuts must work as soon as the main window shows, so both load as one file.
-export { GlobalLayer } from "./GlobalLayer.tsx";
-
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
 const loadLost = () => import("../../parts/guilds/channels/Lost.tsx");
 const Lost = lazy(loadLost);
+const Dialogs = lazy(async () => ({ default: (await import("../../parts/shell/Dialogs.tsx")).Dialogs }));
 const Pins = lazy(() => import("../../parts/messages/Pins.tsx"));
 const loadSearch = () => import("../../parts/messages/search/Search.tsx");
 const Search = lazy(loadSearch);
@@ -185,7 +182,9 @@ export default function Shell(): JSX.Element {
                 </header>
                 <SwitcherButton />
                 <div class={styles.list} data-region>
-                  <PrivateList />
+                  <Show when={withNav()}>
+                    <PrivateList />
+                  </Show>
                 </div>
               </>
             }
@@ -208,7 +207,9 @@ export default function Shell(): JSX.Element {
                 <VoicePanel />
               </Suspense>
             </Show>
-            <SelfBar />
+            <Show when={withNav()}>
+              <SelfBar />
+            </Show>
           </div>
         </div>
       </div>
@@ -339,7 +340,11 @@ export default function Shell(): JSX.Element {
           <FloatingVideo />
         </Suspense>
       </Show>
-      <Dialogs />
+      <Show when={painted() || dialog() || question()}>
+        <Suspense>
+          <Dialogs />
+        </Suspense>
+      </Show>
       <ProfileHost />
       <EmojiPickerHost />
       <ViewerHost />

@@ -327,8 +327,9 @@ const MOST_LARGE = 30;
 
 /** Return how many emoji a text has if it has nothing else; Infinity if it has other text too. */
 export function countEmoji(text: string): number {
-  // Most texts have a letter. That is quicker to find than the first emoji.
-  if (/[a-z]/i.test(text)) return Infinity;
+  // Most texts are settled without the full emoji pattern, which takes 10 ms to compile.
+  if (/[^\s\p{Emoji_Component}\p{Extended_Pictographic}]/u.test(text)) return Infinity;
+  if (!text.trim()) return 0;
   let found = 0;
   // One emoji at a time, and never back: a single pattern for all of them takes exponential time.
   for (let at = 0; at < text.length && found <= MOST_LARGE; at = ONE_EMOJI.lastIndex) {
