@@ -1,6 +1,7 @@
 """Failed requests and races never lose the user's position or draft."""
 
 import asyncio
+import re
 from collections.abc import Callable
 
 from playwright.async_api import Browser, Route, expect
@@ -97,4 +98,40 @@ async def test_nothing_typed_or_chosen_is_lost(
             await asyncio.sleep(POLL_INTERVAL_S)
     for day in ("Sat", "Sun"):
         await expect(page.get_by_role("checkbox", name=day)).not_to_be_checked()
+    assert ann.faults == []
+
+
+async def test_failed_code_is_reported_and_retried(server: Server, browser: Browser) -> None:
+    ann = await WebUser.open(browser, server, "ann")
+    page = ann.page
+    failure = page.get_by_text("Couldn't load part of this page.")
+    await page.evaluate("window.original = true")
+    # A dialog has no place of its own, so the status bar reports it.
+    await page.route("**/assets/SetStatus-*", _lose)
+    await page.get_by_role("region", name="You").get_by_role("button").first.click()
+    await page.get_by_role("menuitem", name="Set custom status").click()
+    await expect(failure).to_be_visible()
+    await page.unroute_all()
+    await expect(page.get_by_role("dialog", name="Custom status")).to_be_visible()
+    await page.keyboard.press("Escape")
+    # The page's own chunk arrives, but its dependencies don't.
+    await page.route(re.compile(r"/assets/(?!Settings-)"), _lose)
+    await page.get_by_role("button", name="Settings", exact=True).click()
+    await expect(page.get_by_role("button", name="Try again")).to_be_visible()
+    await page.unroute_all()
+    account = page.get_by_role("heading", name="Account", exact=True)
+    await expect(account).to_be_visible()
+    await expect(failure).to_have_count(0)
+    assert await page.evaluate("window.original")
+
+    await page.route("**/assets/base-*", _lose)
+    await page.reload()
+    await expect(page.get_by_role("alert")).to_have_text("Can't reach the server. Retrying…")
+    await page.route("**/assets/de-*", _lose)
+    await page.evaluate("localStorage.setItem('hearth.language', JSON.stringify('de'))")
+    await page.unroute("**/assets/base-*")
+    await expect(account).to_be_visible()
+    await page.unroute_all()
+    await page.get_by_role("button", name="Reload page").click()
+    await expect(page.locator("html")).to_have_attribute("lang", "de")
     assert ann.faults == []

@@ -1,5 +1,7 @@
 // Requests of the setup page and the help page for devices. They are no operations, and also work without HTTPS.
 import type { Authority, Problem, SetupState } from "../core/console/setup.ts";
+import { Refusal } from "../core/api/refusal.ts";
+import { refusals } from "../i18n/refusals.ts";
 
 const TIMEOUT_MS = 10_000;
 
@@ -18,6 +20,7 @@ export async function askSetup(body: object): Promise<SetupState | Problem> {
 
 /** Return the server's own authority, or null if it has none. */
 export async function askAuthority(): Promise<Authority | null> {
-  const reply = await fetch("/trust/facts");
+  const reply = await fetch("/trust/facts", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(() => null);
+  if (!reply || reply.status >= 500) throw new Refusal(0, 0, refusals.silent);
   return reply.ok ? ((await reply.json()) as Authority | null) : null;
 }

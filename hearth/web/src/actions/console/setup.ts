@@ -11,6 +11,8 @@ export const chooseWay = (code: string, way: Way, host: string, portMapping: boo
 export const checkNetwork = (code: string, routerAddress: string): Promise<SetupState | Problem> =>
   askSetup({ code, check: true, router_address: routerAddress });
 
+export { askAuthority };
+
 export const ownAuthority = (): Promise<Authority | null> => askAuthority().catch(() => null);
 
 /** Return the UDP ports of calls, or none if the server does not tell them. */

@@ -10,11 +10,13 @@ import { session } from "../../store/users/session.ts";
 import { isUnknown, noteUnknown } from "../../store/guilds/unknown.ts";
 
 /** Load a thread, or note that there is none. A thread that the person has lost is removed. */
-export async function loadThread(id: Id): Promise<void> {
+export async function loadThread(id: Id, { mayFail = false } = {}): Promise<void> {
   try {
     const found = await request<Channel>("GET", `/channels/${id}`);
     if (isThread(found)) noteThreads([found]);
   } catch (error) {
+    // The caller retries, so a network failure must not make the thread look deleted.
+    if (mayFail && error instanceof Refusal && error.passing) throw error;
     if (error instanceof Refusal && !error.passing && isThread(channels[id])) apply("THREAD_DELETE", { id });
   }
   if (!channels[id]) noteUnknown(id);

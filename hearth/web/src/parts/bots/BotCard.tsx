@@ -1,6 +1,6 @@
 // The part of a bot's profile that says what it may do here, and leads managers to its limits.
 import { type JSX, Show } from "solid-js";
-import { createResource } from "../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { botIn } from "../../actions/oauth/oauth.ts";
 import type { Id } from "../../core/api/types.ts";
 import { oauth } from "../../i18n/oauth.ts";
@@ -18,7 +18,7 @@ const text = oauth.bots;
 
 export default function BotCard(props: { guildId: Id; id: Id }): JSX.Element {
   const { guildId, id } = props;
-  const [found] = createResource(() => [botChanges[guildId], memberOf(guildId, id)?.roles.join()], () => botIn(guildId, id));
+  const [found] = createBackgroundResource(() => [botChanges[guildId], memberOf(guildId, id)?.roles.join()], () => botIn(guildId, id));
   const then = (step: () => void) => () => {
     step();
     hideProfile();

@@ -14,13 +14,14 @@ import { sending } from "../../ui/sending.ts";
 import { Way } from "../../ui/Way.tsx";
 import { openDialog } from "../shell/dialogs.ts";
 import { enter } from "./joined.ts";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 
 const text = dialogs.add;
 
 export default function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [link, setLink] = createSignal("");
   const [asked, setAsked] = createSignal(false);
-  myRequests().then((found) => setAsked(found.length > 0), () => {});
+  createBackgroundResource(() => myRequests().then((found) => setAsked(found.length > 0)));
   const invite = () => parseInvite(link(), location.origin);
   const hint = () => {
     const pasted = invite();

@@ -1,6 +1,6 @@
 // Creates an invite, to scan, share or copy.
 import { createSignal, type JSX, Show } from "solid-js";
-import { createResource } from "../../ui/loading/resource.ts";
+import { createResource, createBackgroundResource } from "../../ui/loading/resource.ts";
 import { createInvite } from "../../actions/guilds/guilds.ts";
 import { registration } from "../../actions/users/session.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";
@@ -41,7 +41,7 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
     },
   );
   const [closed, setClosed] = createSignal(false);
-  registration().then((server) => setClosed([server, ...server.providers].every((way) => way.mode === "closed")), () => {});
+  createBackgroundResource(() => registration().then((server) => setClosed([server, ...server.providers].every((way) => way.mode === "closed"))));
   const channel = () => channels[props.channelId];
   const guildId = () => channel()?.guild_id ?? "";
   const community = () => guilds[guildId()]?.name ?? "";

@@ -1,5 +1,5 @@
 // Cards for links to this server: an invite, a channel, or a message that the reader can see.
-import { createEffect, createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
+import { createSignal, For, type JSX, Match, Show, Switch } from "solid-js";
 import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
 import { getMessage } from "../../actions/messages/messages.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
@@ -22,6 +22,7 @@ import { AppMark, AuthorFace, PrivateFace } from "../users/Face.tsx";
 import { MessagePreview } from "./markup/Markdown.tsx";
 import { plainText } from "./markup/plainText.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 
 export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }): JSX.Element {
   return (
@@ -40,8 +41,8 @@ export default function Cards(props: { links: (LinkedInvite | LinkedPlace)[] }):
 const known = new Map<string, Promise<unknown>>();
 const KEPT_MS = 300_000;
 
-/** Return whether the server has answered. Without an answer, a card waits for the next connection. */
-const isAnswer = (failure: unknown): failure is Refusal => failure instanceof Refusal && failure.status > 0;
+/** Return whether the server has answered. Without an answer, a card tries again. */
+const isAnswer = (failure: unknown): failure is Refusal => failure instanceof Refusal && !failure.passing;
 
 function once<T>(key: string, ask: () => Promise<T>): Promise<T> {
   const before = known.get(key) as Promise<T> | undefined;
@@ -82,12 +83,12 @@ function InviteCard(props: { code: string }): JSX.Element {
   const [invite, setInvite] = createSignal<Invite>();
   const [lost, setLost] = createSignal<string>();
   const [busy, setBusy] = createSignal(false);
-  createEffect(() => {
-    if (invite() || lost() || session.connection !== "ready") return;
+  createBackgroundResource(() => !invite() && !lost() && session.connection === "ready", () =>
     once(`invite ${props.code}`, () => lookUpInvite(props.code)).then(setInvite, (failure) => {
-      if (isAnswer(failure)) setLost(failure.status === 404 ? words.expired : words.unknown);
-    });
-  });
+      if (!isAnswer(failure)) throw failure;
+      setLost(failure.status === 404 ? words.expired : words.unknown);
+    }),
+  );
   const join = async () => {
     setBusy(true);
     await attempt(async () => {
@@ -169,12 +170,12 @@ function MessageCard(props: { channel: Channel; id: Id }): JSX.Element {
   const [loaded, setLoaded] = createSignal<Message | null>();
   const message = () => messages[props.id] ?? loaded();
   // The timeline of the other channel may forget the message.
-  createEffect(() => {
-    if (message() !== undefined || session.connection !== "ready") return;
+  createBackgroundResource(() => message() === undefined && session.connection === "ready", () =>
     once(`message ${props.id}`, () => getMessage(props.channel.id, props.id)).then(setLoaded, (failure) => {
-      if (isAnswer(failure)) setLoaded(null);
-    });
-  });
+      if (!isAnswer(failure)) throw failure;
+      setLoaded(null);
+    }),
+  );
   return (
     <Switch fallback={<Card busy face={<Sign name="chat" />} title={nameOf(props.channel)} />}>
       <Match when={message()}>

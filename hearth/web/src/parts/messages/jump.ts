@@ -5,10 +5,11 @@ import { channels } from "../../store/guilds/channels.ts";
 import { setPane, setPanel } from "../../store/shell/place.ts";
 import { narrow } from "../../ui/media.ts";
 import { navigate, path } from "../../ui/router.ts";
+import { attempt } from "../../ui/toast.tsx";
 
 /** Open the channel of a message and highlight the message, also if it was highlighted before. */
 export function jumpTo(message: Pick<Message, "id" | "channel_id">): void {
-  if (isUnmet(message.channel_id)) return void loadThread(message.channel_id).then(() => jumpTo(message));
+  if (isUnmet(message.channel_id)) return void attempt(() => loadThread(message.channel_id, { mayFail: true }).then(() => jumpTo(message)));
   const channel = `/channels/${channels[message.channel_id]?.guild_id ?? "@me"}/${message.channel_id}`;
   const to = `${channel}/${message.id}`;
   const again = path() === to;

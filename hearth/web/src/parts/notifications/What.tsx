@@ -10,6 +10,7 @@ import { Choice, SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { pasteAsList } from "../../ui/fields/ListPreview.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { span } from "../shell/durations.ts";
+import { createResource } from "../../ui/loading/resource.ts";
 import styles from "./notifications.module.css";
 
 const text = notifications.what;
@@ -18,7 +19,7 @@ const DELAYS_S = [30, 60, 300, 900, 1800, 3600];
 export function What(): JSX.Element {
   const [keywords, setKeywords] = createSignal<string | null>(null);
   const [mailed, setMailed] = createSignal(false);
-  registration().then((found) => setMailed(found.mail), () => {});
+  createResource(() => registration().then((found) => setMailed(found.mail)));
   const saved = () => joinList(preferences.keywords, ", ");
   const entries = () => splitList(keywords() ?? saved());
   const change = (next: Parameters<typeof changePreferences>[0]) => attempt(() => changePreferences(next));

@@ -1,7 +1,6 @@
 // The members of a thread, in place of the member list of a channel.
-import { createEffect, createMemo, createSignal, type JSX, onCleanup, Show } from "solid-js";
+import { createEffect, createMemo, type JSX, onCleanup, Show, untrack } from "solid-js";
 import { listThreadMembers, removeFromThread } from "../../actions/threads/threads.ts";
-import { reasonOf } from "../../core/api/refusal.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { threads as text } from "../../i18n/threads.ts";
@@ -16,24 +15,19 @@ import { openDialog } from "../shell/dialogs.ts";
 import { MemberRow } from "../guilds/MemberList.tsx";
 import list from "../guilds/MemberList.module.css";
 import { mayAddPeople, mayRemovePeople, wordsFor } from "./rights.ts";
+import { createResource } from "../../ui/loading/resource.ts";
+import { loaded } from "../../ui/loaded.ts";
+import { LoadError } from "../../ui/loading/LoadError.tsx";
 import styles from "./threads.module.css";
 
 export default function Members(props: { thread: Channel }): JSX.Element {
   const guildId = () => props.thread.guild_id as Id;
-  const [failure, setFailure] = createSignal("");
+  const [found] = createResource(() => session.connection === "ready" && props.thread.id, async (id) => ({ id, ids: await listThreadMembers(id, guildId()) }));
   createEffect(() => {
-    const { id } = props.thread;
-    if (session.connection !== "ready") return;
-    let wanted = true;
-    setFailure("");
-    listThreadMembers(id, guildId()).then(
-      (ids) => wanted && noteThreadMembers(id, ids),
-      (error) => wanted && setFailure(reasonOf(error)),
-    );
-    onCleanup(() => {
-      wanted = false;
-      noteThreadMembers(id, undefined);
-    });
+    const members = loaded(found);
+    if (!members) return;
+    untrack(() => noteThreadMembers(members.id, members.ids));
+    onCleanup(() => noteThreadMembers(members.id, undefined));
   });
   const order = new Intl.Collator();
   const ids = createMemo(() =>
@@ -49,9 +43,7 @@ export default function Members(props: { thread: Channel }): JSX.Element {
           {wordsFor(props.thread).members} <span>{ids().length || ""}</span>
         </h2>
       </div>
-      <Show when={failure()}>
-        <p class="bad small">{failure()}</p>
-      </Show>
+      <LoadError of={found} />
       <Gradual class={styles.people} each={ids()}>
         {(id) => (
           <>

@@ -1,6 +1,6 @@
 // The profile of a user, beside the clicked name.
 import { createEffect, createSignal, type JSX, Show, Suspense } from "solid-js";
-import { createResource } from "../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { loadProfile } from "../../actions/users/profiles.ts";
 import { bannerUrl, hexColor } from "../../core/users/profile.ts";
@@ -40,7 +40,7 @@ const ImportedCard = lazy(() => import("../imports/ImportedCard.tsx"));
 export default function Profile(props: { shown: Shown }): JSX.Element {
   const { id, guildId, beside, focusNote } = props.shown;
   const isOwn = id === myId();
-  const [reply] = createResource(hasAccount(id), () => loadProfile(id, guildId));
+  const [reply] = createBackgroundResource(hasAccount(id), () => loadProfile(id, guildId));
   const main = () => loaded(reply)?.user_profile;
   const inGuild = () => loaded(reply)?.guild_member_profile;
   const names = () => (isDeleted(users[id]) ? [] : [users[id]?.username, users[id]?.global_name, nicknameOf(id)]);

@@ -11,6 +11,7 @@ import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { sending } from "../../ui/sending.ts";
 import { attempt } from "../../ui/toast.tsx";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import styles from "./Proof.module.css";
 
 const text = signIn.proof;
@@ -28,7 +29,7 @@ export function createProof(): Proof {
 
 export function ProofField(props: { proof: Proof; hint?: string; error?: string; focus?: boolean }): JSX.Element {
   // Without an answer, the field asks for the password.
-  loadWaysIn().catch(() => {});
+  createBackgroundResource(() => loadWaysIn());
   const hasPassword = () => waysIn()?.password ?? true;
   const hasPasskey = () => passkeysWork(waysIn()?.passkeyOrigin) && waysIn()?.passkeys.some((one) => one.usable);
   const providers = () => waysIn()?.providers.filter(({ id }) => waysIn()?.identities.some((one) => one.provider === id)) ?? [];

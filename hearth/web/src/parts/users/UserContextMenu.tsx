@@ -7,13 +7,14 @@ import { userMenuItems } from "./menuItems.ts";
 import { hasAccount } from "./rights.ts";
 import styles from "./UserContextMenu.module.css";
 import { showUserMenu, type UserTarget } from "./userMenu.ts";
+import { createResource } from "../../ui/loading/resource.ts";
 
 export default function UserContextMenu(props: { target: UserTarget }): JSX.Element {
   const { target } = props;
   const { id, guildId, at } = target;
   if (guildId && guilds[guildId]?.large && !memberOf(guildId, id) && hasAccount(id)) {
     // The profile brings the member's roles. If it fails, the items that depend on them stay hidden.
-    loadProfile(id, guildId).catch(() => {});
+    createResource(() => loadProfile(id, guildId));
   }
   // Unlike other menus, this one is outside all landmarks of the page.
   return (

@@ -1,5 +1,5 @@
 // Stands in for the profile of a webhook: where a message came from, and the remedies for a leaked address.
-import { createSignal, type JSX, onMount, Show } from "solid-js";
+import { createSignal, type JSX, Show } from "solid-js";
 import { deleteMessagesOf, getWebhook, replaceAddress } from "../../actions/webhooks/webhooks.ts";
 import { reasonOf, Refusal } from "../../core/api/refusal.ts";
 import { type Message, MessageFlag } from "../../core/api/types.ts";
@@ -16,6 +16,8 @@ import { askToStopFollowing } from "../messages/copies/questions.ts";
 import { confirm } from "../shell/dialogs.ts";
 import { span } from "../shell/durations.ts";
 import { Address, placeOf, Summary } from "./pieces.tsx";
+import { createResource } from "../../ui/loading/resource.ts";
+import { isTransient } from "../../ui/loading/failures.ts";
 import styles from "./webhooks.module.css";
 
 const UNKNOWN_WEBHOOK = 10015;
@@ -26,10 +28,11 @@ export default function AboutWebhook(props: { message: Message; onClose: () => v
   const [webhook, setWebhook] = createSignal<Webhook>();
   const followed = props.message.flags & MessageFlag.FOLLOWED;
   const [fault, setFault] = createSignal("");
-  onMount(() => {
+  createResource(async () => {
     // Alerts of the server itself have the ID of their community.
     if (!may(channels[channel_id], "MANAGE_WEBHOOKS") || author.id === channels[channel_id]?.guild_id) return;
-    getWebhook(author.id).then(setWebhook, (failure) => {
+    await getWebhook(author.id).then(setWebhook, (failure) => {
+      if (isTransient(failure)) throw failure;
       setFault(failure instanceof Refusal && failure.code === UNKNOWN_WEBHOOK ? (followed ? copies.following.stopped : text.about.gone) : reasonOf(failure));
     });
   });

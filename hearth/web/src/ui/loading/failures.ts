@@ -44,6 +44,17 @@ export function trackFailures(load: Load): void {
   );
 }
 
+/**
+ * Report and retry a load that isn't a resource, such as one that appends pages to a list.
+ *
+ * Call the result after each attempt: with the error and a way to repeat it, or with nothing after a success.
+ */
+export function createLoadReporter(): (error?: unknown, retry?: () => unknown) => void {
+  const [outcome, setOutcome] = createSignal<{ error?: unknown; retry?: () => unknown }>({});
+  trackFailures({ kind: "data", error: () => outcome().error, loading: () => false, retry: () => void outcome().retry?.() });
+  return (error, retry) => void setOutcome({ error, retry });
+}
+
 type Filter = (load: Load) => boolean;
 const [inline, setInline] = createSignal<Filter[]>([]);
 

@@ -16,6 +16,7 @@ import { Button } from "../../ui/Button.tsx";
 import { Flame } from "../../ui/Icon.tsx";
 import { navigate, path } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
+import { createResource } from "../../ui/loading/resource.ts";
 import styles from "../users/auth/Entry.module.css";
 
 const Invited = lazy(() => import("../../parts/community/events/Invited.tsx"));
@@ -32,14 +33,13 @@ interface LookedUp {
 /** Look up an invite. The accessor gives undefined until the server answers. */
 export function lookUp(code: Accessor<string | null>): Accessor<LookedUp | undefined> {
   const [invite, setInvite] = createSignal<LookedUp>();
-  createEffect(() => {
-    const of = code();
-    if (!of) return;
-    lookUpInvite(of, /[?&]event=(\d{1,19})\b/.exec(location.search)?.[1]).then(
+  createResource(() => code() || null, async (of) => {
+    await lookUpInvite(of, /[?&]event=(\d{1,19})\b/.exec(location.search)?.[1]).then(
       (found) => setInvite({ found, title: "", reason: "" }),
       (failure) => {
         const gone = failure instanceof Refusal && failure.status === 404;
         setInvite({ found: null, title: gone ? text.expired : text.unknown, reason: gone ? text.expiredIntro : (failure as Error).message });
+        throw failure;
       },
     );
   });

@@ -1,7 +1,7 @@
 // The way to a new community: one page creates it, and the next one invites people.
 // "/welcome" is a step of the server's setup, "/welcome#new" is for everybody, and "/welcome#ID" shows the invite.
 import { type JSX, Show } from "solid-js";
-import { createResource } from "../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../ui/loading/resource.ts";
 import { firstInvite } from "../../actions/guilds/firstSteps.ts";
 import { voicePorts } from "../../actions/console/setup.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
@@ -40,8 +40,8 @@ function Missing(): JSX.Element {
 }
 
 function Invite(props: { guild: Guild; settingUp: boolean }): JSX.Element {
-  const [invite, { refetch }] = createResource(() => props.guild.system_channel_id, firstInvite);
-  const [ports] = createResource(() => props.settingUp, voicePorts);
+  const [invite, { refetch }] = createBackgroundResource(() => props.guild.system_channel_id, firstInvite);
+  const [ports] = createBackgroundResource(() => props.settingUp, voicePorts);
   const check = () => <a href="/voice-check" target="_blank">{text.voiceLink}</a>;
   return (
     <Page step={props.settingUp ? 3 : undefined} title={text.invite} intro={text.inviteIntro}>

@@ -183,7 +183,7 @@ function Greeted(props: { code: string; link: string; invite: Invite; greeting: 
 /** The last step, for members. A personal link claims nothing without a click. */
 function Claiming(props: { guildId: Id; link: string; greeting: Greeting }): JSX.Element {
   const [outcome, setOutcome] = createSignal<Outcome>();
-  const [mine] = createResource(() => myClaims(props.guildId).catch(() => null));
+  const [mine] = createResource(() => myClaims(props.guildId));
   const byLink = sending(async () => setOutcome(await claim(props.guildId, { step: "link", secret: props.link })));
   const earlier = (): Outcome | undefined => {
     const one = props.greeting.author ? undefined : mine()?.authors.find((each) => each.claimed);

@@ -19,6 +19,7 @@ import { Button, IconButton } from "../../ui/Button.tsx";
 import { SelectField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
 import { attempt } from "../../ui/toast.tsx";
+import { createLoadReporter } from "../../ui/loading/failures.ts";
 import styles from "../settings/Settings.module.css";
 import own from "./AuditLog.module.css";
 
@@ -35,6 +36,7 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
   const [fault, setFault] = createSignal("");
   const fits = (one: AuditEntry) => (!who() || one.user_id === who()) && (!what() || String(one.action_type) === what());
   const note = (some: AuditEntry[]) => setDoers([...new Set([...doers(), ...some.flatMap((one) => one.user_id ?? [])])]);
+  const report = createLoadReporter();
   let run = 0;
   const load = async (before?: Id) => {
     run += 1;
@@ -48,9 +50,11 @@ export default function AuditLog(props: { guildId: Id }): JSX.Element {
       const told = entries().filter((one) => fits(one) && compare(one.id, page[0]?.id ?? "0") > 0);
       setEntries(before ? [...entries(), ...page] : [...told, ...page]);
       note(page);
+      report();
       setMore(page.length === AUDIT_PAGE);
     } catch (error) {
       if (mine === run) setFault(reasonOf(error));
+      if (mine === run) report(error, () => mine === run && load(before));
     }
     if (mine === run) setBusy(false);
   };

@@ -5,12 +5,14 @@ import type { Query } from "../../actions/moderation/desk.ts";
 import type { RosterEntry, RosterPage, Signal } from "../../core/moderation/desk.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
 import type { Id } from "../../core/api/types.ts";
+import { createLoadReporter } from "../../ui/loading/failures.ts";
 
 export type Roster = ReturnType<typeof createRoster>;
 
 export function createRoster(query: () => Query, read: (query: Query) => Promise<RosterPage>) {
   const [state, setState] = createStore({ entries: [] as RosterEntry[], total: 0, next: null as string | null, busy: true, fault: "" });
   const asked = createMemo(query);
+  const report = createLoadReporter();
   let run = 0;
   const load = async (after: string | null) => {
     const mine = ++run;
@@ -18,9 +20,11 @@ export function createRoster(query: () => Query, read: (query: Query) => Promise
     try {
       const { members, total, next } = await read({ ...asked(), after });
       if (mine === run) setState({ entries: after ? [...state.entries, ...members] : members, total, next, busy: false });
+      if (mine === run) report();
     } catch (error) {
       // Members of an earlier query must not pass for those of this one.
       if (mine === run) setState({ ...(!after && { entries: [], total: 0, next: null }), fault: reasonOf(error), busy: false });
+      if (mine === run) report(error, () => mine === run && load(after));
     }
   };
   createEffect(on(asked, () => void load(null)));

@@ -10,13 +10,14 @@ import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
+import { createResource } from "../../ui/loading/resource.ts";
 import styles from "../settings/Settings.module.css";
 
 const text = mail.address;
 
 export default function Email(): JSX.Element {
   const [on, setOn] = createSignal(false);
-  registration().then((found) => setOn(found.mail), () => {});
+  createResource(() => registration().then((found) => setOn(found.mail)));
   const address = draftOf("account.email", () => me().email ?? "");
   const password = createProof();
   const [errors, setErrors] = createSignal<Record<string, string>>({});

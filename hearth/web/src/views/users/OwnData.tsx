@@ -15,6 +15,7 @@ import { TextField } from "../../ui/Field.tsx";
 import { sending } from "../../ui/sending.ts";
 import { saveFile } from "../../ui/saveFile.ts";
 import { say } from "../../ui/toast.tsx";
+import { createResource } from "../../ui/loading/resource.ts";
 import styles from "../settings/Settings.module.css";
 
 addCodeWords({ 990005: ownData.deletion.lastOperator });
@@ -28,7 +29,7 @@ export function DataExport(): JSX.Element {
   const text = ownData.export;
   const [last, setLast] = createSignal<Export | null>();
   // A request of the person is newer than a first answer that comes late.
-  lastExport().then((found) => setLast((now) => now ?? found), () => {});
+  createResource(() => lastExport().then((found) => setLast((now) => now ?? found)));
   const failed = () => last()?.status === FAILED;
   const waiting = () => !!last() && !last()?.download_url && !failed();
   const mayAsk = () => !waiting() && (!last() || failed() || !isFuture(Date.parse(last()?.created_at ?? "") + DAY_MS));

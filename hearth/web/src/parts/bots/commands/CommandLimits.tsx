@@ -5,10 +5,8 @@ import { limitsOf, loadCommands, setLimits } from "../../../actions/bots/command
 import { adding, type Change, type Side, withChanges } from "../../../core/bots/commandLimits.ts";
 import { allChannels, type Command, CommandType, labelOf, type Limit, TargetType } from "../../../core/bots/commands.ts";
 import { names } from "../../../core/guilds/permissions.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
 import { commands } from "../../../i18n/commands.ts";
-import { common } from "../../../i18n/common.ts";
 import { channelName, channels, isVoice, isWritten, mayIn } from "../../../store/guilds/channels.ts";
 import { changesOf, commandsOf, type LimitDraft, limitDraft, mayLimit, setLimitDraft } from "../../../store/bots/commands.ts";
 import { nameIn, roles, rolesOf } from "../../../store/guilds/guilds.ts";
@@ -24,6 +22,7 @@ import rules from "../../guilds/channels/Overwrites.module.css";
 import { wordsOf } from "../../guilds/roles/permissionWords.ts";
 import styles from "./CommandLimits.module.css";
 import { summary } from "./limitWords.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = commands.limits;
 const STATES = [["deny", false, "close"], ["inherit", undefined, "slash"], ["allow", true, "check"]] as const;
@@ -38,7 +37,7 @@ export default function CommandLimits(props: { guildId: Id; applicationId: Id })
 }
 
 function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }): JSX.Element {
-  const [stored, { refetch, mutate }] = createResource(
+  const [stored, { mutate }] = createResource(
     createMemo(() => String(changesOf(guildId))),
     async () => (await Promise.all([limitsOf(guildId, applicationId), loadCommands(guildId)]))[0],
   );
@@ -167,12 +166,9 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
     <Show
       when={loaded(stored) && all().length}
       fallback={
-        <p class="soft" role="status">
-          {stored.error ? reasonOf(stored.error) : loaded(stored) ? text.none : commands.loading}{" "}
-          <Show when={stored.error}>
-            <Button onClick={() => void refetch()}>{common.tryAgain}</Button>
-          </Show>
-        </p>
+        <LoadError of={stored}>
+          <p class="soft" role="status">{loaded(stored) ? text.none : commands.loading}</p>
+        </LoadError>
       }
     >
       <div class={styles.editor}>

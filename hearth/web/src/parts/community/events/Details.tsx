@@ -18,6 +18,7 @@ import { Face } from "../../users/Face.tsx";
 import { UserButton } from "../../users/UserButton.tsx";
 import styles from "./Events.module.css";
 import { answer, mayChange, whenOf } from "./words.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = events.dates;
 
@@ -46,7 +47,7 @@ export function Details(props: { event: Planned; loads: number; reload: () => Pr
         <Show when={event.creator_id}>{(id) => <p class="soft small">{events.by({ name: nameIn(event.guild_id, id()) })}</p>}</Show>
         <h3>{events.people}</h3>
         <ul class={styles.people}>
-          <For each={loaded(people)} fallback={<li class="soft">{people.loading ? "…" : events.nobody}</li>}>
+          <For each={loaded(people)} fallback={<li class="soft"><LoadError of={people}>{people.loading ? "…" : events.nobody}</LoadError></li>}>
             {(id) => (
               <li>
                 <UserButton id={id} guildId={event.guild_id}>

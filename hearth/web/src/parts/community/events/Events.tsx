@@ -16,6 +16,7 @@ import { calm } from "../../../ui/loaded.ts";
 import { Details } from "./Details.tsx";
 import { EventCard } from "./EventCard.tsx";
 import { EventForm } from "./EventForm.tsx";
+import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./Events.module.css";
 
 /** While many people answer, the list is loaded again once in this time. */
@@ -29,6 +30,7 @@ export default function Events(props: { guildId: Id; eventId?: Id; create?: bool
   const [error, setError] = createSignal("");
   // Each load counts, so that the details of an event follow it.
   const [loads, setLoads] = createSignal(0);
+  const report = createLoadReporter();
   let asked = 0;
   const reload = async () => {
     const own = ++asked;
@@ -38,8 +40,10 @@ export default function Events(props: { guildId: Id; eventId?: Id; create?: bool
       setList(reconcile(found));
       setError("");
       setLoads(own);
+      report();
     } catch (failure) {
       setError(reasonOf(failure));
+      report(failure, reload);
     }
   };
   const known = calm(() => plannedIn(guildId), FRESH_MS);

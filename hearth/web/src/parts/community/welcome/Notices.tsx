@@ -1,6 +1,6 @@
 // Notices above a channel about the way in: for newcomers what comes next, for moderators who waits.
 import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js";
-import { createResource } from "../../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { getProtection } from "../../../actions/moderation/raids.ts";
 import { listRequests } from "../../../actions/community/welcome.ts";
 import { serverNow } from "../../../core/time/serverClock.ts";
@@ -45,13 +45,13 @@ export default function Notices(props: { guild: Guild }): JSX.Element {
   const manages = () => decides() || mayIn(guildId, "MANAGE_GUILD");
   const incidents = () => props.guild.incidents_data;
   // Large communities send no event for each newcomer, so the number is asked for.
-  const [protection] = createResource(() => manages() && incidents()?.raid_detected_at && `${now()} ${incidents()?.invites_disabled_until}`, () => getProtection(guildId));
+  const [protection] = createBackgroundResource(() => manages() && incidents()?.raid_detected_at && `${now()} ${incidents()?.invites_disabled_until}`, () => getProtection(guildId));
   const raid = () => {
     const state = manages() && incidents()?.raid_detected_at ? loaded(protection) : undefined;
     return state?.active_until || state?.waiting ? state : undefined;
   };
   const asks = () => decides() && props.guild.features?.includes(Feature.APPROVAL);
-  const [requests] = createResource(() => asks() && requestChanges() + 1, () => listRequests(guildId, "SUBMITTED", 1));
+  const [requests] = createBackgroundResource(() => asks() && requestChanges() + 1, () => listRequests(guildId, "SUBMITTED", 1));
   const paused = (until?: string | null) => manages() && until && Date.parse(until) > now() && stampWithin(Date.parse(until), now());
   const open = (tab: string) => () => navigate(`/settings/guild/${guildId}/${tab}`);
   return (

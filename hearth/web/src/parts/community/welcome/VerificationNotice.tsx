@@ -1,6 +1,6 @@
 // Tells a member what they lack for the verification level, and the owner which checks are skipped.
 import { createEffect, createMemo, For, type JSX, onCleanup, Show } from "solid-js";
-import { createResource } from "../../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { getVerification } from "../../../actions/moderation/verification.ts";
 import type { Guild } from "../../../core/api/types.ts";
 import { verification as text } from "../../../i18n/verification.ts";
@@ -20,7 +20,7 @@ export default function VerificationNotice(props: { guild: Guild }): JSX.Element
     const me = memberOf(guildId, myId());
     return session.connection === "ready" && [props.guild.verification_level, props.guild.owner_id, me?.roles, me?.flags, session.me?.email, session.me?.verified].join();
   });
-  const [status, { refetch }] = createResource(inputs, () => getVerification(guildId));
+  const [status, { refetch }] = createBackgroundResource(inputs, () => getVerification(guildId));
   createEffect(() => {
     const requirement = loaded(status)?.unmet;
     setUnmet(guildId, requirement?.type);

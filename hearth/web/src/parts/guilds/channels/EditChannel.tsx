@@ -1,5 +1,5 @@
 // Settings of a channel or category: its overview, threads, permissions and webhooks.
-import { createMemo, createSignal, type JSX, onMount, Show, Suspense } from "solid-js";
+import { createMemo, createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { changeChannel, voiceRegions } from "../../../actions/guilds/guilds.ts";
 import { retentionOf } from "../../../actions/moderation/retention/rules.ts";
@@ -24,6 +24,7 @@ import { slowModes } from "../../shell/durations.ts";
 import { draftOf } from "../../shell/drafts.ts";
 import { EditorField } from "../../messages/editor/EditorField.tsx";
 import { askToDeleteChannel } from "../../shell/questions.ts";
+import { createResource } from "../../../ui/loading/resource.ts";
 
 const Overwrites = lazy(() => import("./Overwrites.tsx"));
 const RetentionEditor = lazy(() => import("../../moderation/retention/RetentionEditor.tsx"));
@@ -53,11 +54,11 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const guildId = channel()?.guild_id ?? "";
   const privacy = createPrivacyDraft(guildId, () => channel()?.permission_overwrites ?? []);
   const [regions, setRegions] = createSignal<[string, string][]>([]);
-  onMount(async () => {
+  createResource(async () => {
     const one = channel();
     if (!one?.guild_id || !isVoice(one)) return;
     // Without the list, all other settings still work.
-    const found = await voiceRegions(one.guild_id).catch(() => []);
+    const found = await voiceRegions(one.guild_id);
     setRegions(found.map(({ id, name }) => [id, name]));
   });
   const regionChoices = (): [string, string][] => {

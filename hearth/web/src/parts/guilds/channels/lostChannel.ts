@@ -10,6 +10,7 @@ import { hasLeft, place } from "../../../store/shell/place.ts";
 import { places } from "../../../store/shell/prefs.ts";
 import { session } from "../../../store/users/session.ts";
 import { path } from "../../../ui/router.ts";
+import { createResource } from "../../../ui/loading/resource.ts";
 
 /** A channel that was on screen, with the names that it had. */
 export interface Seen {
@@ -49,7 +50,7 @@ export function lostChannel(current: Accessor<Channel | undefined>, onward: (gui
     // The page opens where the person was last. If that channel is gone since, any other will do.
     return seen?.id === id || path() !== places()[""];
   };
-  createEffect(() => isSought() && void loadThread(place().channel as Id));
+  createResource(() => isSought() && place().channel, (id) => loadThread(id, { mayFail: true }));
   // READY says nothing about a thread that is archived or not joined.
   createEffect(
     on(

@@ -1,6 +1,6 @@
 // The first lines of a text file, with a button that shows more.
 import { createMemo, createSignal, For, type JSX, Show } from "solid-js";
-import { createResource } from "../../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { readStart } from "../../../actions/messages/media/attachments.ts";
 import { hereUrl } from "../../../core/api/cdn.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
@@ -28,7 +28,7 @@ export function TextPreview(props: { file: Attachment; language: string }): JSX.
   const [expanded, setExpanded] = createSignal(false);
   const [encoding, setEncoding] = createSignal(legacyEncodingOf(navigator.language));
   const limit = () => Math.min(props.file.size, expanded() ? EXPANDED_BYTES : COLLAPSED_BYTES);
-  const [start, { refetch }] = createResource(limit, (maxBytes) => readStart(hereUrl(props.file.url), maxBytes));
+  const [start, { refetch }] = createBackgroundResource(limit, (maxBytes) => readStart(hereUrl(props.file.url), maxBytes));
   // The first lines stay if loading more of them fails.
   const bytes = createMemo<Uint8Array>((previous) => loaded(start) ?? previous, new Uint8Array());
   const decoded = createMemo(() => decodeText(bytes(), bytes().length < props.file.size, encoding()));

@@ -1,6 +1,6 @@
 // An image that the server could not read when it was sent: a damaged or huge one, or an old HEIC photo.
 import { createSignal, type JSX, Show } from "solid-js";
-import { createResource } from "../../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { fileStatus } from "../../../actions/messages/media/attachments.ts";
 import { fileName } from "../../../core/messages/media/files.ts";
 import { MAX_SIZE } from "../../../core/messages/media/layout.ts";
@@ -14,7 +14,7 @@ import { onReconnect } from "./onReconnect.ts";
 
 export function UnmeasuredImage(props: { file: Attachment; hideDownload: boolean }): JSX.Element {
   const [note, setNote] = createSignal<string>();
-  const [measured, { refetch }] = createResource(async () => {
+  const [measured, { refetch }] = createBackgroundResource(async () => {
     const url = previewUrl(props.file, MAX_SIZE, { pixelRatio: 2 });
     const status = await fileStatus(url);
     setNote(status === "ok" ? undefined : media[status]);

@@ -8,11 +8,11 @@ import { allowedEmojis, emojiGuilds } from "../../../store/guilds/channels.ts";
 import { remembered } from "../../../store/shell/kept.ts";
 import { skinTone } from "../../../store/shell/prefs.ts";
 import { touch } from "../../../ui/media.ts";
-import { attempt } from "../../../ui/toast.tsx";
 import type { Asked } from "./EmojiPickerHost.tsx";
 import { type Group, Picker, type Tile } from "./Picker.tsx";
 import { PickerPanel } from "./PickerPanel.tsx";
 import { SkinTone } from "./SkinTone.tsx";
+import { createResource } from "../../../ui/loading/resource.ts";
 
 const [recent, setRecent] = remembered<Emoji[]>("recentEmoji", []);
 const MOST_RECENT = 16;
@@ -29,7 +29,7 @@ export default function EmojiPicker(props: { asked: Asked; onClose: () => void }
 
 export function EmojiGrid(props: { asked: Omit<Asked, "at">; onClose: () => void }): JSX.Element {
   // A resource would suspend the open panel around this grid.
-  void attempt(loadEmoji);
+  createResource(() => loadEmoji());
   // Rows must not move under a finger that picks several emoji.
   const recentAtOpen = recent();
   const choose = (emoji: Emoji) => {

@@ -8,8 +8,8 @@ import { pickers } from "../../../i18n/pickers.ts";
 import { stickerGuilds } from "../../../store/guilds/channels.ts";
 import { hasStickerPacks } from "../../../store/guilds/guilds.ts";
 import { IconButton } from "../../../ui/Button.tsx";
-import { attempt } from "../../../ui/toast.tsx";
 import { type Group, Picker } from "./Picker.tsx";
+import { createResource } from "../../../ui/loading/resource.ts";
 
 export function StickerPicker(props: {
   channel: Channel;
@@ -20,7 +20,7 @@ export function StickerPicker(props: {
 }): JSX.Element {
   const [later, setLater] = createSignal(false);
   const [packs, setPacks] = createSignal<StickerPack[]>([]);
-  if (hasStickerPacks()) void attempt(async () => setPacks(await listStickerPacks()));
+  if (hasStickerPacks()) createResource(async () => setPacks(await listStickerPacks()));
   const groups = createMemo(() => {
     const own = stickerGuilds(props.channel).map(({ id, name, stickers }) => ({ id, name, stickers: stickers.filter((one) => one.available) }));
     const others = packs().filter((pack) => pack.stickers.length && !own.some((one) => one.id === pack.id));

@@ -9,10 +9,12 @@ import { Button } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
 import { calm } from "../../../ui/loaded.ts";
-import { attempt } from "../../../ui/toast.tsx";
+import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
 import { EmojiText } from "../markup/Markdown.tsx";
 import { UserButton } from "../../users/UserButton.tsx";
+import { createLoadReporter, isTransient } from "../../../ui/loading/failures.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
 import styles from "../reactions/Reactors.module.css";
 
 /** Minimum time between two requests while votes arrive. */
@@ -24,12 +26,18 @@ export default function Voters(props: { message: Message; onClose: () => void })
   const [chosen, setChosen] = createSignal(answers().reduce((best, one) => (countOf(one.answer_id) > countOf(best) ? one.answer_id : best), 1));
   const [people, setPeople] = createSignal<User[]>();
   const guildId = () => channels[props.message.channel_id]?.guild_id;
-  const load = (after?: Id) =>
-    attempt(async () => {
+  const report = createLoadReporter();
+  const load = async (after?: Id) => {
+    try {
       const answer = chosen();
       const found = await listVoters(props.message, answer, after);
       if (answer === chosen()) setPeople((had) => (after ? [...(had ?? []), ...found] : found));
-    });
+      report();
+    } catch (error) {
+      report(error, () => load());
+      if (!isTransient(error)) say(reasonOf(error), true);
+    }
+  };
   const counts = createMemo(() => answers().map((one) => countOf(one.answer_id)).join());
   createEffect(on([chosen, calm(counts, RELOAD_MS)], () => void load()));
   const options = () =>

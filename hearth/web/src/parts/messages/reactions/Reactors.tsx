@@ -11,13 +11,15 @@ import { userName } from "../../../store/users/users.ts";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Dialog } from "../../../ui/Dialog.tsx";
 import { keepFocus } from "../../../ui/focus.ts";
-import { attempt } from "../../../ui/toast.tsx";
+import { attempt, say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
 import { UserButton } from "../../users/UserButton.tsx";
 import message from "../Message.module.css";
 import { actionsOf } from "../messageMenu.ts";
 import { emojiName } from "./questions.ts";
 import { EmojiImage } from "./Reactions.tsx";
+import { createLoadReporter, isTransient } from "../../../ui/loading/failures.ts";
+import { reasonOf } from "../../../core/api/refusal.ts";
 import styles from "./Reactors.module.css";
 
 const PAGE = 100;
@@ -30,14 +32,19 @@ export default function Reactors(props: { message: Message; emoji?: Emoji; onClo
   const [loaded, setLoaded] = createSignal(false);
   const reaction = () => all().find((one) => keyOf(one.emoji) === chosen());
   const guildId = () => channels[props.message.channel_id]?.guild_id;
+  const report = createLoadReporter();
   const load = async (after?: string) => {
     const [emoji, key] = [reaction()?.emoji, chosen()];
     if (!emoji) return void (setPeople([]), setLoaded(true));
-    await attempt(async () => {
+    try {
       const found = await listReactors(props.message, emoji, { limit: PAGE, ...(after ? { after } : {}) });
       if (key === chosen()) setPeople((had) => (after ? [...had, ...found] : found));
-    });
-    setLoaded(true);
+      setLoaded(true);
+      report();
+    } catch (error) {
+      report(error, () => load());
+      if (!isTransient(error)) say(reasonOf(error), true);
+    }
   };
   createEffect(on([chosen, () => reaction()?.count], () => void load()));
   const nameOf = (user: User) => (guildId() ? nameIn(guildId(), user.id) : userName(user));

@@ -30,6 +30,8 @@ import { Markdown } from "../markup/Markdown.tsx";
 import { Stickers } from "../media/Stickers.tsx";
 import styles from "./Scheduled.module.css";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { createResource } from "../../../ui/loading/resource.ts";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 /** Return a time as a field for date and time has it: local, without a zone. */
 function fieldTime(ms: number): string {
@@ -38,7 +40,7 @@ function fieldTime(ms: number): string {
 
 export default function Scheduled(props: { onClose: () => void }): JSX.Element {
   const [editing, setEditing] = createSignal<string | null>(null);
-  void refreshScheduled().catch(() => null);
+  const [refreshed] = createResource(() => refreshScheduled());
   // The last deleted message can be scheduled again.
   const [gone, setGone] = createSignal<ScheduledMessage | null>(null);
   const remove = async (one: ScheduledMessage) => {
@@ -61,7 +63,7 @@ export default function Scheduled(props: { onClose: () => void }): JSX.Element {
         )}
       </Show>
       <ul class={styles.list}>
-        <For each={scheduled.list ?? []} fallback={<li class="soft">{text.none}</li>}>
+        <For each={scheduled.list ?? []} fallback={<li class="soft"><LoadError of={refreshed}>{scheduled.list ? text.none : "…"}</LoadError></li>}>
           {(one) => (
             <li>
               <Show when={editing() === one.id} fallback={<Entry one={one} onEdit={() => setEditing(one.id)} onRemove={() => void remove(one)} />}>

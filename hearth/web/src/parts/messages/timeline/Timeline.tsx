@@ -398,7 +398,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
       </div>
       <Show when={trouble()}>
         <p class={styles.failure} role="alert">
-          {trouble()} <Button onClick={load}>{common.tryAgain}</Button>
+          {trouble()} <Button onClick={() => (load(), fill())}>{common.tryAgain}</Button>
         </p>
       </Show>
       <Show when={!stuck() && shown().length > 0}>

@@ -1,6 +1,6 @@
 // Notices under the header: outcomes of own reports and appeals, a blocked name, and the moderators' queues.
 import { createMemo, createSignal, type JSX, Show } from "solid-js";
-import { createResource } from "../../../ui/loading/resource.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import { listQueue, myCases, PAGE, type Queues } from "../../../actions/moderation/cases.ts";
 import { isNews } from "../../../core/moderation/cases.ts";
 import type { Permission } from "../../../core/guilds/permissions.ts";
@@ -17,6 +17,7 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { calm } from "../../../ui/loaded.ts";
 import { navigate } from "../../../ui/router.ts";
 import { openDialog } from "../../shell/dialogs.ts";
+import { isTransient } from "../../../ui/loading/failures.ts";
 import styles from "./cases.module.css";
 
 /** The member flag of a name that automod blocks. */
@@ -34,10 +35,10 @@ const [known, setKnown] = createSignal<Record<string, { version: string; value: 
 function watched<T>(name: string, version: () => string, load: () => Promise<T>): () => T | undefined {
   const key = () => `${myId()} ${name}`;
   const due = createMemo(() => (version() !== known()[key()]?.version && version()) || false);
-  createResource(due, async (now) => {
+  createBackgroundResource(due, async (now) => {
     const at = key();
-    // A notice is not worth an error. The next change or session tries again.
-    const value = await load().catch(() => undefined);
+    // A notice is not worth an error.
+    const value = await load().catch((error) => (isTransient(error) ? Promise.reject(error) : undefined));
     if (now === version()) setKnown({ ...known(), [at]: { version: now, value } });
   });
   return () => (version() ? (known()[key()]?.value as T | undefined) : undefined);

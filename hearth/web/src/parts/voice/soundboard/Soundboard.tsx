@@ -1,5 +1,5 @@
 // The sounds that the person can play in their voice channel, and the volume of the soundboard.
-import { createEffect, For, type JSX, onMount, Show } from "solid-js";
+import { createEffect, For, type JSX, Show } from "solid-js";
 import { loadDefaultSounds, sendSound } from "../../../actions/voice/soundboard.ts";
 import type { Sound } from "../../../core/api/types.ts";
 import { soundboard as text } from "../../../i18n/soundboard.ts";
@@ -12,13 +12,13 @@ import { Dialog } from "../../../ui/Dialog.tsx";
 import { Slider } from "../../../ui/Field.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
-import { attempt } from "../../../ui/toast.tsx";
 import { SoundEmoji } from "./SoundEmoji.tsx";
 import { previewSound } from "./preview.ts";
+import { createResource } from "../../../ui/loading/resource.ts";
 import styles from "./soundboard.module.css";
 
 export default function Soundboard(props: { onClose: () => void }): JSX.Element {
-  onMount(() => void attempt(loadDefaultSounds));
+  createResource(() => loadDefaultSounds());
   createEffect(() => !own.guildId && props.onClose());
   const here = () => guilds[own.guildId ?? ""];
   const others = () => (may(myChannel(), "USE_EXTERNAL_SOUNDS") ? guildList().filter((one) => one.id !== own.guildId) : []);

@@ -14,6 +14,7 @@ import { calm, loaded } from "../../../ui/loaded.ts";
 import { navigate } from "../../../ui/router.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { ListedCard } from "./ListedCard.tsx";
+import { createLoadReporter } from "../../../ui/loading/failures.ts";
 import styles from "./outside.module.css";
 
 const text = outside.discover;
@@ -27,6 +28,7 @@ export default function Discover(): JSX.Element {
   const [error, setError] = createSignal("");
   const [stages] = createResource(listLiveStages);
   const wanted = calm(() => query().trim(), TYPING_MS);
+  const report = createLoadReporter();
   const load = async (before: Listed[]) => {
     const asked = wanted();
     try {
@@ -36,8 +38,10 @@ export default function Discover(): JSX.Element {
       const fresh = page.guilds.filter((one) => !before.some((known) => known.id === one.id));
       setFound({ guilds: [...before, ...fresh], total: fresh.length ? page.total : before.length, query: asked });
       setError("");
+      report();
     } catch (failure) {
       setError(reasonOf(failure));
+      report(failure, () => load(asked === wanted() ? before : []));
     }
   };
   createEffect(on(wanted, () => void load([])));

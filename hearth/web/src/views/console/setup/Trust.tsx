@@ -1,7 +1,7 @@
 // The help page of a server in a home network: each device learns once to trust the server's own authority.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { ownAuthority } from "../../../actions/console/setup.ts";
+import { askAuthority } from "../../../actions/console/setup.ts";
 import { type Authority, type Device, deviceOf, DEVICES } from "../../../core/console/setup.ts";
 import { trust as text } from "../../../i18n/setup.ts";
 import { Button } from "../../../ui/Button.tsx";
@@ -11,9 +11,9 @@ import styles from "./Setup.module.css";
 import { Page } from "./SetupParts.tsx";
 
 export default function Trust(): JSX.Element {
-  const [authority] = createResource(ownAuthority);
+  const [authority] = createResource(askAuthority);
   return (
-    <Show when={authority()} fallback={<Page title={text.needless} intro={text.needlessIntro} />}>
+    <Show when={authority()} fallback={!authority.error && <Page title={text.needless} intro={text.needlessIntro} />}>
       {(found) => <Steps authority={found()} />}
     </Show>
   );

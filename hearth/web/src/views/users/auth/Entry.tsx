@@ -17,6 +17,7 @@ import { Brand } from "./Brand.tsx";
 import styles from "./Entry.module.css";
 import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
 import { OtherWays } from "./OtherWays.tsx";
+import { createResource } from "../../../ui/loading/resource.ts";
 
 export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 
@@ -38,7 +39,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   // Anybody can guess a vanity address, so it is no ticket for an account.
   const guessable = () => invite()?.found && invite()?.found?.guild.vanity_url_code === invite()?.found?.code;
   const mode = () => (server()?.mode === "invite" && guessable() ? "closed" : server()?.mode);
-  registration().then(setServer, () => {});
+  createResource(() => registration().then(setServer));
   /** Whether a reset link also needs a code of the second factor. */
   const [guarded, setGuarded] = createSignal(false);
   const invite = lookUp(() => (props.kind === "invite" ? props.code : null));

@@ -9,6 +9,7 @@ import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
 import { Flame } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
+import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import styles from "./Entry.module.css";
 
 export default function MailPage(props: { code: string }): JSX.Element {
@@ -45,7 +46,7 @@ function Forgot(): JSX.Element {
   const [login, setLogin] = createSignal("");
   const [state, setState] = createSignal<"asking" | "busy" | "sent" | "off">("asking");
   const [error, setError] = createSignal("");
-  registration().then((found) => found.mail || setState("off"), () => {});
+  createBackgroundResource(() => registration().then((found) => found.mail || setState("off")));
   const submit = async () => {
     setError("");
     setState("busy");

@@ -2,19 +2,17 @@
 import { type JSX, Match, Show, Switch } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
 import { loadProfile } from "../../../actions/users/profiles.ts";
-import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Id } from "../../../core/api/types.ts";
-import { common } from "../../../i18n/common.ts";
 import { userProfile } from "../../../i18n/userProfile.ts";
 import { guildList, guilds } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
-import { Button } from "../../../ui/Button.tsx";
 import { SelectField } from "../../../ui/Field.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { hash, navigate, path } from "../../../ui/router.ts";
 import page from "../../settings/Settings.module.css";
 import { guildProfileDraft, mainProfileDraft } from "./profileDraft.ts";
 import { ProfileForm } from "./ProfileForm.tsx";
+import { LoadError } from "../../../ui/loading/LoadError.tsx";
 
 const text = userProfile.editor;
 
@@ -42,7 +40,7 @@ export default function ProfileEditor(): JSX.Element {
 
 function GuildProfileForm(props: { guildId: Id }): JSX.Element {
   const { guildId } = props;
-  const [draft, { refetch }] = createResource(async () => {
+  const [draft] = createResource(async () => {
     const profile = await loadProfile(myId(), guildId);
     return guildProfileDraft(guildId, profile.guild_member_profile?.bio ?? "");
   });
@@ -50,10 +48,7 @@ function GuildProfileForm(props: { guildId: Id }): JSX.Element {
     <Switch>
       <Match when={loaded(draft)}>{(ready) => <ProfileForm guildId={guildId} draft={ready()} />}</Match>
       <Match when={draft.error}>
-        <p class="bad" role="alert">
-          {reasonOf(draft.error)}
-        </p>
-        <Button onClick={() => void refetch()}>{common.tryAgain}</Button>
+        <LoadError of={draft} />
       </Match>
     </Switch>
   );
