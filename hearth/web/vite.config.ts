@@ -152,6 +152,8 @@ function chunkOf(id: string, graph: Graph): string | null {
 function chunkLoader(): Plugin {
   return {
     name: "chunk-loader",
+    // The loader replaces Vite's, whose failed preloads would be cached like failed imports.
+    transform: { filter: { id: /vite\/preload-helper/ }, handler: () => "export const __vitePreload = (load) => load();" },
     generateBundle: {
       order: "post",
       handler(_, bundle) {

@@ -35,7 +35,10 @@ const download = cached(async (name) => {
     // A captive portal responds with a page of its own.
     const isScript = response.headers.get("Content-Type")?.includes("javascript");
     if (response.ok && isScript) return DEPENDENCIES.exec(code)?.[1]?.split(" ") ?? [];
-    if (response.status === 404) status = 404;
+    if (response.status === 404) {
+      status = 404;
+      dispatchEvent(new Event("hearth:missing-chunk"));
+    }
   } catch {
     // The network failed, which status 0 stands for.
   }

@@ -19,10 +19,10 @@ function handleError({ target }: Event): void {
   if (!(target instanceof Element) || !target.matches("script, link[rel=stylesheet]")) return;
   const path = target.getAttribute("src") ?? target.getAttribute("href");
   if (!path?.startsWith("/assets/")) return;
-  // The catalogs are in the bundle, so this text has no translation.
-  const notice = { className: "splash", role: "alert", textContent: "Can't reach the server. Retrying…" };
-  document.getElementById("root")?.replaceChildren(Object.assign(document.createElement("p"), notice));
   setTimeout(() => void reloadWhenAvailable(path), RETRY_MS);
+  // The catalogs are in the bundle, so the page carries this text.
+  const notice = { className: "splash", role: "alert", textContent: document.body.dataset.loadFailure };
+  document.getElementById("root")?.replaceChildren(Object.assign(document.createElement("p"), notice));
 }
 
 /** Make the browser load its locale data and system fonts now, while the main thread is idle. */
@@ -34,7 +34,7 @@ function warmUp(): void {
   if (!context) return;
   for (const weight of [400, 600]) {
     context.font = `${weight} 15px system-ui`;
-    context.measureText("Hearth 🔥");
+    context.measureText("a🔥");
   }
 }
 

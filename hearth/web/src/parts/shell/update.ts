@@ -67,7 +67,7 @@ export function watchUpdates(): void {
   // The editor keeps the focus when its buttons are clicked, so the focus alone does not mean typing.
   let typing = false;
   for (const kind of ["click", "input"]) addEventListener(kind, () => (typing = kind === "input"), true);
-  addEventListener("vite:preloadError", () => {
+  addEventListener("hearth:missing-chunk", () => {
     void look().then(() => {
       if (!newer()) return;
       const writes = typing && (document.activeElement as HTMLInputElement | null)?.value;

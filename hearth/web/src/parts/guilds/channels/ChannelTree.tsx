@@ -29,9 +29,10 @@ import { MoreButton } from "../../shell/MoreButton.tsx";
 import { muteItem } from "../../notifications/muting.ts";
 import { readChannels } from "../../notifications/reading.ts";
 import { UnreadPill } from "./UnreadPill.tsx";
-import { Voices } from "../../voice/Voices.tsx";
 import { isAgeGated } from "../../../store/moderation/ageGate.ts";
+import { later } from "../../bots/AnswerHosts.tsx";
 
+const Voices = later(async () => ({ default: (await import("../../voice/Voices.tsx")).Voices }));
 const Joined = lazy(() => import("../../threads/Joined.tsx"));
 const EventsEntry = lazy(() => import("../../community/events/EventsEntry.tsx"));
 

@@ -41,7 +41,6 @@ import type { PickerTab } from "../pickers/ExpressionPicker.tsx";
 import { onShortcut } from "../pickers/shortcut.ts";
 import { isPanelActive, registerComposer } from "./active.ts";
 import { lastEditable, runAction } from "./builtins.ts";
-import { Closed } from "./Closed.tsx";
 import styles from "./Composer.module.css";
 import { DropFiles } from "./DropFiles.tsx";
 import { Replying } from "./Replying.tsx";
@@ -49,8 +48,10 @@ import { SlowMode } from "./SlowMode.tsx";
 import { typeAnywhere } from "./typeAnywhere.ts";
 import { Typing } from "./Typing.tsx";
 import { maxMessageLength } from "../../../store/shell/serverConfig.ts";
+import { later } from "../../bots/AnswerHosts.tsx";
 
 const loadCommands = () => import("../../bots/commands/Commands.tsx");
+const Closed = later(async () => ({ default: (await import("./Closed.tsx")).Closed }));
 const Commands = lazy(loadCommands);
 const Recorder = lazy(() => import("./Recorder.tsx"));
 const loadScheduledLine = () => import("./ScheduledLine.tsx");
