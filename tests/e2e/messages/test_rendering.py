@@ -127,7 +127,8 @@ async def test_badges_and_times_stay_right_on_an_open_page(
     await expect(page.locator("[data-composer]")).to_be_hidden()
     row = page.locator("[data-timeline] article").last
     await expect(row).to_contain_text(re.compile("Today.*in 2 hours"))
-    # As after sleep, the time jumps and no timer fires early.
+    # As after sleep, the time jumps and no timer fires early. A response would correct it.
+    await page.route("**/api/**", lambda route: route.abort())
     await page.clock.set_system_time(datetime.now(UTC) + timedelta(days=1))
     await expect(row).to_contain_text(re.compile("Yesterday.*22 hours ago"))
     await expect(page.locator("[data-composer]")).to_be_visible()

@@ -30,6 +30,8 @@ test("the time survives when someone sets the device's clock", () => {
   sampleClock(NOON, 1000);
   vi.setSystemTime(NOON - HOUR_MS);
   expect(serverNow()).toBe(NOON);
+  vi.setSystemTime(NOON);
+  expect(serverNow()).toBe(NOON);
   vi.setSystemTime(NOON + HOUR_MS);
   sampleClock(NOON, 1000);
   expect(serverNow()).toBe(NOON);

@@ -7,7 +7,7 @@ const TOLERANCE_MS = 2000;
 let offsetMs = 0;
 /** Whether the offset is precise. It then stays as it is, so that countdowns run steadily. */
 let isSynced = false;
-/** The device's clock minus the monotonic one. It changes when someone sets the clock, and during sleep. */
+/** The device's clock minus the monotonic one, at the last sample. Setting the clock and sleep both change it. */
 let originMs: number | undefined;
 
 /** Return the device's time. Use it only for times that are neither displayed nor compared with the server's. */
@@ -17,13 +17,10 @@ export const deviceNow = (): number => Date.now();
 export function clockOffset(): number {
   if (originMs === undefined) return offsetMs;
   const jumpMs = Date.now() - performance.now() - originMs;
-  if (Math.abs(jumpMs) > TOLERANCE_MS) {
-    originMs += jumpMs;
-    isSynced = false;
-    // A jump forward may be sleep, which only the next response can tell.
-    if (jumpMs < 0) offsetMs -= Math.round(jumpMs);
-  }
-  return offsetMs;
+  if (Math.abs(jumpMs) <= TOLERANCE_MS) return offsetMs;
+  isSynced = false;
+  // A jump forward may be sleep, which only the next response can tell.
+  return offsetMs - Math.min(0, Math.round(jumpMs));
 }
 
 /** Return the server's time in milliseconds since 1970. Before the first response, this is the device's. */
