@@ -335,6 +335,7 @@ async def _channel(eye: Inspector, page: Page) -> None:
     await expect(dialog.get_by_label("Topic")).to_be_visible()
     await eye.look(page, "channel settings")
     await dialog.get_by_role("radio", name="Permissions").check()
+    await dialog.get_by_text("Advanced permissions").click()
     await expect(dialog.get_by_role("group", name="View channels")).to_be_visible()
     await eye.look(page, "channel permissions")
     await dialog.get_by_label("Check access for").fill("b")

@@ -86,6 +86,31 @@ async def test_changes_before_the_connection_are_shown(
     await expect(reader.page.locator(SENT_MESSAGES)).to_have_text(["ONE", "two"])
 
 
+async def test_the_typeface_arrives_late_and_keeps_the_scroll_position(
+    server: Server, browser: Browser, clients: Callable[[str], Client]
+) -> None:
+    ann = clients("ann")
+    guild, channel = await channel_of(ann)
+    for _ in range(4):
+        # Inter's "1" is much narrower than the fallback's, so the lines break differently.
+        await ann.post(f"/channels/{channel}/messages", {"content": "1111 " * 200 + "Лиса"})
+    page = (await WebUser.open(browser, server, "ann")).page
+    requested, release = await hold(page, "**/inter-latin-wght-normal-*")
+    await page.goto(f"{server.url}/channels/{guild}/{channel}", wait_until="commit")
+    last = page.locator(SENT_MESSAGES).last
+    measure = "row => [row.offsetHeight, Math.round(row.getBoundingClientRect().bottom)]"
+    await expect(last).to_be_in_viewport(ratio=0.99)
+    await asyncio.wait_for(requested.wait(), 30)
+    height, bottom = await last.evaluate(measure)
+    release.set()
+    await expect(last).not_to_have_js_property("offsetHeight", height)
+    await page.evaluate("document.fonts.ready.then(() => new Promise(requestAnimationFrame))")
+    assert abs((await last.evaluate(measure))[1] - bottom) <= 1
+    urls = await page.evaluate("performance.getEntriesByType('resource').map(e => e.name).join()")
+    assert urls.index("/messages?") < urls.index("inter-cyrillic-wght-normal")
+    assert "inter-greek" not in urls
+
+
 async def test_an_old_token_leads_to_the_log_in(server: Server, browser: Browser) -> None:
     """The server rejects the early connection and the early request."""
     reader = await WebUser.open(browser, server, "ann")

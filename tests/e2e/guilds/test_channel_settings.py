@@ -108,7 +108,12 @@ async def test_roles_and_community_settings(
     saved = (await api.get(f"/guilds/{guild}")).body
     assert (saved["afk_timeout"], saved["rules_channel_id"]) == (60, channel)
 
-    await page.get_by_role("link", name="Roles").click()
+    search = page.get_by_label("Search settings")
+    await search.fill("role color")
+    await expect(page.get_by_role("navigation").get_by_role("link")).to_have_count(1)
+    await search.press("Enter")
+    await search.press("Escape")
+    await expect(page.get_by_role("link", name="Overview")).to_be_visible()
     await expect(page.get_by_role("textbox", name="Name")).to_have_value("Red")
     rows = page.locator("[data-sort]")
     handle = rows.filter(has_text="Red").get_by_role("button", name="reorder")
@@ -119,7 +124,11 @@ async def test_roles_and_community_settings(
     await expect(rows).to_have_text(["Red", "Green", "Blue"])
     await expect(handle).to_be_focused()
     await upload("Choose image")
+    await page.get_by_role("radio", name="Teal").check()
     await inspector.look(page, "role display")
+    async with page.expect_response(re.compile(r"/roles/\d+$")) as response:
+        await button(page, "Save").click()
+    assert (await (await response.value).json())["color"] == 0x12A594
     await page.get_by_role("radio", name="Permissions").check()
     await expect(page.get_by_role("switch").last).to_have_accessible_name("Administrator")
     await page.get_by_label("Search permissions").fill("ban members")
@@ -128,6 +137,7 @@ async def test_roles_and_community_settings(
     await page.get_by_role("combobox", name="Add member").fill("bob")
     await page.keyboard.press("Enter")
     await expect(button(page, "Remove bob")).to_be_visible()
+    await expect(rows.get_by_role("button").first).to_have_accessible_description("1 member")
     await inspector.look(page, "role members")
     await page.keyboard.press("Escape")
     icon = page.get_by_role("article").get_by_role("img", name="Red").locator("img")

@@ -261,6 +261,6 @@ async def test_the_audit_log_bans_and_invites_can_be_searched(
     await other.page.goto(f"{server.url}/settings/guild/{guild}/overview")
     tabs = other.page.get_by_role("navigation", name="Settings").get_by_role("link")
     await expect(tabs).to_have_text(
-        ["Overview", "Roles", "Recovery", "Emoji", "Stickers", "Soundboard"]
+        ["Overview", "Roles", "Emoji", "Stickers", "Soundboard", "Recovery"]
     )
     assert reader.faults == other.faults == []

@@ -132,6 +132,7 @@ async def test_a_category_dialog_lists_the_affected_channels(
     await expect(
         dialog.get_by_text("#lobby has its own permissions and won't change.")
     ).to_be_visible()
+    await dialog.get_by_text("Advanced permissions").click()
     view = dialog.get_by_role("group", name="View channels")
     await view.get_by_role("button", name="Deny").click()
     await page.get_by_role("button", name="Apply change").click()
@@ -171,7 +172,7 @@ async def test_unsaved_role_changes_are_kept(
     wardens = page.get_by_role("button", name="Wardens")
     await wardens.click()
     # A role without a color says so, and is not black.
-    await expect(page.get_by_role("switch", name="Role color")).not_to_be_checked()
+    await expect(page.get_by_role("radio", name="No color")).to_be_checked()
     await page.get_by_role("radio", name="Permissions").check()
     await page.get_by_role("switch", name="Ban members").check()
     await page.get_by_role("button", name="Keepers").click()

@@ -275,6 +275,7 @@ async def test_an_owner_manages_a_community(server: Server, browser: Browser) ->
     await page.get_by_role("button", name="More options for staff-room").click()
     await page.get_by_role("menuitem", name="Edit channel").click()
     await page.get_by_role("radio", name="Permissions").check()
+    await page.get_by_text("Advanced permissions").click()
     see = page.get_by_role("group", name="View channels")
     await see.get_by_role("button", name="Deny").click()
     await expect(page.get_by_text("1 member will lose access to #staff-room")).to_be_visible()

@@ -44,7 +44,6 @@ export const community = texts("community", {
     fresh: "new role",
     everyone: "Default permissions for all members.",
     name: "Name",
-    colour: "Color",
     coloured: "Role color",
     colouredHint: "Members' names use the color of their highest colored role.",
     order: "Position",

@@ -103,6 +103,7 @@ export const permissions = texts("permissions", {
   },
   unnamed: "“{name}”",
   editor: {
+    advanced: "Advanced permissions",
     target: "Permissions for",
     has: "{name} · custom",
     add: "Add a member",

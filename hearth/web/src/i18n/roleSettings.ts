@@ -9,6 +9,8 @@ export const roleSettings = texts("roleSettings", {
   members: "Members",
   reorder: "Drag or use the arrow keys to reorder",
   moved: "{name} is at position {position}.",
+  colors: { none: "No color", red: "Red", orange: "Orange", yellow: "Yellow", green: "Green", teal: "Teal", blue: "Blue", purple: "Purple", pink: "Pink" },
+  customColor: "Custom color",
   icon: "Role icon",
   iconHint: "Members show the icon of their highest role that has one.",
   chooseImage: "Choose image",

@@ -21,7 +21,7 @@ export const settings = texts("settings", {
   },
   tabs: { privacy: "Privacy", cases: "Reports and bans", account: "Account", security: "Security", sessions: "Devices", authorized: "Authorized apps", appearance: "Appearance", notifications: "Notifications", keys: "Keybinds", voice: "Voice and video", applications: "Applications" },
   moderation: "Moderation",
-  communityGroups: { general: "General", newcomers: "New members", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing" },
+  communityGroups: { general: "General", newcomers: "New members", expressions: "Emoji and sounds", apps: "Apps", sharing: "Sharing", data: "Data and ownership" },
   communityTabs: {
     imported: "Imported members",
     transfer: "Transfer ownership",

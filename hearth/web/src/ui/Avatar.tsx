@@ -2,12 +2,15 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { shell } from "../i18n/shell.ts";
 import styles from "./Avatar.module.css";
+import { Icon, type IconName } from "./Icon.tsx";
 
 export interface AvatarProps {
   id: string;
   name: string;
   /** Address of the picture, if there is one. */
   src?: string;
+  /** Replaces the initials. */
+  icon?: IconName;
   size?: number;
   square?: boolean;
   status?: Status;
@@ -22,10 +25,10 @@ export function hueOf(id: string): number {
   return (sum % 12) * 30;
 }
 
-/** Return the first letters of the first and last word. */
+/** Return the first letters of the first and last word, without punctuation. */
 export function initials(name: string): string {
-  const words = name.split(/[\s_.-]+/).filter(Boolean);
-  const first = firstGrapheme(words[0] ?? "?");
+  const words = name.split(/[\s_.-]+/).flatMap((word) => /[\p{L}\p{N}\p{ExtPict}\p{RI}].*/u.exec(word)?.[0] ?? []);
+  const first = firstGrapheme(words[0] ?? (name.trim() || "?"));
   const second = words.length > 1 ? firstGrapheme(words.at(-1) as string) : "";
   return (first + second).toUpperCase();
 }
@@ -68,7 +71,9 @@ export function Avatar(props: AvatarProps): JSX.Element {
       <Show
         when={props.src && props.src !== broken()}
         fallback={
-          <span class={styles.letter} aria-hidden="true" data-letter={props.square ? initials(props.name) : [...initials(props.name)][0]} />
+          <span class={styles.letter} aria-hidden="true" data-letter={props.icon ? undefined : props.square ? initials(props.name) : firstGrapheme(initials(props.name))}>
+            {props.icon && <Icon name={props.icon} size={(props.size ?? 40) * 0.6} />}
+          </span>
         }
       >
         <img src={props.src} alt="" loading="lazy" decoding="async" onError={() => setBroken(props.src)} />

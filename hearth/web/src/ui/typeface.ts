@@ -22,7 +22,7 @@ export function addTypeface(): void {
       if (!file.includes(`-${subset}-wght-`)) continue;
       const style = file.includes("italic") ? "italic" : "normal";
       document.fonts.add(
-        new FontFace("Hearth Inter", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }),
+        new FontFace("inter-bundled", `url(${url})`, { style, unicodeRange, weight: "100 900", display: "swap" }),
       );
     }
   }

@@ -163,6 +163,8 @@ export async function createRole(guildId: Id, form: Partial<Role>): Promise<Role
   return role;
 }
 
+export const countRoleMembers = (guildId: Id): Promise<Record<Id, number>> => request("GET", `/guilds/${guildId}/roles/member-counts`);
+
 export async function changeRole(guildId: Id, roleId: Id, change: Partial<Role>): Promise<void> {
   const role = await request<Role>("PATCH", `/guilds/${guildId}/roles/${roleId}`, { body: change });
   apply("GUILD_ROLE_UPDATE", { guild_id: guildId, role });

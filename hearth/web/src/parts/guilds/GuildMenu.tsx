@@ -28,7 +28,7 @@ export default function GuildMenu(props: { guild: Guild; at: Spot; onClose: () =
     const personal: MenuItem[] = [];
     const has = (feature: RegExp) => props.guild.features?.some((one) => feature.test(one));
     if (has(/WELCOME|GUIDE/)) personal.push({ text: guildMenu.welcome, fold: "phone", icon: "compass", run: () => openDialog({ kind: "welcome", guildId: id(), step: "guide" }) });
-    if (has(/ONBOARDING/)) personal.push({ text: guildMenu.roles, icon: "shield", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
+    if (has(/ONBOARDING/)) personal.push({ text: guildMenu.roles, icon: "role", run: () => openDialog({ kind: "welcome", guildId: id(), step: "roles" }) });
     if (has(/^IMPORTED$/)) personal.push({ text: guildMenu.claim, fold: "phone", icon: "archive", run: () => openDialog({ kind: "claim", guildId: id() }) });
     if (mayIn(id(), "CHANGE_NICKNAME")) personal.push({ text: guildMenu.nickname, icon: "pencil", run: () => openDialog({ kind: "moderate", guildId: id(), userId: myId(), what: "rename" }) });
     const managing: MenuItem[] = [];

@@ -1,21 +1,18 @@
 // A field that finds a member by typing: a few matches are offered below it.
-import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, onCleanup, Show } from "solid-js";
-import { findMembers } from "../../actions/guilds/members.ts";
-import { fit } from "../../core/text/fit.ts";
+import { createEffect, createMemo, createSignal, createUniqueId, For, type JSX, on, Show } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 import { permissions } from "../../i18n/permissions.ts";
-import { guilds, members, nameIn } from "../../store/guilds/guilds.ts";
-import { userName, users } from "../../store/users/users.ts";
+import { nameIn } from "../../store/guilds/guilds.ts";
+import { users } from "../../store/users/users.ts";
 import { boxOf, putBeside } from "../../ui/beside.ts";
 import offered from "../../ui/Choices.module.css";
 import { TextField } from "../../ui/Field.tsx";
 import { Face } from "../users/Face.tsx";
 import styles from "./MemberField.module.css";
+import { createMemberSearch } from "./memberSearch.ts";
 
 const text = permissions.editor;
 const MOST = 8;
-/** Pause after a key before the server is asked for more members of a large community. */
-const ASK_MS = 200;
 
 export function MemberField(props: { label: string; guildId: Id; value?: Id; eligible?: (id: Id) => boolean; onChoose: (id: Id) => void }): JSX.Element {
   const id = createUniqueId();
@@ -24,25 +21,8 @@ export function MemberField(props: { label: string; guildId: Id; value?: Id; eli
   let frame!: HTMLDivElement;
   let list: HTMLDivElement | undefined;
 
-  const known = () => Object.keys(members[props.guildId] ?? {});
-  const found = createMemo(() => {
-    const wanted = query();
-    if (wanted === null) return [];
-    const rank = (one: Id) => Math.max(...[nameIn(props.guildId, one), userName(users[one]), users[one]?.username ?? ""].map((name) => fit(name, wanted.replace(/^@/, ""))));
-    return known()
-      .map((one) => ({ one, rank: rank(one), name: nameIn(props.guildId, one) }))
-      .filter((each) => each.rank > 0 && (props.eligible?.(each.one) ?? true))
-      .sort((a, b) => b.rank - a.rank || a.name.localeCompare(b.name))
-      .slice(0, MOST)
-      .map((each) => each.one);
-  });
-  createEffect(
-    on(query, (wanted) => {
-      if (!wanted?.trim() || known().length >= (guilds[props.guildId]?.member_count ?? 0)) return;
-      const timer = setTimeout(() => findMembers(props.guildId, wanted.trim().replace(/^@(?=.)/, "")), ASK_MS);
-      onCleanup(() => clearTimeout(timer));
-    }),
-  );
+  const matches = createMemberSearch(() => props.guildId, query);
+  const found = createMemo(() => matches().filter((one) => props.eligible?.(one) ?? true).slice(0, MOST));
   const place = (element: HTMLDivElement) => {
     list = element;
     queueMicrotask(() => {

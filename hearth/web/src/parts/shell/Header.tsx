@@ -95,7 +95,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <IconButton icon="at" label={text.inbox} pressed={panel() === "inbox"} onClick={() => setPanel(panel() === "inbox" ? "none" : "inbox")} />
       <IconButton class={styles.go} icon="bolt" label={shortcut("go") ? text.go({ keys: keysFor("go") }) : text.goPlain} onClick={openSwitcher} />
       <Show when={personal()}>
-        {(channel) => <IconButton class={styles.wide} icon="people" label={people.group.add} onClick={() => openDialog({ kind: "people", channelId: channel().id })} />}
+        {(channel) => <IconButton class={styles.wide} icon="userAdd" label={people.group.add} onClick={() => openDialog({ kind: "people", channelId: channel().id })} />}
       </Show>
       <Show when={personal()?.type === ChannelType.GROUP_DM && personal()}>
         {(group) => <IconButton class={styles.go} icon="gear" label={text.group} onClick={() => openDialog({ kind: "group", channelId: group().id })} />}

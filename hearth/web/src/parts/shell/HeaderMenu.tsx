@@ -25,7 +25,7 @@ export function HeaderMenu(props: { channel: Channel }): JSX.Element {
     if (isForum(props.channel)) all.shift();
     if (hasThreads(props.channel)) all.push({ text: threadLinks.list, icon: "thread", run: () => setPanel("threads") });
     if (type === ChannelType.ANNOUNCEMENT) all.push({ text: messages.follow, icon: "megaphone", run: () => openDialog({ kind: "follow", channelId }) });
-    if (isPrivate(props.channel)) all.push({ text: people.group.add, icon: "people", run: () => openDialog({ kind: "people", channelId }) });
+    if (isPrivate(props.channel)) all.push({ text: people.group.add, icon: "userAdd", run: () => openDialog({ kind: "people", channelId }) });
     if (type === ChannelType.GROUP_DM) all.push({ text: text.group, icon: "gear", run: () => openDialog({ kind: "group", channelId }) });
     return all;
   };

@@ -48,7 +48,7 @@ export function threadMenu(thread: Channel, at: Spot): MenuItem[] {
   const own = readChannels([thread]);
   if (!archived) own.push(thread.member ? { text: words.leave, icon: "logout", run: () => leave(thread) } : { text: words.join, icon: "plus", run: () => join(thread) });
   if (thread.member) own.push(muteItem(at, guildId, channelId), { text: shell.notifications, icon: "bell", run: () => openDialog({ kind: "notify", guildId, channelId }) });
-  if (mayAddPeople(thread)) own.push({ text: text.people.add, fold: "phone", icon: "people", run: () => openDialog({ kind: "threadPeople", channelId }) });
+  if (mayAddPeople(thread)) own.push({ text: text.people.add, fold: "phone", icon: "userAdd", run: () => openDialog({ kind: "threadPeople", channelId }) });
   own.push({ text: text.copyLink, icon: "link", run: () => void copy(location.origin + pathOf(thread)) });
 
   const managing: MenuItem[] = [];

@@ -45,7 +45,7 @@ export function PrivateFace(props: { channel: Channel; size: number; status?: bo
       when={props.channel.type === ChannelType.GROUP_DM}
       fallback={<Face id={props.channel.recipient_ids?.[0] ?? props.channel.id} size={props.size} status={props.status ?? true} />}
     >
-      <Avatar id={props.channel.id} name={channelName(props.channel)} src={groupIconUrl(props.channel)} size={props.size} />
+      <Avatar id={props.channel.id} name={channelName(props.channel)} src={groupIconUrl(props.channel)} icon="people" size={props.size} />
     </Show>
   );
 }

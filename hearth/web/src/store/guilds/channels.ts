@@ -94,8 +94,8 @@ export function channelName(channel: Channel): string {
 /** Return whether a channel is age-restricted. Threads inherit this from their parent. */
 export const isAgeRestricted = (channel: Channel | undefined): boolean => Boolean((isThread(channel) ? channels[channel?.parent_id ?? ""] : channel)?.nsfw);
 
-/** Return the name of a channel as it stands in a sentence: "#general", but no sign for threads and conversations. */
-export const signedName = (channel: Channel): string => `${isPrivate(channel) || isThread(channel) ? "" : "#"}${channelName(channel)}`;
+/** Return the name of a channel as it stands in a sentence: "#general", but no sign for threads, voice channels and conversations. */
+export const signedName = (channel: Channel): string => `${isPrivate(channel) || isThread(channel) || isVoice(channel) ? "" : "#"}${channelName(channel)}`;
 
 /** Return the guild in the form that the permission algorithm reads. */
 export function worldOf(guildId: Id): World | null {

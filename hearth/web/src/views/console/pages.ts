@@ -25,8 +25,8 @@ export const PAGES: ConsolePage[] = [
   // People
   { name: "people", group: "people", title: names.people, icon: "people", view: lazy(() => import("./People.tsx")) },
   { name: "bots", group: "people", title: names.bots, icon: "bot", view: lazy(() => import("./People.tsx").then((file) => ({ default: file.Bots }))) },
-  { name: "invites", group: "people", title: names.invites, icon: "mail", view: lazy(() => import("./Invites.tsx")) },
-  { name: "reports", group: "people", title: names.reports, icon: "shield", view: lazy(() => import("./Reports.tsx")) },
+  { name: "invites", group: "people", title: names.invites, icon: "userAdd", view: lazy(() => import("./Invites.tsx")) },
+  { name: "reports", group: "people", title: names.reports, icon: "flag", view: lazy(() => import("./Reports.tsx")) },
 
   // Communities
   { name: "communities", group: "communities", title: names.communities, icon: "home", view: lazy(() => import("./Communities.tsx")) },
@@ -35,13 +35,13 @@ export const PAGES: ConsolePage[] = [
 
   // Server
   { name: "settings", group: "server", title: names.settings, icon: "gear", view: lazy(() => import("./server/Settings.tsx")) },
-  { name: "retention", group: "server", title: names.retention, icon: "trash", view: lazy(() => import("./server/Retention.tsx")) },
+  { name: "retention", group: "server", title: names.retention, icon: "clock", view: lazy(() => import("./server/Retention.tsx")) },
   { name: "mail", group: "server", title: names.mail, icon: "mail", view: lazy(() => import("./server/Mail.tsx")) },
   { name: "backups", group: "server", title: names.backups, icon: "archive", view: lazy(() => import("./server/Backups.tsx")) },
   { name: "certificate", group: "server", title: names.certificate, icon: "lock", view: lazy(() => import("./server/Certificate.tsx")) },
-  { name: "updates", group: "server", title: names.updates, icon: "download", view: lazy(() => import("./server/Updates.tsx")) },
+  { name: "updates", group: "server", title: names.updates, icon: "up", view: lazy(() => import("./server/Updates.tsx")) },
   { name: "voice", group: "server", title: names.voice, icon: "volume", view: lazy(() => import("./server/Voice.tsx")) },
   { name: "checks", group: "server", title: names.checks, icon: "check", view: lazy(() => import("./server/Checks.tsx")) },
 
-  { name: "log", group: "server", title: names.log, icon: "clock", view: lazy(() => import("./Log.tsx")) },
+  { name: "log", group: "server", title: names.log, icon: "log", view: lazy(() => import("./Log.tsx")) },
 ];

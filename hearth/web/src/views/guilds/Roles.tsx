@@ -1,7 +1,6 @@
 // Roles of a community: their order, look and permissions.
 import { createSignal, For, type JSX, Show } from "solid-js";
 import { changeRole, createRole } from "../../actions/guilds/guilds.ts";
-import { hexColor } from "../../core/users/profile.ts";
 import { P, type Permission } from "../../core/guilds/permissions.ts";
 import { changes, type Look, lookOf } from "../../core/guilds/roleDraft.ts";
 import type { Id, Role } from "../../core/api/types.ts";
@@ -24,6 +23,7 @@ import { hash } from "../../ui/router.ts";
 import { attempt, say } from "../../ui/toast.tsx";
 import own from "./Roles.module.css";
 import { movableRoles, stepRole } from "./roles/order.ts";
+import { RoleColorField } from "./roles/RoleColorField.tsx";
 import { RoleIconField } from "./roles/RoleIconField.tsx";
 import { RoleList } from "./roles/RoleList.tsx";
 import { RoleMembers } from "./roles/RoleMembers.tsx";
@@ -33,8 +33,6 @@ const text = community.roles;
 
 /** With more roles than this, the list has a search field. */
 const MANY = 12;
-/** The colour that a role gets when its colour is switched on. */
-const EMBER = 0xe0793b;
 
 type Tab = "display" | "permissions" | "members";
 
@@ -137,13 +135,7 @@ function Editor(props: { guildId: Id; role: Role; tab: Tab; onTab: (tab: Tab) =>
             <IconButton icon="chevron" label={text.lower} disabled={!can()} onClick={() => move(1)} />
           </span>
         </div>
-        <div class={own.colour}>
-          <Switch label={text.coloured} hint={text.colouredHint} checked={look().color !== 0} disabled={!can()} onChange={(on) => set({ color: on ? props.role.color || EMBER : 0 })} />
-          <Show when={look().color !== 0}>
-            {/* 0 means "no colour", so black is stored as the darkest blue. */}
-            <TextField label={text.colour} type="color" disabled={!can()} value={hexColor(look().color)} onInput={(event) => set({ color: Number.parseInt(event.currentTarget.value.slice(1), 16) || 1 })} />
-          </Show>
-        </div>
+        <RoleColorField guildId={props.guildId} color={look().color} disabled={!can()} onChange={(color) => set({ color })} />
         <Show when={can()}>
           <RoleIconField guildId={props.guildId} role={props.role} />
         </Show>

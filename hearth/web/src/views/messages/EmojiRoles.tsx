@@ -4,7 +4,7 @@ import { setEmojiRoles } from "../../actions/messages/emojis.ts";
 import type { Emoji, Id } from "../../core/api/types.ts";
 import { community } from "../../i18n/community.ts";
 import { communitySettings as text } from "../../i18n/communitySettings.ts";
-import { RoleChips } from "../../parts/guilds/channels/RoleChips.tsx";
+import { AccessList } from "../../parts/guilds/channels/AccessList.tsx";
 import { roles } from "../../store/guilds/guilds.ts";
 import { Button, IconButton } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
@@ -18,7 +18,7 @@ export function EmojiRoles(props: { guildId: Id; emoji: Emoji }): JSX.Element {
   const save = (roleIds: Id[]) => setEmojiRoles(props.guildId, props.emoji.id as Id, roleIds).then(close);
   return (
     <>
-      <IconButton icon={saved().length ? "lock" : "people"} label={title()} onClick={() => setSelected(saved())} />
+      <IconButton icon={saved().length ? "lock" : "role"} label={title()} onClick={() => setSelected(saved())} />
       <Show when={selected()}>
         {(ids) => (
           <Dialog
@@ -33,10 +33,11 @@ export function EmojiRoles(props: { guildId: Id; emoji: Emoji }): JSX.Element {
               </Button>
             }
           >
-            <RoleChips
+            <AccessList
+              rolesOnly
               guildId={props.guildId}
-              isChecked={(id) => ids().includes(id)}
-              onChange={(id, checked) => setSelected(checked ? [...ids(), id] : ids().filter((other) => other !== id))}
+              selected={ids()}
+              onChange={(id, _, checked) => setSelected(checked ? [...new Set([...ids(), id])] : ids().filter((other) => other !== id))}
             />
           </Dialog>
         )}

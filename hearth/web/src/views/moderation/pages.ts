@@ -22,14 +22,14 @@ const names = settings.communityTabs;
 
 const PAGES: DeskPage[] = [
   { tab: "members", name: names.members, icon: "people", needs: MODERATORS, Page: lazy(() => import("./Members.tsx")) },
-  { tab: "requests", name: names.requests, icon: "mail", needs: ["KICK_MEMBERS"], Page: lazy(() => import("./JoinRequests.tsx")) },
+  { tab: "requests", name: names.requests, icon: "userCheck", needs: ["KICK_MEMBERS"], Page: lazy(() => import("./JoinRequests.tsx")) },
   { tab: "raids", name: names.raids, icon: "warning", needs: ["KICK_MEMBERS", "MANAGE_GUILD"], Page: lazy(() => import("./Raids.tsx")) },
-  { tab: "reports", name: names.reports, icon: "megaphone", needs: ["MODERATE_MEMBERS"], Page: lazy(() => import("./Reports.tsx")) },
+  { tab: "reports", name: names.reports, icon: "flag", needs: ["MODERATE_MEMBERS"], Page: lazy(() => import("./Reports.tsx")) },
   { tab: "automod", name: names.automod, icon: "shield", needs: ["MANAGE_GUILD"], Page: lazy(() => import("./Automod.tsx")) },
-  { tab: "bans", name: names.bans, icon: "lock", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
-  { tab: "appeals", name: names.appeals, icon: "hand", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Appeals.tsx")) },
-  { tab: "undo", name: names.undo, icon: "reply", needs: [...MODERATORS, "MANAGE_CHANNELS", "MANAGE_THREADS", "VIEW_AUDIT_LOG"], Page: lazy(() => import("./Undo.tsx")) },
-  { tab: "audit", name: names.audit, icon: "clock", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("./AuditLog.tsx")) },
+  { tab: "bans", name: names.bans, icon: "ban", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Bans.tsx")) },
+  { tab: "appeals", name: names.appeals, icon: "scales", needs: ["BAN_MEMBERS"], Page: lazy(() => import("./Appeals.tsx")) },
+  { tab: "undo", name: names.undo, icon: "restore", needs: [...MODERATORS, "MANAGE_CHANNELS", "MANAGE_THREADS", "VIEW_AUDIT_LOG"], Page: lazy(() => import("./Undo.tsx")) },
+  { tab: "audit", name: names.audit, icon: "log", needs: ["VIEW_AUDIT_LOG"], Page: lazy(() => import("./AuditLog.tsx")) },
 ];
 
 /** Return the pages that the person may open. */

@@ -1,12 +1,16 @@
 // The frame of all settings: a grouped list of pages beside the open page. Phones show one of the two.
-import { createEffect, createMemo, Index, type JSX, on, Show } from "solid-js";
+import { createEffect, createMemo, createSignal, Index, type JSX, on, Show } from "solid-js";
 import { Dynamic } from "solid-js/web";
 import { navigation } from "../../i18n/navigation.ts";
 import { IconButton } from "../../ui/Button.tsx";
+import { TextField } from "../../ui/Field.tsx";
 import { Icon } from "../../ui/Icon.tsx";
+import { loaded } from "../../ui/loaded.ts";
+import { createResource } from "../../ui/loading/resource.ts";
 import { narrow } from "../../ui/media.ts";
 import { follow, match, navigateUp, path } from "../../ui/router.ts";
 import type { PageLink } from "./guildPages.ts";
+import { searchPages } from "./searchPages.ts";
 import styles from "./SettingsLayout.module.css";
 
 export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];
@@ -18,6 +22,8 @@ interface LayoutProps {
   /** The path of the list. Each page is at BASE/TAB. */
   base: string;
   groups: PageGroup[];
+  /** Load the texts of each page, by tab. With this, the list has a search field. */
+  loadTexts?: () => Promise<Record<string, unknown>>;
   currentTab: string;
   /** The page above the list. */
   parent?: { path: string; name: string };
@@ -42,6 +48,18 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
     follow(event);
     layout.querySelector("main")?.scrollTo(0, 0);
     props.onSelect?.();
+  };
+  const [query, setQuery] = createSignal("");
+  const searching = () => Boolean(props.loadTexts && query().trim());
+  const [texts] = createResource(searching, () => props.loadTexts?.());
+  const results = createMemo(() => (searching() ? searchPages(props.groups.flatMap(([, pages]) => pages), query(), loaded(texts)) : []));
+  const groups = (): PageGroup[] => (searching() ? [["", results()]] : props.groups);
+  const onSearchKey = (event: KeyboardEvent) => {
+    if (!searching()) return;
+    if (event.key === "Enter") layout.querySelector("nav")?.querySelector<HTMLElement>("li a")?.click();
+    if (event.key !== "Escape") return;
+    event.stopPropagation();
+    setQuery("");
   };
   // The focused element disappears with its half of the layout.
   createEffect(on(listOnly, (list) => (list ? lastLink : layout.querySelector("main"))?.focus(), { defer: true }));
@@ -71,7 +89,13 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
               </a>
             </Show>
           </Show>
-          <Index each={props.groups}>
+          <Show when={props.loadTexts}>
+            <TextField plain type="search" autocomplete="off" label={navigation.search} placeholder={navigation.search} value={query()} onInput={(event) => setQuery(event.currentTarget.value)} onKeyDown={onSearchKey} />
+          </Show>
+          <Show when={searching() && !texts.loading && !results().length}>
+            <p class={styles.heading} role="status">{navigation.noResults}</p>
+          </Show>
+          <Index each={groups()}>
             {(group) => (
               <Group group={group()} base={props.base} current={listOnly() ? "" : props.currentTab} onClick={select} />
             )}
@@ -102,7 +126,13 @@ function Group(props: { group: PageGroup; base: string; current: string; onClick
                 aria-current={page().tab === props.current ? "page" : undefined}
                 onClick={(event) => props.onClick(event)}
               >
-                <Icon name={page().icon} size={18} /> {page().name}
+                <Icon name={page().icon} size={18} />
+                <span class="grow">
+                  {page().name}
+                  <Show when={page().excerpt}>
+                    <span class={`cut ${styles.excerpt}`}>{page().excerpt}</span>
+                  </Show>
+                </span>
                 <Icon name="chevron" size={18} class={styles.chevron} />
               </a>
             </li>

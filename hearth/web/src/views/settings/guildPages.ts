@@ -13,6 +13,8 @@ export interface PageLink {
   tab: string;
   name: string;
   icon: IconName;
+  /** The text on the page that a search found. */
+  excerpt?: string;
 }
 
 const { communityTabs: names, communityGroups: headings } = settings;
@@ -24,12 +26,13 @@ export function guildPages(guildId: Id): [heading: string, pages: PageLink[]][] 
   const owned = (tab: keyof typeof names, icon: IconName) => (guilds[guildId]?.owner_id === myId() ? page(tab, icon) : []);
   const imported = guilds[guildId]?.features?.includes("IMPORTED") ? page("imported", "archive", "ADMINISTRATOR") : [];
   const groups: [string, PageLink[][]][] = [
-    [headings.general, [page("overview", "home"), page("roles", "shield"), page("retention", "clock", "ADMINISTRATOR"), owned("export", "download"), owned("transfer", "crown")]],
-    [headings.newcomers, [imported, managed("invites", "mail"), managed("rules", "check"), managed("onboarding", "hand"), managed("welcome", "compass")]],
-    [settings.moderation, [deskPages(guildId)]],
+    [headings.general, [page("overview", "home"), page("roles", "role"), managed("invites", "mail")]],
     [headings.expressions, [page("emoji", "smile"), page("stickers", "sticker"), page("soundboard", "note")]],
+    [settings.moderation, [deskPages(guildId)]],
+    [headings.newcomers, [imported, managed("rules", "rules"), managed("onboarding", "compass"), managed("welcome", "hand")]],
     [headings.apps, [managed("bots", "bot"), page("webhooks", "link", "MANAGE_WEBHOOKS")]],
     [headings.sharing, [managed("discovery", "globe"), managed("template", "copy"), managed("widget", "code")]],
+    [headings.data, [page("retention", "clock", "ADMINISTRATOR"), owned("export", "download"), owned("transfer", "crown")]],
   ];
   return groups.flatMap(([heading, pages]) => (pages.flat().length ? [[heading, pages.flat()]] : []));
 }

@@ -26,7 +26,7 @@ const ACCOUNT_PAGES: UserPage[] = [
   { tab: "security", name: names.security, icon: "key", view: Security },
   { tab: "sessions", name: names.sessions, icon: "device", view: Devices },
   { tab: "authorized", name: names.authorized, icon: "check", view: lazy(() => import("../oauth/Authorizations.tsx")) },
-  { tab: "cases", name: names.cases, icon: "shield", view: lazy(() => import("../moderation/Cases.tsx")) },
+  { tab: "cases", name: names.cases, icon: "scales", view: lazy(() => import("../moderation/Cases.tsx")) },
 ];
 
 const APP_PAGES: UserPage[] = [

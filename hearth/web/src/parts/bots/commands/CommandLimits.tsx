@@ -98,7 +98,7 @@ function Editor({ guildId, applicationId }: { guildId: Id; applicationId: Id }):
     const shared = () => (command() && stateOf(id) === undefined ? stateOf(id, applicationId) : undefined);
     return (
       <li class={styles.row}>
-        <Show when={typeOf(id) === TargetType.USER} fallback={<Icon name={typeOf(id) === TargetType.ROLE ? "shield" : "hash"} size={20} class="soft" />}>
+        <Show when={typeOf(id) === TargetType.USER} fallback={<Icon name={typeOf(id) === TargetType.ROLE ? "role" : "hash"} size={20} class="soft" />}>
           <Face id={id} guildId={guildId} size={20} />
         </Show>
         <span class={styles.name}>

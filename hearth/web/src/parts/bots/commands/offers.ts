@@ -45,7 +45,7 @@ function all(option: Option, channel: Channel): Offer[] {
   const roles = guildId && option.type !== OptionType.USER ? rolesOf(guildId) : [];
   return [
     ...ids.map((id) => ({ label: nameIn(guildId, id), value: id, note: users[id]?.username, userId: id })),
-    ...roles.map((role): Offer => ({ label: role.name, value: role.id, note: words.types[OptionType.ROLE], icon: "shield" })),
+    ...roles.map((role): Offer => ({ label: role.name, value: role.id, note: words.types[OptionType.ROLE], icon: "role" })),
   ];
 }
 

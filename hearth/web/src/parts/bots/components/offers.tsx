@@ -33,7 +33,7 @@ export function offerOf(select: Select, place: Channel | undefined, value: strin
     return { name: channel ? channelName(channel) : value, note: channels[channel?.parent_id ?? ""]?.name ?? undefined, sign: () => <Icon name={icon} /> };
   }
   const role = roles[guildId ?? ""]?.[value];
-  if (role || select.type === 6) return { name: role?.name ?? value, sign: () => <Icon name="shield" /> };
+  if (role || select.type === 6) return { name: role?.name ?? value, sign: () => <Icon name="role" /> };
   const name = nameIn(guildId, value);
   const note = users[value]?.username;
   return { name, note: note === name ? undefined : note, sign: () => <Face id={value} guildId={guildId} size={20} /> };

@@ -57,7 +57,7 @@ export default function Notices(props: { guild: Guild }): JSX.Element {
   return (
     <>
       <Show when={(me()?.holds ?? 0) & Hold.RULES}>
-        <Banner icon="shield" text={text.rules} action={text.read} onClick={() => openDialog({ kind: "welcome", guildId, step: "rules" })} />
+        <Banner icon="rules" text={text.rules} action={text.read} onClick={() => openDialog({ kind: "welcome", guildId, step: "rules" })} />
       </Show>
       <Show when={(me()?.holds ?? 0) & Hold.QUEUE}>
         <Banner icon="clock" text={text.queue} />
@@ -69,7 +69,7 @@ export default function Notices(props: { guild: Guild }): JSX.Element {
         {(time) => <Banner icon="pause" text={text.invites({ time: time() })} action={text.change} onClick={open("raids")} />}
       </Show>
       <Show when={paused(incidents()?.dms_disabled_until)}>{(time) => <Banner icon="pause" text={text.dms({ time: time() })} action={text.change} onClick={open("raids")} />}</Show>
-      <Show when={asks() && loaded(requests)?.total}>{(count) => <Banner icon="people" text={text.requests({ count: count() })} action={text.review} onClick={open("requests")} />}</Show>
+      <Show when={asks() && loaded(requests)?.total}>{(count) => <Banner icon="userCheck" text={text.requests({ count: count() })} action={text.review} onClick={open("requests")} />}</Show>
     </>
   );
 }

@@ -69,6 +69,7 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
   const category = () => channel()?.type === ChannelType.CATEGORY;
   const forum = () => isForum(channel());
   const manage = () => may(channel(), "MANAGE_CHANNELS");
+  const canSetPrivacy = createMemo(() => manage() && may(channel(), "MANAGE_ROLES"));
   const hasWebhooks = createMemo(() => !category() && may(channel(), "MANAGE_WEBHOOKS"));
   const tabs = (): [Tab, string][] => {
     const hooks: [Tab, string][] = hasWebhooks() ? [["webhooks", text.webhooks]] : [];
@@ -130,10 +131,10 @@ export default function EditChannel(props: { channelId: Id; onClose: () => void 
           <Show when={tab() === "overview"} fallback={
             <Suspense>
               <Show when={tab() === "permissions"}>
-                <Show when={manage() && may(one(), "MANAGE_ROLES")}>
+                <Show when={canSetPrivacy()}>
                   <PrivacyFields draft={privacy} isCategory={category()} />
                 </Show>
-                <Overwrites channelId={props.channelId} />
+                <Overwrites channelId={props.channelId} expanded={!canSetPrivacy()} />
               </Show>
               <Show when={tab() === "threads"}>
                 <ThreadSettings channel={one()} onDone={() => void save()} />

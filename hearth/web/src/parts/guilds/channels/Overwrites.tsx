@@ -26,7 +26,7 @@ const STATES: [State, string, "close" | "slash" | "check"][] = [["deny", text.de
 /** The groups of permissions that a channel can change. */
 const SHOWN = GROUPS.map(([group, list]) => [group, list.filter((one) => !(P[one] & GUILD_ONLY))] as const).filter(([, list]) => list.length);
 
-export default function Overwrites(props: { channelId: Id }): JSX.Element {
+export default function Overwrites(props: { channelId: Id; expanded: boolean }): JSX.Element {
   const channel = () => channels[props.channelId];
   const guildId = () => channel()?.guild_id ?? "";
   const rules = () => channel()?.permission_overwrites ?? [];
@@ -69,9 +69,8 @@ export default function Overwrites(props: { channelId: Id }): JSX.Element {
     return why(world, member, place, permission, nameIn(guildId(), member.user.id), wordsOf(permission), serverNow());
   };
   const disabled = () => !may(channel(), "MANAGE_ROLES");
-  return (
+  const advanced = (
     <div class={styles.editor}>
-      <Show when={channel()}>{(one) => <Shared channel={one()} disabled={disabled()} />}</Show>
       <div class={styles.pickers}>
         <SelectField label={text.target} value={target()} options={targets()} onChange={(event) => setTarget(event.currentTarget.value)} />
         <MemberField label={text.add} guildId={guildId()} onChoose={(id) => setTarget(`1:${id}`)} />
@@ -143,6 +142,17 @@ export default function Overwrites(props: { channelId: Id }): JSX.Element {
           </section>
         )}
       </For>
+    </div>
+  );
+  return (
+    <div class={styles.editor}>
+      <Show when={channel()}>{(one) => <Shared channel={one()} disabled={disabled()} />}</Show>
+      <details class={styles.advanced} open={props.expanded}>
+        <summary>
+          {text.advanced} <Icon name="chevron" />
+        </summary>
+        {advanced}
+      </details>
     </div>
   );
 }

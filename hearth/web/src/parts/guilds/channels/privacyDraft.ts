@@ -29,7 +29,7 @@ export function createPrivacyDraft(guildId: Id, saved: () => Overwrite[]) {
     overwrites,
     changed: () => !sameRules(overwrites(), saved()),
     isPrivate: () => deniesView(overwrites(), guildId),
-    canRemove: (userId: Id) => !locksMeOut(withAccess(userId, 1, false)) || userId !== myId(),
+    canRemove: (userId: Id) => userId !== myId() || !locksMeOut(withAccess(userId, 1, false)),
     setPrivate: (isPrivate: boolean) => setEdit({ ...edit(), isPrivate }),
     // Choosing people confirms the switch, also if it was only inherited from a category that changes later.
     setAccess: (id: Id, type: Overwrite["type"], allowed: boolean) =>

@@ -1,4 +1,4 @@
-// A role's color as a dot, or a ring if it has none.
+// A role's color as a dot, which is gray if it has none.
 import type { JSX } from "solid-js";
 import { hexColor } from "../../../core/users/profile.ts";
 import styles from "./roles.module.css";

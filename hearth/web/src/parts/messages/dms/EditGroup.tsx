@@ -76,7 +76,7 @@ export default function EditGroup(props: { channelId: Id; onClose: () => void })
                 )}
               </For>
             </ul>
-            <Button icon="plus" onClick={() => openDialog({ kind: "people", channelId: props.channelId })}>
+            <Button icon="userAdd" onClick={() => openDialog({ kind: "people", channelId: props.channelId })}>
               {people.group.add}
             </Button>
           </section>

@@ -6,6 +6,7 @@ import choices from "../../../ui/Choices.module.css";
 import { Face } from "../../users/Face.tsx";
 import type { Autocomplete } from "./autocomplete.ts";
 import styles from "./Editor.module.css";
+import { Icon } from "../../../ui/Icon.tsx";
 
 const GAP_PX = 6;
 
@@ -59,7 +60,8 @@ export function Suggestions(props: { state: Autocomplete; anchor: Element; guild
             </Show>
             <Show when={candidate().imageUrl}>{(url) => <img class={styles.icon} src={url()} alt="" />}</Show>
             <Show when={candidate().glyph}>{(glyph) => <span class={styles.icon}>{glyph()}</span>}</Show>
-            <bdi class="cut">{candidate().label}</bdi>
+            {candidate().isVoice && <Icon name="volume" size={16} />}
+            <bdi class="cut">{candidate().isVoice ? candidate().names[0] : candidate().label}</bdi>
             <bdi class="soft small cut grow">{candidate().note}</bdi>
           </div>
         )}

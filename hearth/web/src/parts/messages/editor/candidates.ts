@@ -24,6 +24,7 @@ export interface Candidate {
   priority?: number;
   note?: string;
   userId?: Id;
+  isVoice?: boolean;
   glyph?: string;
   imageUrl?: string;
 }
@@ -65,6 +66,7 @@ function channelLinks(scope: Scope): Candidate[] {
   return mentionableChannels(scope).filter(isSuggestible).map((channel) => ({
     wire: `<#${channel.id}>`,
     label: `#${channelName(channel)}`,
+    isVoice: isVoice(channel),
     names: [channelName(channel)],
     note: channels[channel.parent_id ?? ""]?.name ?? undefined,
     priority: isVoice(channel) || channel.thread_metadata ? -1 : 0,

@@ -4,9 +4,10 @@ import { loadMentionedMember } from "../../../actions/messages/markup/mentionedM
 import { meetThread } from "../../../actions/threads/meeting.ts";
 import type { Node } from "../../../core/messages/markup/markdown.ts";
 import { hexColor } from "../../../core/users/profile.ts";
-import type { Id } from "../../../core/api/types.ts";
-import { channels } from "../../../store/guilds/channels.ts";
+import { ChannelType, type Id } from "../../../core/api/types.ts";
+import { channelName, channels, isVoice } from "../../../store/guilds/channels.ts";
 import { roles } from "../../../store/guilds/guilds.ts";
+import { Icon } from "../../../ui/Icon.tsx";
 import { commandHooks } from "../../bots/commands/hooks.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import styles from "./Markdown.module.css";
@@ -34,7 +35,11 @@ export function Mention(props: { node: Node; guildId?: Id; passive?: boolean }):
   if (node.type === "channel") meetThread(() => node.id);
   if (node.type === "user") loadMentionedMember(props.guildId, node.id);
   // Isolated, a name neither reorders the text around it nor decides its direction.
-  const name = () => <bdi>{nameOf(node, props.guildId)}</bdi>;
+  const name = () => {
+    const channel = node.type === "channel" && channels[node.id];
+    if (!channel || !isVoice(channel)) return <bdi>{nameOf(node, props.guildId)}</bdi>;
+    return [<Icon name={channel.type === ChannelType.STAGE ? "stage" : "volume"} />, <bdi>{channelName(channel)}</bdi>];
+  };
   const action = !passive && actionOf(node, props.guildId);
   if (action) {
     return (

@@ -56,16 +56,7 @@ export function Beginning(props: { channel: Channel; name: string }): JSX.Elemen
           </Show>
         </Match>
         <Match when={props.channel.type === ChannelType.GROUP_DM}>
-          <Show
-            when={props.channel.icon}
-            fallback={
-              <span class={styles.sign}>
-                <Icon name="people" size={32} />
-              </span>
-            }
-          >
-            <PrivateFace channel={props.channel} size={64} />
-          </Show>
+          <PrivateFace channel={props.channel} size={64} />
           <h2 dir="auto">{props.name}</h2>
           <p class="soft">{words.group}</p>
         </Match>

@@ -75,7 +75,7 @@ export function Authors(props: { of: CommunityDetails }): JSX.Element {
                       roleName={(id) => roles.value()?.roles.find((role) => role.id === id)?.name}
                       steer={(step) => steer(one, step)}
                       onChange={again}
-                      assign={{ text: words.assign, icon: "people", run: () => (setMember(""), setAssigned(one)) }}
+                      assign={{ text: words.assign, icon: "userCheck", run: () => (setMember(""), setAssigned(one)) }}
                       askToRestore={(by, run) => ask({ title: words.restoreTitle({ name: userName(one.user), member: by.username }), text: words.restoreText, action: text.restore, harmless: true, run })}
                     />
                   )}

@@ -14,6 +14,7 @@ import { atPointer, Menu, type Spot } from "../../../ui/Menu.tsx";
 import { longPress } from "../../../ui/press.ts";
 import { attempt } from "../../../ui/toast.tsx";
 import { createDragSort } from "./dragSort.ts";
+import { createMemberCounts } from "./memberCounts.ts";
 import { movableRoles, stepRole } from "./order.ts";
 import styles from "./roles.module.css";
 
@@ -29,6 +30,7 @@ export function RoleList(props: Props): JSX.Element {
   const [announcement, setAnnouncement] = createSignal("");
   const movable = createMemo(() => movableRoles(props.guildId).map((role) => role.id));
   const selectedId = createMemo(() => props.selectedId);
+  const countOf = createMemberCounts(props.guildId);
   let list!: HTMLUListElement;
   let activeHandle: HTMLElement | undefined;
   const drag = createDragSort(
@@ -59,6 +61,7 @@ export function RoleList(props: Props): JSX.Element {
         <For each={props.roles} fallback={<li class="soft">{community.roles.none}</li>}>
           {(role) => {
             const canMove = () => movable().includes(role.id);
+            const countLabel = () => (countOf(role.id) === undefined ? undefined : text.memberCount({ count: countOf(role.id) ?? 0 }));
             const openMenu = (x: number, y: number) => setMenu({ role, at: atPointer(x, y) });
             return (
               <li
@@ -71,6 +74,7 @@ export function RoleList(props: Props): JSX.Element {
                   id={`role-${role.id}`}
                   class={styles.role}
                   aria-current={selectedId() === role.id || undefined}
+                  aria-description={countLabel()}
                   onClick={() => props.onSelect(role.id)}
                   onPointerDown={longPress(openMenu)}
                   onContextMenu={(event) => {
@@ -89,6 +93,9 @@ export function RoleList(props: Props): JSX.Element {
                     <Icon name="pencil" size={14} />
                     <span class="unseen">{community.roles.unsaved}</span>
                   </Show>
+                  <span class={styles.count} aria-hidden="true" title={countLabel()} data-count={countOf(role.id)}>
+                    <Icon name="user" size={12} />
+                  </span>
                 </button>
                 <Show when={canMove()}>
                   <button

@@ -1,0 +1,85 @@
+// @vitest-environment happy-dom
+// Avatars, icons, and the lists in settings.
+import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import { createPrivacyDraft } from "../src/parts/guilds/channels/privacyDraft.ts";
+import { PrivacyFields } from "../src/parts/guilds/channels/PrivacyFields.tsx";
+import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
+import { PrivateFace } from "../src/parts/users/Face.tsx";
+import { Avatar } from "../src/ui/Avatar.tsx";
+import { guildPages } from "../src/views/settings/guildPages.ts";
+import { GUILD_PAGE_TEXTS } from "../src/views/settings/guildPageTexts.ts";
+import { searchPages } from "../src/views/settings/searchPages.ts";
+import { ann, bob, GROUP, GUILD, guild, logIn, receive, ROLE, storedChannel, TEXT, VOICE } from "./support/session.ts";
+
+beforeEach(logIn);
+afterEach(cleanup);
+
+const pages = () => guildPages(GUILD).flatMap(([, list]) => list);
+const becomeOwner = () => receive("GUILD_UPDATE", guild(GUILD, { owner_id: ann.id, features: ["IMPORTED"] }));
+
+test.each([
+  ["*snake*_case_", "S", "SC"],
+  ["[EU] Owls !", "E", "EO"],
+  ["«Лиса»", "Л", "Л"],
+  ["🇩🇪 Club", "🇩🇪", "🇩🇪C"],
+  ["छोटा", "छो", "छो"],
+  ["!!!", "!", "!"],
+])("the initials of %s", (name, person, community) => {
+  const { container } = render(() => [<Avatar id="1" name={name} />, <Avatar id="1" name={name} square />]);
+  expect([...container.querySelectorAll<HTMLElement>("[data-letter]")].map((avatar) => avatar.dataset.letter)).toEqual([
+    person,
+    community,
+  ]);
+});
+
+test("groups and voice channels have an icon in place of a letter or #", () => {
+  const { container } = render(() => [
+    <PrivateFace channel={storedChannel(GROUP)} size={32} />,
+    <Markdown text={`<#${TEXT}> <#${VOICE}>`} />,
+  ]);
+  expect(container.querySelector("[data-letter]")).toBeNull();
+  expect(container.querySelectorAll("svg")).toHaveLength(2);
+  expect(container.textContent).toBe("#general general");
+});
+
+test("each page of the community settings has its own icon", () => {
+  becomeOwner();
+  expect(new Set(pages().map((page) => page.icon)).size).toBe(Object.keys(GUILD_PAGE_TEXTS).length);
+});
+
+test.each([
+  ["EMOJI ", "emoji"],
+  ["afk", "overview"],
+  ["level verification", "overview"],
+  ["vanity", "invites"],
+  ["role color", "roles"],
+  ["spam", "automod"],
+  ["(.*", undefined],
+])("searching the settings for %s leads to %s", (query, tab) => {
+  becomeOwner();
+  expect(searchPages(pages(), query, GUILD_PAGE_TEXTS)[0]?.tab).toBe(tab);
+});
+
+test("Enter gives the best match access to a private channel, and doesn't submit the dialog", () => {
+  let draft!: ReturnType<typeof createPrivacyDraft>;
+  render(() => {
+    draft = createPrivacyDraft(GUILD, () => []);
+    return <PrivacyFields draft={draft} isCategory={false} />;
+  });
+  draft.setPrivate(true);
+  const search = screen.getByLabelText("Add members or roles");
+  for (const value of ["@crew", "BOB", "nobody"]) {
+    fireEvent.input(search, { target: { value } });
+    expect(fireEvent.keyDown(search, { key: "Enter" })).toBe(false);
+  }
+  expect(screen.getByRole("status").textContent).toBe("No matches.");
+  expect(Object.fromEntries(draft.overwrites().map(({ id, type }) => [id, type]))).toEqual({
+    [GUILD]: 0,
+    [ROLE]: 0,
+    [ann.id]: 1,
+    [bob.id]: 1,
+  });
+  fireEvent.input(search, { target: { value: "ann" } });
+  expect(screen.getByRole("checkbox")).toMatchObject({ checked: true, disabled: true });
+});
