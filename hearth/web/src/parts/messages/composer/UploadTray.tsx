@@ -23,6 +23,10 @@ function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
   const name = () => props.one.filename;
   const words = composer.files;
   const [expanded, setExpanded] = createSignal(false);
+  const toggle = ({ currentTarget }: { currentTarget: Element }) => {
+    setExpanded(!expanded());
+    currentTarget.closest("li")?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  };
   return (
     <li class={styles.entry} data-state={props.one.state} data-expanded={expanded() || undefined}>
       <div class={styles.picture} data-spoiler={props.one.spoiler || undefined}>
@@ -30,7 +34,7 @@ function Entry(props: { one: Upload; channelId: Id }): JSX.Element {
           <img src={props.one.preview} alt="" />
         </Show>
         <Show when={narrow()}>
-          <button type="button" class={styles.expand} aria-label={words.edit({ name: name() })} aria-expanded={expanded()} onClick={() => setExpanded(!expanded())}>
+          <button type="button" class={styles.expand} aria-label={words.edit({ name: name() })} aria-expanded={expanded()} onClick={toggle}>
             <Icon name="pencil" size={16} />
           </button>
         </Show>
