@@ -10,6 +10,7 @@ from tests.support.harness import Client, Server
 
 FURTHEST = 60
 """Maximum presses of Tab to reach anything on a screen."""
+NAVIGATE = "to => { history.pushState(null, '', to); dispatchEvent(new Event('popstate')) }"
 
 
 async def _tab_to(page: Page, target: Locator) -> None:
@@ -226,6 +227,17 @@ async def test_typing_continues_in_every_kind_of_conversation(
     await keys.press("Escape")
     await expect(present).to_be_hidden()
     await expect(composer).to_be_focused()
+    # Navigation shortcuts lead on and set the focus, wherever they start.
+    clips = page.url
+    conversations = [f"/channels/{guild}/{channel}" for channel in (*ids.values(), post.body["id"])]
+    for start in (*conversations, "/channels/@me", "/discover", "/settings/keys", "/console"):
+        for shortcut in ("Alt+ArrowUp", "Control+Alt+ArrowDown", "Control+Alt+ArrowRight"):
+            await page.evaluate(NAVIGATE, start)
+            await expect(page.locator("main h1").first).to_be_visible()
+            await keys.press(shortcut)
+            await expect(page).not_to_have_url(server.url + start)
+            await expect(focused, f"{shortcut} from {start}").to_be_visible()
+    await page.evaluate(NAVIGATE, clips)
     # Another tab gets the draft with its reply target, and sending clears both here.
     await page.locator("article").press("r")
     await keys.type("soon")

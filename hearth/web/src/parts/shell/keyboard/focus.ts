@@ -93,7 +93,7 @@ export function focusConversation(typed = ""): void {
   if (inForum ? focusFirst(main, [FORUM_FIELD]) : !printableTalkKey() && focusFirst(main, ["[data-edit]", "[data-composer]"]))
     return;
   // Never a button: the next space would join a call, or confirm the user's age.
-  const heading = main.querySelector<HTMLElement>(isAgeGated(id) ? "[data-fills] h2" : "h1");
+  const heading = main.querySelector<HTMLElement>(channels[id] && isAgeGated(id) ? "[data-fills] h2" : "h1");
   if (!heading) return;
   heading.tabIndex = -1;
   heading.style.outline = "none";
