@@ -1,6 +1,7 @@
 // @vitest-environment happy-dom
 // What menus and pickers offer, and to whom.
 import { cleanup, fireEvent, render, screen } from "@solidjs/testing-library";
+import { createRoot } from "solid-js";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { menuOf } from "../src/parts/messages/messageMenu.ts";
 import { Picker } from "../src/parts/messages/pickers/Picker.tsx";
@@ -12,7 +13,8 @@ import { ann, bob, GROUP, GUILD, logIn, M1, message, receive, storedChannel, TEX
 
 const reacted = message(M1, { reactions: ["a", "b"].map((name) => ({ emoji: { id: null, name }, count: 1, me: false })) });
 const becomeOwner = () => receive("GUILD_UPDATE", { id: GUILD, owner_id: ann.id });
-const menu = (channelId: string = TEXT, row: Element = document.body) => menuOf(reacted, storedChannel(channelId), row);
+const menu = (channelId: string = TEXT, row: Element = document.body) =>
+  createRoot(() => menuOf(reacted, storedChannel(channelId), row));
 const offers = (label: string, items = menu()) =>
   shorten(items, false)
     .flatMap((item) => item.items ?? item)

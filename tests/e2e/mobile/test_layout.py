@@ -21,7 +21,7 @@ async def _open_general(page: Page) -> None:
     await page.get_by_role("button", name="Channels and communities").tap()
     await page.get_by_role("button", name="Find a conversation").tap()
     await page.get_by_role("dialog").get_by_role("combobox").fill("general")
-    await page.get_by_role("option", name="general").tap()
+    await page.get_by_role("option", name="general").first.tap()
     await expect(page.get_by_role("navigation", name="Communities")).to_be_hidden()
     await wait_for_history(page)
 

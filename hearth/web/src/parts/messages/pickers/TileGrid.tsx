@@ -113,7 +113,6 @@ export function TileGrid(props: Props): JSX.Element {
       <Index each={props.groups} fallback={<p class={styles.none}>{props.emptyText}</p>}>
         {(group, index) => (
           <section
-            role="group"
             aria-label={group()[0]}
             style={{ height: `${HEADING_PX + Math.ceil(group()[1].length / props.columns) * props.rowPx}px` }}
           >
