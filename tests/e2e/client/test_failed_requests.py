@@ -105,7 +105,15 @@ async def test_failed_code_is_reported_and_retried(server: Server, browser: Brow
     ann = await WebUser.open(browser, server, "ann")
     page = ann.page
     failure = page.get_by_text("Couldn't load part of this page.")
+    # Keys that are typed before the quick switcher has loaded still reach it.
+    await page.route("**/assets/Switcher-*", _lose)
+    await page.reload()
+    await ann.connected()
     await page.evaluate("window.original = true")
+    await page.keyboard.press("Control+k")
+    await page.keyboard.type("#general\nhi")
+    await page.unroute_all()
+    await expect(page.locator("[data-composer]")).to_have_value("hi")
     # A dialog has no place of its own, so the status bar reports it.
     await page.route("**/assets/SetStatus-*", _lose)
     await page.get_by_role("region", name="You").get_by_role("button").first.click()

@@ -1,13 +1,14 @@
 // A menu: a pop-up at a button or at the pointer, and a bottom sheet on touch screens.
-import { createMemo, type JSX, onCleanup, Show } from "solid-js";
+import { type JSX, onCleanup, Suspense } from "solid-js";
 import { type Box, boxOf, pointBox } from "./beside.ts";
 import type { IconName } from "./Icon.tsx";
-import { narrow, touch } from "./media.ts";
 import styles from "./Menu.module.css";
-import { focusFirstRow, type MenuProps } from "./menus/MenuList.tsx";
-import { PopupMenu } from "./menus/PopupMenu.tsx";
-import { SheetMenu } from "./menus/SheetMenu.tsx";
-import { shorten } from "./menus/shorten.ts";
+import type { MenuProps } from "./menus/MenuList.tsx";
+import { lazy } from "./loading/lazy.ts";
+import { KeyBuffer } from "./loading/KeyBuffer.ts";
+
+const MenuBody = lazy(() => import("./menus/MenuBody.tsx"));
+export const preloadMenus = MenuBody.preload;
 
 export interface MenuItem {
   text: string;
@@ -48,10 +49,14 @@ export function below(element: Element, end = false): Spot {
 /** Return the place of a menu at the pointer. */
 export const atPointer = (x: number, y: number): Spot => pointBox(x, y);
 
+/** Focus the first full row of the menu inside an element. */
+export function focusFirstRow(menu: Element | null): void {
+  menu?.querySelector<HTMLElement>(`.${styles.item}`)?.focus({ preventScroll: true });
+}
+
 export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
   let menu!: HTMLDivElement;
   const before = document.activeElement as HTMLElement | null;
-  const items = createMemo(() => shorten(props.items, narrow() && touch()));
   const outside = (event: PointerEvent) => {
     if (!menu.contains(event.target as Node)) props.onClose();
   };
@@ -82,9 +87,9 @@ export function Menu(props: MenuProps & { at: Spot }): JSX.Element {
         event.stopPropagation();
       }}
     >
-      <Show when={touch()} fallback={<PopupMenu {...props} items={items()} />}>
-        <SheetMenu {...props} items={items()} />
-      </Show>
+      <Suspense fallback={<KeyBuffer target="[data-menu]" onCancel={props.onClose} />}>
+        <MenuBody {...props} />
+      </Suspense>
     </div>
   );
 }

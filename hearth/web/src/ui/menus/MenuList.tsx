@@ -19,11 +19,6 @@ interface ListProps extends MenuProps {
   onHover?: (item: MenuItem, row: HTMLElement) => void;
 }
 
-/** Focus the first full row of the menu inside an element. */
-export function focusFirstRow(menu: Element | null): void {
-  menu?.querySelector<HTMLElement>(`.${styles.item}`)?.focus({ preventScroll: true });
-}
-
 function roleOf(item: MenuItem) {
   if (item.toggle || (item.tile && item.checked !== undefined)) return "menuitemcheckbox";
   return item.checked === undefined ? "menuitem" : "menuitemradio";
@@ -112,12 +107,7 @@ function RowContent(props: { item: MenuItem }): JSX.Element {
 
 function SliderRow(props: { item: MenuItem }): JSX.Element {
   return (
-    <div
-      role="menuitem"
-      tabindex="-1"
-      class={`${styles.item} ${styles.slider}`}
-      data-apart={props.item.apart || undefined}
-    >
+    <div role="menuitem" tabindex="-1" class={`${styles.item} ${styles.slider}`} data-apart={props.item.apart || undefined}>
       <RowContent item={props.item} />
       <input
         type="range"

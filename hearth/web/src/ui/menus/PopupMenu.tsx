@@ -3,7 +3,8 @@ import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { boxOf, putBeside } from "../beside.ts";
 import styles from "../Menu.module.css";
 import type { MenuItem, Spot } from "../Menu.tsx";
-import { focusFirstRow, MenuList, type MenuProps } from "./MenuList.tsx";
+import { MenuList, type MenuProps } from "./MenuList.tsx";
+import { focusFirstRow } from "../Menu.tsx";
 
 /** The pointer may cross another item for this long on its way to a submenu. */
 const HOVER_DELAY_MS = 200;

@@ -4,7 +4,8 @@ import { navigation } from "../../i18n/navigation.ts";
 import { IconButton } from "../Button.tsx";
 import styles from "../Menu.module.css";
 import { BottomSheet } from "./BottomSheet.tsx";
-import { focusFirstRow, MenuList, type MenuProps } from "./MenuList.tsx";
+import { MenuList, type MenuProps } from "./MenuList.tsx";
+import { focusFirstRow } from "../Menu.tsx";
 
 export function SheetMenu(props: MenuProps): JSX.Element {
   return (

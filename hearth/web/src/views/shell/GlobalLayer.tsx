@@ -5,16 +5,20 @@ import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
 import { useShortcuts } from "../../parts/shell/keyboard/shortcuts.ts";
 import { setSwitching, switching } from "../../parts/shell/keyboard/switcher.ts";
-import { Switcher } from "../../parts/shell/keyboard/Switcher.tsx";
 import { own, ringing } from "../../store/voice/voice.ts";
+import { KeyBuffer } from "../../ui/loading/KeyBuffer.ts";
+import { preloadMenus } from "../../ui/Menu.tsx";
+import { whenSettled } from "../../store/shell/settled.ts";
 import styles from "./GlobalLayer.module.css";
 
+const Switcher = lazy(async () => ({ default: (await import("../../parts/shell/keyboard/Switcher.tsx")).Switcher }));
 const Keys = lazy(() => import("../../parts/shell/keyboard/Keys.tsx"));
 const Ringing = lazy(() => import("../../parts/voice/Ringing.tsx"));
 const VoiceStrip = lazy(() => import("../../parts/voice/VoiceStrip.tsx"));
 
 export function GlobalLayer(): JSX.Element {
   useShortcuts();
+  whenSettled(() => Promise.all([preloadMenus(), Switcher.preload()]));
   onCleanup(() => setSwitching(false));
   return (
     <>
@@ -36,7 +40,9 @@ export function GlobalLayer(): JSX.Element {
         </Suspense>
       </Show>
       <Show when={switching()}>
-        <Switcher onClose={() => setSwitching(false)} />
+        <Suspense fallback={<KeyBuffer target="dialog [role=combobox]" onCancel={() => setSwitching(false)} />}>
+          <Switcher onClose={() => setSwitching(false)} />
+        </Suspense>
       </Show>
     </>
   );
