@@ -74,3 +74,10 @@ def test_the_sources_follow_the_rules() -> None:
         for violation in _violations(path, text, all_sources)
     ]
     assert not found, "\n".join(found)
+
+
+def test_no_stylesheet_uses_has_on_the_whole_page() -> None:
+    """Chromium would restyle the page whenever an element is inserted."""
+    selector = re.compile(r"(#root\)?|:root|(?<![.\w])(html|body)):has\(")
+    sheets = (WEB / "src").rglob("*.css")
+    assert not [path.name for path in sheets if selector.search(path.read_text())]

@@ -1,5 +1,5 @@
 // What a logged-in user has on every screen: shortcuts, the quick switcher, incoming calls and the call bar.
-import { type JSX, onCleanup, Show, Suspense } from "solid-js";
+import { createEffect, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";
 import { inMainWindow } from "../../parts/shell/keyboard/navigation.ts";
@@ -20,9 +20,14 @@ export function GlobalLayer(): JSX.Element {
   useShortcuts();
   whenSettled(() => Promise.all([preloadMenus(), Switcher.preload()]));
   onCleanup(() => setSwitching(false));
+  const hasCallBar = () => own.phase !== "none" && !inMainWindow();
+  // With `:has()` on the root, every inserted element would restyle the whole page.
+  const root = document.getElementById("root");
+  createEffect(() => root?.toggleAttribute("data-call-bar", hasCallBar()));
+  onCleanup(() => root?.removeAttribute("data-call-bar"));
   return (
     <>
-      <Show when={own.phase !== "none" && !inMainWindow()}>
+      <Show when={hasCallBar()}>
         <div class={styles.callBar} data-region>
           <Suspense>
             <VoiceStrip standalone />

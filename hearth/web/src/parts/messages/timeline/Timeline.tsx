@@ -130,7 +130,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     const wanted = keys();
     const first = !shown().length;
     // Somebody who sees the end of the list waits for the next rows.
-    const calm = scroller.scrollTop > scroller.clientHeight / 2 && !anchor.atEnd();
+    const calm = !first && scroller.scrollTop > scroller.clientHeight / 2 && !anchor.atEnd();
     const ahead = calm && (making || wanted.length - made().length > PART);
     const next = atOnce ? { made: wanted, shown: wanted } : ahead ? nextRows(list(), wanted, MADE, SHOWN) : nextRows(list(), wanted, 0, first ? FIRST : PART);
     making = next.shown.length < wanted.length;
@@ -162,6 +162,8 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const fill = () => {
     const now = stretch();
     if (!now || now.stale || failure() || frame || session.connection !== "ready") return;
+    // A list without its first rows seems to be at the top, so each visit would load another page.
+    if (!shown().length && keys().length) return;
     const above = position.scrollTop;
     const under = position.scrollHeight - scroller.clientHeight - above;
     // Somebody who scrolls will need the next page soon.

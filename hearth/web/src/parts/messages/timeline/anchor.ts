@@ -58,6 +58,11 @@ export class Anchor {
 
   /** Change the list by `mutate`, and keep the anchor at its place on screen. */
   change(mutate: () => void): void {
+    // An empty list has no position to keep, and measuring it would cost a layout.
+    if (this.stuck && !this.layout.count()) {
+      mutate();
+      return this.settle();
+    }
     this.settle();
     this.pick();
     // Read before the change: if the list gets shorter, the browser scrolls by itself.
