@@ -16,6 +16,7 @@ afterEach(() => void vi.useRealTimers().unstubAllGlobals());
 
 test("every source of sound has a way to start in WebKit", () => {
   const files = globSync(`${import.meta.dirname}/../src/**/*.{ts,tsx}`)
+    .filter((path) => !path.includes(".test."))
     .map((path) => ({ name: basename(path), code: readFileSync(path, "utf8") }))
     .filter(({ code }) => /new Audio(Context)?\(|microphoneContext\(|<(audio|video)\s/.test(code));
   expect(files.map(({ name }) => name).sort()).toEqual(Object.values(PLAYERS).flat().sort());

@@ -1,6 +1,7 @@
 // Encodes and decodes Opus with WebCodecs. A codec closes itself on an error, and the next packet replaces it.
 import type { Decoded } from "./audio.worklet.ts";
 import { audioLevel, type Frame, type FrameSink, payloadOf, SILENT_LEVEL, TYPE } from "./frames.ts";
+import { takeJoined } from "./repacketize.ts";
 import { OPUS_RATE, PACKET_SAMPLES } from "./resampler.ts";
 
 const PACKET_US = 20_000;
@@ -101,6 +102,7 @@ export class AudioReceiver {
   private previous: Frame | null = null;
   /** The timestamps of the packets in the decoder. */
   private timestamps: number[] = [];
+  private readonly queue: Frame[] = [];
   private packets = 0;
   private stats = { received: 0, lost: 0, jitterMs: 0 };
 
@@ -119,10 +121,12 @@ export class AudioReceiver {
     this.previous = frame;
     this.stats.received += 1;
     if (!frame.payload.length) return;
-    if (this.decoder?.state !== "configured") this.decoder = this.createDecoder();
-    this.timestamps.push(frame.timestamp);
-    this.packets += 1;
-    this.decoder.decode(new EncodedAudioChunk({ type: "key", timestamp: this.packets * PACKET_US, data: frame.payload }));
+    if (this.queue.push(frame) > MAX_QUEUED_PACKETS) {
+      this.queue.shift();
+      this.stats.received -= 1;
+      this.stats.lost += 1;
+    }
+    this.decodeQueued();
   }
 
   /** Return the statistics since the last call. */
@@ -137,9 +141,21 @@ export class AudioReceiver {
     if (this.decoder?.state === "configured") this.decoder.close();
   }
 
+  /** On a busy device, Chromium decodes far fewer than 50 packets a second, whatever their size. Joining them keeps up. */
+  private decodeQueued(): void {
+    if (this.decoder?.state !== "configured") this.decoder = this.createDecoder();
+    const waiting = this.queue.length;
+    const packet = this.decoder.decodeQueueSize ? undefined : takeJoined(this.queue);
+    if (!packet) return;
+    this.timestamps.push(packet.timestamp);
+    this.decoder.decode(new EncodedAudioChunk({ type: "key", timestamp: this.packets * PACKET_US, data: packet.payload }));
+    this.packets += waiting - this.queue.length;
+  }
+
   private createDecoder(): AudioDecoder {
     this.timestamps = [];
     const decoder = new AudioDecoder({ output: (data) => this.play(data), error: () => {} });
+    decoder.ondequeue = () => decoder.state === "configured" && this.decodeQueued();
     decoder.configure({ codec: "opus", sampleRate: OPUS_RATE, numberOfChannels: 2 });
     return decoder;
   }
