@@ -32,6 +32,8 @@ from hearth.config.values import (
     FileType,
     Fingerprint,
     GuildId,
+    IconData,
+    IconFile,
     IssuerUrl,
     Kbps,
     KeyFile,
@@ -43,6 +45,7 @@ from hearth.config.values import (
     NodeRoles,
     Origin,
     OutboundHost,
+    PageUrl,
     Password,
     PeriodCount,
     PostgresUrl,
@@ -98,6 +101,23 @@ class ServerConfig(Struct, frozen=True, kw_only=True):
 
     name: ServerName = "Hearth"
     """The server name that users see."""
+
+    icon: IconFile | None = None
+    """The icon on the login page, browser tab, installed app and emails: a PNG, JPEG or WebP image
+    of up to 4 MiB, ideally a square of 512 pixels. It is read at startup.
+    """
+
+    icon_data: IconData | None = None
+    """The icon itself, as the console stores it. `icon` takes precedence."""
+
+    privacy_url: PageUrl | None = None
+    """Your privacy notice. The login and invite pages, Settings and emails link to it."""
+
+    terms_url: PageUrl | None = None
+    """Your terms of use, linked in the same places."""
+
+    legal_notice_url: PageUrl | None = None
+    """Your legal notice (imprint), linked in the same places."""
 
     workers: WorkerCount = 1
     """The number of processes that serve clients on the same port. "auto" means one per CPU core.

@@ -34,7 +34,7 @@ RESTART_REQUIRED = (
 """Settings that take effect at the next start. All others apply immediately."""
 
 EDITABLE_SETTINGS = (
-    "server.name",
+    *_qualify("server", "name icon_data privacy_url terms_url legal_notice_url"),
     "registration.mode",
     "limits.scale",
     *_qualify("applications", "creators per_person"),
@@ -67,6 +67,7 @@ WRITE_ONLY_SETTINGS: Mapping[str, tuple[str, ...]] = {
 """Secrets that cannot be read back, each with the settings that decide who receives it."""
 
 _LOCKED_TOGETHER = (
+    _qualify("server", "icon icon_data"),
     SMTP_SETTINGS,
     (*DESTINATION_SETTINGS, "backups.sftp_key"),
     TURN_SETTINGS,
@@ -149,7 +150,8 @@ def _validate(name: str, value: Any) -> Any:
     """Convert a value to its setting's type. Raises ValueError with a user-facing message."""
     kind = get_setting_field(name).type
     items = cast(list[Any], value) if isinstance(value, list) else [value]
-    if len(items) > MAX_ITEMS or any(len(str(item)) > MAX_VALUE_LENGTH for item in items):
+    is_long = len(items) > MAX_ITEMS or any(len(str(item)) > MAX_VALUE_LENGTH for item in items)
+    if is_long and name != "server.icon_data":  # Its type has a limit.
         raise ValueError(f"Use at most {MAX_ITEMS} entries of {MAX_VALUE_LENGTH} characters.")
     try:
         converted = convert_value(kind, value, strict=True)

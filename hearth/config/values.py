@@ -158,6 +158,25 @@ KeyFile = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth
 ServerName = Annotated[
     str, Meta(min_length=1, max_length=100, description="text of 1 to 100 characters")
 ]
+IconFile = Annotated[Path, Meta(description="a file path", examples=["/etc/hearth/icon.png"])]
+IconData = Annotated[
+    str,
+    Meta(
+        pattern=r"^data:image/[a-z]+;base64,[A-Za-z0-9+/]+=*\Z",
+        max_length=280_000,
+        description="an image of up to 200 KiB as a data URI",
+        examples=["data:image/png;base64,iVBORw0KGgo="],
+    ),
+]
+PageUrl = Annotated[
+    str,
+    Meta(
+        pattern=r"^https?://[^/?#@\\\s\x00-\x1f]+([/?#][^\s\x00-\x1f]*)?\Z",
+        max_length=1000,
+        description="a URL that begins with https:// or http://",
+        examples=["https://example.org/legal"],
+    ),
+]
 NodeName = Annotated[
     str,
     Meta(

@@ -8,6 +8,7 @@ from msgspec import Struct, field
 from hearth.core.messages.files.attachments import MediaLimits
 from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.core.messages.limits import ContentLimits
+from hearth.core.operator.identity import ServerIdentity
 
 
 class RuntimeSettings(Struct, kw_only=True):
@@ -17,6 +18,9 @@ class RuntimeSettings(Struct, kw_only=True):
     """The server's secret key. A random one makes encrypted data unreadable after a restart."""
     name: str = "Hearth"
     """The server's display name."""
+    identity: ServerIdentity = ServerIdentity()
+    icon: bytes | None = None
+    """The operator's original image. Only copies without its metadata are served."""
     scale: float = 1.0
     """Multiplier for all rate limits."""
     registration: str = "invite"

@@ -9,6 +9,7 @@ from hearth.core.messages.gifs.direct import PROVIDER_SITES, DirectGifsObject
 from hearth.core.messages.limits import ContentLimits
 from hearth.runtime.settings import RuntimeSettings
 from hearth.server.notifications.push import get_push_contact
+from hearth.server.operator.identity import build_identity, load_icon
 
 
 def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
@@ -17,6 +18,8 @@ def build_runtime_settings(config: Config, key: bytes) -> RuntimeSettings:
         scale=config.limits.scale,
         key=key,
         name=config.server.name,
+        identity=build_identity(config.server),
+        icon=load_icon(config.server),
         registration=config.registration.mode,
         application_creators=config.applications.creators,
         applications_per_person=config.applications.per_person,

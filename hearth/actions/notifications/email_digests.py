@@ -34,6 +34,7 @@ from hearth.core.notifications.email.digests import (
     render_digest,
 )
 from hearth.core.notifications.email.models import Digest
+from hearth.core.notifications.email.templates import brand_email
 from hearth.core.notifications.formatting import MessageExcerpt
 from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.errors import DELIVERY_ERRORS
@@ -225,15 +226,16 @@ class DigestSender:
         missed.next_check_ms = digest_due_ms(min(times), max(times), last_ms, preferences)
         if missed.next_check_ms > runtime.wall_ms():
             return False
-        origin = runtime.settings.origin
+        origin, texts = runtime.settings.origin, recipients.get_translations(user_id)
         email = render_digest(
             to,
             content.sections,
-            recipients.get_translations(user_id),
+            texts,
             server=runtime.email.name,
             links={"origin": origin, "stop": unsubscribe_url(runtime, user_id)},
             text=preferences.show_text and runtime.email.text_allowed,
         )
+        email = brand_email(email, runtime.settings.identity, origin, texts)
         newest_id = max(post.id for post, _ in content.posts)
         result = await runtime.email.mailer.send(replace(email, id=f"digest {user_id} {newest_id}"))
         if result.result == "later":

@@ -18,6 +18,7 @@ from msgspec.structs import replace
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.render import try_decode_message, try_fetch_message
 from hearth.actions.messages.scheduled import NOTIFICATION_TAG_PREFIX, FailureNotified
+from hearth.actions.notifications.calls import CallNotifier
 from hearth.actions.notifications.decision_log import DecisionLog
 from hearth.actions.notifications.delay_queue import DelayedBatch, DelayQueue, DueMessages
 from hearth.actions.notifications.evaluator import NotificationEvaluator
@@ -35,7 +36,6 @@ from hearth.actions.notifications.recipients import INVALIDATING_EVENTS, Recipie
 from hearth.actions.notifications.saved_messages import DeliveredReminders
 from hearth.actions.notifications.summaries import (
     get_channel_location,
-    get_display_name,
     summarize_message,
 )
 from hearth.core.cluster.invalidations import RecipientChange
@@ -51,10 +51,8 @@ from hearth.core.notifications.formatting import (
     KIND_BY_RULE,
     MessageExcerpt,
     NotificationKind,
-    build_call_notification,
     build_dismissal,
     call_tag,
-    notification_icon,
 )
 from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.ports import Notification
@@ -64,7 +62,6 @@ from hearth.core.text.unicode import truncate
 from hearth.core.users.models import Token
 from hearth.core.visibility import VisibilityIndex
 from hearth.core.voice.events import CallDelete, CallUpdate
-from hearth.core.voice.models import Call
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.cursors import led_journals, load_cursors, save_cursors
 from hearth.runtime.dispatch import dispatch
@@ -145,7 +142,14 @@ class Notifier:
             self._record_outcome,
             self._should_retry,
             self._refresh_content,
-            self.grouper.badges,
+        )
+        self.calls = CallNotifier(
+            runtime=runtime,
+            evaluator=self.evaluator,
+            grouper=self.grouper,
+            outbox=self.outbox,
+            on_withheld=self._record_decision,
+            on_dismissed=self._dismiss_call,
         )
         self.has_large_batches = asyncio.Event()
         """Set while a large batch is due."""
@@ -155,7 +159,6 @@ class Notifier:
         self._last_message_at = 0.0
         self._suppressed: dict[int, list[SuppressedPost]] = {}
         """Suppressed messages by user, oldest first."""
-        self._ringing: dict[int, frozenset[int]] = {}
         self._saved_cursors: dict[int, int] = {}
         """The stored cursor of each journal that has been recovered."""
         self._save_lock = asyncio.Lock()
@@ -277,7 +280,11 @@ class Notifier:
     def on_connection_lost(self, user_id: int, last_seen: float) -> None:
         """Requeue messages that were suppressed after the client was last seen alive."""
         for entry in self._suppressed.pop(user_id, ()):
-            if entry.at >= last_seen and self.runtime.jobs.covers(entry.post.aggregate_id):
+            if entry.at < last_seen or not self.runtime.jobs.covers(entry.post.aggregate_id):
+                continue
+            if entry.post.call:
+                self.calls.notify(user_id, entry.post)
+            else:
                 number = self.delay_queue.add(entry.post, RECHECKED_POSTS)
                 self.delay_queue.schedule(entry.post, number, 0, self.runtime.wall_ms(), {user_id})
 
@@ -676,9 +683,9 @@ class Notifier:
                 else:
                     self.outbox.put(job)
             elif isinstance(event, CallUpdate):
-                self._on_ringing_changed(event.call, frozenset(event.call.ringing))
+                self.calls.update(event.call, event.call.ringing, event.missed)
             elif isinstance(event, CallDelete):
-                self._on_ringing_changed(event.call, frozenset())
+                self.calls.update(event.call, (), event.call.ringing)
 
     def _invalidate(self, user_id: int) -> None:
         self.recipients.invalidate(user_id)
@@ -691,6 +698,8 @@ class Notifier:
             return
         tags, delivered = read
         for tag in tags:
+            if tag == call_tag(channel_id) and self.calls.is_ringing(channel_id, user_id):
+                continue  # A new call has replaced the missed one.
             for job in self.outbox.cancel(user_id, tag):
                 for post, _ in job.posts if not job.settled else ():
                     self.decision_log.add(user_id, post, "never", "read")
@@ -704,52 +713,9 @@ class Notifier:
         )
         self.outbox.put(PushJob(user_id=user_id, notification=notification))
 
-    def _on_ringing_changed(self, call: Call, ringing: frozenset[int]) -> None:
-        """Notify users of an incoming call, and dismiss the notification when ringing stops."""
-        before = self._ringing.pop(call.channel_id, frozenset())
-        if ringing:
-            self._ringing[call.channel_id] = ringing
-        for user_id in before - ringing:
-            if not self.outbox.cancel(user_id, call_tag(call.channel_id)):
-                self._dismiss(user_id, call_tag(call.channel_id))
-        if ringing - before and self.runtime.notifications.push_transports:
-            self.runtime.tasks.start(self._notify_call(call, ringing - before), name="notify-call")
-
-    async def _notify_call(self, call: Call, user_ids: frozenset[int]) -> None:
-        aggregate = await self._get_aggregate(call.channel_id)
-        location = get_channel_location(aggregate, call.channel_id)
-        if aggregate.snapshot is None or location is None:
-            return
-        caller = next(iter(aggregate.snapshot.voice_states), 0)
-        post = NotifiablePost(
-            id=call.message_id,
-            channel_id=call.channel_id,
-            guild_id=0,
-            author_id=caller,
-            at_ms=created_ms(call.message_id),
-            channel_ancestry=(call.channel_id,),
-            call=True,
-        )
-        await self.recipients.load(user_ids)
-        await self.runtime.load_users([caller])
-        for user_id in user_ids:
-            verdict = self.evaluator.evaluate(aggregate, user_id, post, 0)
-            if verdict.when != "now":
-                self._record_decision(user_id, post, verdict)
-                continue
-            notification = build_call_notification(
-                location,
-                get_display_name(aggregate, caller),
-                notification_icon(aggregate.user(caller)),
-                self.runtime.wall_ms(),
-                self.recipients.get_translations(user_id),
-                text=self._can_show_text(user_id),
-            )
-            self.outbox.put(
-                PushJob(
-                    user_id=user_id,
-                    notification=notification,
-                    posts=[(post, verdict)],
-                    aggregate_id=aggregate.id,
-                )
-            )
+    def _dismiss_call(self, user_id: int, channel_id: int) -> None:
+        if entries := self._suppressed.get(user_id):
+            entries[:] = [e for e in entries if not e.post.call or e.post.channel_id != channel_id]
+        canceled = self.outbox.cancel(user_id, call_tag(channel_id))
+        if not canceled or any(job.settled for job in canceled):
+            self._dismiss(user_id, call_tag(channel_id))

@@ -7,7 +7,12 @@ from hearth.actions.users.email_addresses import confirmed_address
 from hearth.actions.users.email_queue import enqueue_email
 from hearth.core.errors import ApiError
 from hearth.core.notifications.email.ports import OutgoingEmail
-from hearth.core.notifications.email.templates import EmailBlock, EmailButton, render_email
+from hearth.core.notifications.email.templates import (
+    EmailBlock,
+    EmailButton,
+    brand_email,
+    render_email,
+)
 from hearth.core.operator.models import Alert
 from hearth.core.users.auth.models import ACTIVE
 from hearth.runtime.languages import texts_for
@@ -63,7 +68,8 @@ async def _build_email(
         blocks += [alert.text, f"→ {alert.remedy}"]
     blocks.append(EmailButton(template.button, f"{runtime.settings.origin}/"))
     subject = template.subject.format(server=server)
-    return render_email(to, subject, blocks, footer=[template.after], language=texts.language)
+    email = render_email(to, subject, blocks, footer=[template.after], language=texts.language)
+    return brand_email(email, runtime.settings.identity, runtime.settings.origin, texts)
 
 
 async def _send(runtime: Runtime, user_id: int, email: OutgoingEmail) -> bool:

@@ -20,7 +20,8 @@ MAX_LOGGED_VALUE_LENGTH = 100
 
 _LOGGED_SETTINGS = re.compile(
     r"(registration|limits|applications|discovery|media|previews|interactions|moderation)\.\w+"
-    r"|server\.name|updates\.url|push\.(contact|content)|mail\.(server|port|tls|sender|text)"
+    r"|server\.(name|\w+_url)"
+    r"|updates\.url|push\.(contact|content)|mail\.(server|port|tls|sender|text)"
     r"|backups\.(at|keep_\w+|test_days|public_keys|s3_endpoint|s3_region|sftp_host_keys)"
     r"|voice\.(addresses|stun|turn|p2p|\w+_kbps|guests_check)"
 )
@@ -60,7 +61,7 @@ def _describe_change(name: str, value: Any) -> str:
     if not _LOGGED_SETTINGS.fullmatch(name):
         return name
     text = json.encode(value).decode()
-    if name in _URL_SETTINGS and ("@" in text or "?" in text):
+    if (name in _URL_SETTINGS or name.endswith("_url")) and ("@" in text or "?" in text):
         return name
     return f"{name} to {truncate_line(text, MAX_LOGGED_VALUE_LENGTH)}"
 

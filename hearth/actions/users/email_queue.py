@@ -14,7 +14,7 @@ from hearth.core.errors import ApiError
 from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.notifications.email.models import QueuedEmail
 from hearth.core.notifications.email.ports import OutgoingEmail
-from hearth.core.notifications.email.templates import render_account_email
+from hearth.core.notifications.email.templates import brand_email, render_account_email
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.text.addresses import deliverable_email
 from hearth.core.users.models import User
@@ -109,6 +109,7 @@ async def enqueue_account_email(
         server=runtime.email.name,
         facts=facts,
     )
+    email = brand_email(email, runtime.settings.identity, runtime.settings.origin, texts)
     await enqueue_email(runtime, user.id, email, hours=hours)
 
 

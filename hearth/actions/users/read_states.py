@@ -173,6 +173,29 @@ async def build_read_states(
     unless the user muted or suppressed them. An expired mute does not count. The result can have
     channels that the user no longer sees: the caller must remove them.
     """
+    read = {state.channel_id: state.last_message_id for state in user_state.read_states}
+    await catch_up(runtime)
+    counts = await count_mentions(runtime, user_id, user_state, aggregates, dm_ids)
+    pins = {ack.channel_id: ack.at_ms for ack in user_state.pin_acks}
+    return [
+        ReadStateObject(
+            id=str(channel_id),
+            last_message_id=str(read.get(channel_id, 0)),
+            mention_count=counts.get(channel_id, 0),
+            last_pin_timestamp=timestamp(pins.get(channel_id, 0)),
+        )
+        for channel_id in sorted(read.keys() | counts.keys() | pins.keys())
+    ]
+
+
+async def count_mentions(
+    runtime: Runtime,
+    user_id: int,
+    user_state: UserState,
+    aggregates: Iterable[Aggregate],
+    dm_ids: Iterable[int],
+) -> dict[int, int]:
+    """Return the stored unread mentions by channel, by the rules of `build_read_states`."""
     now = runtime.wall_ms()
     settings = {setting.guild_id: setting for setting in user_state.notification_settings}
     dm_settings = settings.get(DM_GUILD_ID)
@@ -194,19 +217,7 @@ async def build_read_states(
             if not guild_settings.suppress_roles:
                 targets.update(member.roles)
             muted |= _with_children(snapshot, _muted_channel_ids(guild_settings, now))
-    read = {state.channel_id: state.last_message_id for state in user_state.read_states}
-    await catch_up(runtime)
-    counts = await runtime.metadata.mention_counts(user_id, targets, muted)
-    pins = {ack.channel_id: ack.at_ms for ack in user_state.pin_acks}
-    return [
-        ReadStateObject(
-            id=str(channel_id),
-            last_message_id=str(read.get(channel_id, 0)),
-            mention_count=counts.get(channel_id, 0),
-            last_pin_timestamp=timestamp(pins.get(channel_id, 0)),
-        )
-        for channel_id in sorted(read.keys() | counts.keys() | pins.keys())
-    ]
+    return await runtime.metadata.mention_counts(user_id, targets, muted)
 
 
 def _muted_channel_ids(settings: NotificationSettings | None, now: int) -> set[int]:

@@ -5,6 +5,7 @@ from msgspec import Struct
 from hearth.core.messages.gifs.direct import DirectGifsObject
 from hearth.core.messages.limits import ContentLimits
 from hearth.core.operations import operation
+from hearth.core.operator.identity import ServerIdentity
 from hearth.runtime.scopes import HumanScope
 from hearth.runtime.settings import RuntimeSettings
 
@@ -15,12 +16,16 @@ class ServerConfigObject(Struct, kw_only=True):
     gif_provider: str | None
     direct_gifs: DirectGifsObject | None
     limits: ContentLimits
+    identity: ServerIdentity
 
 
 def server_config_object(settings: RuntimeSettings) -> ServerConfigObject:
     """Return the settings that every user may read."""
     return ServerConfigObject(
-        gif_provider=settings.gif_provider, direct_gifs=settings.direct_gifs, limits=settings.limits
+        gif_provider=settings.gif_provider,
+        direct_gifs=settings.direct_gifs,
+        limits=settings.limits,
+        identity=settings.identity,
     )
 
 

@@ -184,4 +184,6 @@ def _set_ringing(
 ) -> None:
     after = replace(dm_call, ringing=tuple(sorted(ringing)))
     if after != dm_call:
-        scope.publish([CallUpdate(after)], save=[after])
+        # Users who stop their own ringing have declined.
+        missed = {*dm_call.ringing} - ringing - {scope.caller.user_id}
+        scope.publish([CallUpdate(after, tuple(sorted(missed)))], save=[after])

@@ -109,6 +109,11 @@ ENGLISH: Final = Translations(
         invalid="This link is not valid",
         invalid_text="To stop these emails, open the settings and choose Notifications.",
     ),
+    privacy="Privacy notice",
+    terms="Terms of use",
+    legal_notice="Legal notice",
+    invite_title="Join {guild}",
+    invite_description="An invite to a community on {server}.",
     retention_alert=(
         "An administrator tightened a retention rule. On {time}, it starts to permanently delete"
         " content (messages: {messages}, files: {files}, audit log entries: {entries})."
@@ -124,6 +129,7 @@ ENGLISH: Final = Translations(
             "mention": "New mention",
             "dm": "New direct message",
             "call": "Incoming call",
+            "missed_call": "Missed call",
             "reminder": "Reminder",
             "read": "Read on another device",
         },
@@ -135,6 +141,7 @@ ENGLISH: Final = Translations(
         ),
         burst_body="{name} in {place}: {text}",
         call="{name} is calling",
+        missed_call="Missed call from {name}",
         unknown="unknown",
         day="%b %d, %Y",
         time="%H:%M %Z",
@@ -152,7 +159,7 @@ ENGLISH: Final = Translations(
         reminder="Reminder: message from {name}",
         reminder_lost="A message that you saved was deleted, or you can't read it any more.",
         not_sent="A scheduled message wasn't sent",
-        not_sent_text="Open Hearth to change it or send it again.",
+        not_sent_text="Open the app to change it or send it again.",
         test="Notifications work",
         test_text="This device gets notifications from this server.",
         bot_encryption="Automatic notice from this server: this bot can't be heard in {channel}, "

@@ -112,6 +112,11 @@ GERMAN: Final = Translations(
         invalid_text="Um diese E-Mails abzubestellen, öffne die Einstellungen und wähle"
         " „Benachrichtigungen“.",
     ),
+    privacy="Datenschutz",
+    terms="Nutzungsbedingungen",
+    legal_notice="Impressum",
+    invite_title="Tritt {guild} bei",
+    invite_description="Eine Einladung in eine Community auf {server}.",
     retention_alert=(
         "Ein Administrator hat eine Aufbewahrungsregel verschärft. Ab {time} löscht sie Inhalte"
         " endgültig (Nachrichten: {messages}, Dateien: {files}, Protokolleinträge: {entries})."
@@ -127,6 +132,7 @@ GERMAN: Final = Translations(
             "mention": "Neue Erwähnung",
             "dm": "Neue Direktnachricht",
             "call": "Eingehender Anruf",
+            "missed_call": "Verpasster Anruf",
             "reminder": "Erinnerung",
             "read": "Auf einem anderen Gerät gelesen",
         },
@@ -138,6 +144,7 @@ GERMAN: Final = Translations(
         ),
         burst_body="{name} in {place}: {text}",
         call="{name} ruft an",
+        missed_call="Verpasster Anruf von {name}",
         unknown="unbekannt",
         day="%d.%m.%Y",
         time="%H:%M %Z",
@@ -159,7 +166,7 @@ GERMAN: Final = Translations(
         reminder_lost="Eine Nachricht, die du gespeichert hast, wurde gelöscht, oder du kannst sie"
         " nicht mehr lesen.",
         not_sent="Eine geplante Nachricht wurde nicht gesendet",
-        not_sent_text="Öffne Hearth, um sie zu ändern oder noch einmal zu senden.",
+        not_sent_text="Öffne die App, um sie zu ändern oder noch einmal zu senden.",
         test="Benachrichtigungen funktionieren",
         test_text="Dieses Gerät bekommt Benachrichtigungen von diesem Server.",
         bot_encryption="Automatischer Hinweis dieses Servers: Dieser Bot ist in {channel} nicht zu "

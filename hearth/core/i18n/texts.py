@@ -54,6 +54,7 @@ class NotificationTexts(Struct, frozen=True, gc=False, kw_only=True):
     burst: PluralForms
     burst_body: str
     call: str
+    missed_call: str
     unknown: str
     spoiler: str
     day: str
@@ -100,6 +101,11 @@ class Translations(Struct, frozen=True, gc=False, kw_only=True):
     digest: DigestEmailTexts
     unsubscribe: UnsubscribeTexts
     notifications: NotificationTexts
+    privacy: str
+    terms: str
+    legal_notice: str
+    invite_title: str
+    invite_description: str
     retention_alert: str
     raid_alert: str
 

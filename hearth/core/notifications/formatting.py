@@ -152,16 +152,21 @@ def build_call_notification(
     texts: Translations,
     *,
     text: bool,
+    missed_id: int = 0,
 ) -> Notification:
-    """Build the notification for an incoming call."""
+    """Build the notification for an incoming call, or for a missed one with this message ID."""
     strings = texts.notifications
-    title = strings.call.format(name=_shorten_name(caller)) if text else strings.hidden["call"]
+    template = strings.missed_call if missed_id else strings.call
+    hidden = strings.hidden["missed_call" if missed_id else "call"]
+    title = template.format(name=_shorten_name(caller)) if text else hidden
+    path = f"/channels/@me/{location.channel_id}"
     return Notification(
         tag=call_tag(location.channel_id),
         title=title,
         body=location.title if text else "",
-        path=f"/channels/@me/{location.channel_id}",
-        kind="call",
+        path=f"{path}/{missed_id}" if missed_id else path,
+        kind="dm" if missed_id else "call",
+        is_missed_call=bool(missed_id),
         at_ms=at_ms,
         icon=icon if text else "",
         channel_id=location.channel_id,
@@ -170,7 +175,7 @@ def build_call_notification(
 
 
 def call_tag(channel_id: int) -> str:
-    """Return the tag of the notification for a ringing call."""
+    """Return the tag of the notification for a ringing or missed call."""
     return f"call{channel_id}"
 
 

@@ -172,12 +172,16 @@ class _CallEvent(Event):
 class CallUpdate(_CallEvent):
     """The list of users that a call rings changed."""
 
+    missed: tuple[int, ...] = ()
+    """The users whose ringing just ended before they answered or declined. A Hearth extension."""
+
     def data(self, context: EventContext) -> Any:
         return {
             "channel_id": str(self.call.channel_id),
             "message_id": str(self.call.message_id),
             "region": DEFAULT_REGION,
             "ringing": [str(user_id) for user_id in self.call.ringing],
+            **({"missed": [str(user_id) for user_id in self.missed]} if self.missed else {}),
         }
 
 

@@ -28,6 +28,7 @@ from hearth.core.errors import (
     ApiError,
     rate_limited,
 )
+from hearth.core.i18n.negotiation import get_translations
 from hearth.core.operations import (
     ANONYMOUS,
     OPERATIONS,
@@ -47,6 +48,8 @@ from hearth.net.rest.fast_connection import PendingResponse
 from hearth.net.rest.fast_parser import FastRequest, parse_fast_request
 from hearth.net.rest.files import FileRoutes, png_response
 from hearth.net.rest.http_server import ConnectionLimiter
+from hearth.net.rest.identity import IconRoutes
+from hearth.net.rest.invite_preview import INVITE_PATH, load_preview
 from hearth.net.rest.reference import DOCUMENT_PATHS, cached_document
 from hearth.net.rest.request_log import record_failed_request
 from hearth.net.rest.responses import ApiResponse, error_response, parse_headers, rate_limit_headers
@@ -150,6 +153,7 @@ class HttpApp:
         self._public_url = public_url
         self._api = RestApi(runtime, count, self.client_ip, self.gateway_url)
         self._files = FileRoutes(runtime)
+        self._icons = IconRoutes(runtime)
         self._urls: dict[str, str] = {}
 
     def create_request(
@@ -242,7 +246,7 @@ class HttpApp:
             if path == SHARE_PATH and request.method == "POST":
                 return web.Response(status=303, headers={"Location": "/"}), "share"
             if request.method in ("GET", "HEAD"):
-                page = self.page(path, request)
+                page = await self.page(path, request)
                 if page is not None:
                     return page, name
             raise ApiError(ROUTE_NOT_FOUND)
@@ -270,13 +274,22 @@ class HttpApp:
         logger.error("request failed method=%s route=%s", request.method, route, exc_info=error)
         return error_response(ApiError(INTERNAL), wall())
 
-    def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
+    async def page(self, path: str, request: web.BaseRequest) -> web.Response | None:
         """Return a file of the web client, or one that its pages show. Return None for others."""
         if path.startswith(qr.PREFIX):
             return qr.respond(path, self.runtime.settings.origin, self.trust)
-        page = self.trust.respond(path)
-        gifs = self.runtime.settings.direct_gifs
-        return self._static.respond(path, request.headers, gifs) if page is None else page
+        if (page := self.trust.respond(path)) is not None:
+            return page
+        if (icon := await self._icons.respond(request)) is not None:
+            return icon
+        settings, edit = self.runtime.settings, None
+        if invite := INVITE_PATH.fullmatch(path):
+            texts = get_translations(request.headers.get("Accept-Language", ""))
+            address = rate_limit_key(self.client_ip(request))
+            edit = (await load_preview(self.runtime, invite[1], address, texts)).add_to
+        return self._static.respond(
+            path, request.headers, settings.direct_gifs, settings.identity, edit
+        )
 
     def client_ip(self, request: Request) -> str:
         """Return the address of the client, or "" for a Unix socket."""

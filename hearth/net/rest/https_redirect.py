@@ -22,7 +22,7 @@ class PlainHttpApp:
             return await rest.setup(request)
         if (response := handle_acme_challenge(request, self._challenges)) is not None:
             return response
-        if (page := self._page(path, request)) is not None:
+        if (page := await self._page(path, request)) is not None:
             return page
         if not origin.startswith("https://"):
             text = "This server is not set up yet. Open the link that it printed at its start.\n"
@@ -31,12 +31,12 @@ class PlainHttpApp:
             return web.Response(status=302, headers={"Location": TRUST_PATH})
         return redirect_to_https(request, origin)
 
-    def _page(self, path: str, request: web.BaseRequest) -> web.Response | None:
+    async def _page(self, path: str, request: web.BaseRequest) -> web.Response | None:
         """Return the setup page, the trust page, or one of their assets."""
         rest = self._rest
         pages = {SETUP_PATH: rest.setup is not None, TRUST_PATH: rest.trust.is_enabled}
         is_offered = pages.get(path, False) if CLIENT_ROUTES.match(path) else any(pages.values())
-        return rest.page(path, request) if is_offered and path != "/index.html" else None
+        return await rest.page(path, request) if is_offered and path != "/index.html" else None
 
 
 def handle_acme_challenge(

@@ -4,9 +4,10 @@ import gzip
 import os
 import re
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from copy import copy
+from functools import lru_cache
 from hashlib import sha256
 from html import escape
 from pathlib import Path
@@ -14,7 +15,9 @@ from pathlib import Path
 from aiohttp import web
 
 from hearth.core.messages.gifs.direct import DirectGifsObject
+from hearth.core.operator.identity import ServerIdentity
 from hearth.net.rest.cached_documents import accepted_encodings
+from hearth.net.rest.identity import brand_manifest, brand_page
 
 DIST = Path(__file__).resolve().parent.parent.parent / "web" / "dist"
 """The client's build output directory."""
@@ -148,6 +151,14 @@ class StaticFile:
     def _make_etag(self) -> str:
         return f'W/"{sha256(self.bodies[""]).hexdigest()[:16]}"'
 
+    def edited(self, edit: Callable[[str], str]) -> "StaticFile":
+        """Return a copy with other text, under the same policy."""
+        file, body = copy(self), edit(self.bodies[""].decode()).encode()
+        file.bodies = {"": body, "gzip": gzip.compress(body, mtime=0)}
+        file.etag = file._make_etag()
+        file.headers = {**self.headers, "ETag": file.etag}
+        return file
+
     def allowing(self, gifs: DirectGifsObject) -> "StaticFile":
         """Return a copy of a page that may call a GIF provider's API and show its files."""
         page, media = copy(self), " ".join(gifs.media_origins)
@@ -186,6 +197,21 @@ def _paths(dist: Path) -> dict[str, str]:
     return {path.removeprefix(root): path for path in paths if path.endswith(suffixes)}
 
 
+_BRANDED = {"/index.html": brand_page, "/manifest.webmanifest": brand_manifest}
+
+
+@lru_cache(len(_BRANDED))
+def _customize(
+    file: StaticFile, name: str, gifs: DirectGifsObject | None, identity: ServerIdentity | None
+) -> StaticFile:
+    """Apply the operator's settings to the page or the manifest."""
+    if gifs is not None and name == "/index.html":
+        file = file.allowing(gifs)
+    if identity is not None and identity != ServerIdentity():
+        file = file.edited(lambda text: _BRANDED[name](text, identity))
+    return file
+
+
 _assets: dict[str, StaticFile] = {}
 
 
@@ -207,7 +233,6 @@ class StaticRoutes:
         paths = {} if dist is None else _paths(dist)
         self._files: dict[str, StaticFile] = {}
         self._unread: dict[str, str] = {}
-        self._gif_page: dict[DirectGifsObject, StaticFile] = {}
         for name, path in paths.items():
             if not name.startswith("/assets/"):
                 self._files[name] = StaticFile(Path(path), name, bucket)
@@ -217,7 +242,12 @@ class StaticRoutes:
                 self._unread[name] = path
 
     def respond(
-        self, path: str, headers: Mapping[str, str], gifs: DirectGifsObject | None = None
+        self,
+        path: str,
+        headers: Mapping[str, str],
+        gifs: DirectGifsObject | None = None,
+        identity: ServerIdentity | None = None,
+        edit: Callable[[str], str] | None = None,
     ) -> web.Response | None:
         """Return the file at a path, or None if the client has none there."""
         name = "/index.html" if CLIENT_ROUTES.match(path) else path
@@ -227,11 +257,11 @@ class StaticRoutes:
                 del self._unread[name]
         file = self._files.get(name)
         if file is not None:
-            if gifs is not None and name == "/index.html":
-                if gifs not in self._gif_page:
-                    self._gif_page = {gifs: file.allowing(gifs)}
-                file = self._gif_page[gifs]
-            response = file.respond(headers)
+            if name in _BRANDED:
+                file = _customize(file, name, gifs, identity)
+            response = (file if edit is None else file.edited(edit)).respond(headers)
+            if path.startswith("/invite/"):
+                response.headers["X-Robots-Tag"] = "noindex"
             if path.startswith("/oauth2/"):
                 # A dashboard that opens this page in a popup must still reach that window later.
                 response.headers["Cross-Origin-Opener-Policy"] = "unsafe-none"

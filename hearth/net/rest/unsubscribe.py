@@ -4,6 +4,7 @@ Email clients prefetch links, so only a POST unsubscribes, either from the butto
 client (RFC 8058). The page needs neither JavaScript nor a login.
 """
 
+from html import escape
 from http import HTTPStatus
 
 from aiohttp import web
@@ -53,5 +54,9 @@ async def respond(runtime: Runtime, request: web.BaseRequest) -> web.Response:
             raise
         words, status = texts.unsubscribe, HTTPStatus.NOT_FOUND
         title, body = words.invalid, words.invalid_text
-    text = _PAGE.format(language=texts.language, title=title, body=f"<p>{body}</p>{form}")
+    identity = runtime.settings.identity
+    links = (f'<a href="{escape(url)}">{label}</a>' for label, url in identity.legal_links(texts))
+    footer = " · ".join((escape(identity.name), *links))
+    body = f"<p>{body}</p>{form}<p><small>{footer}</small></p>"
+    text = _PAGE.format(language=texts.language, title=title, body=body)
     return web.Response(text=text, status=status, content_type="text/html", headers=_HEADERS)

@@ -2,19 +2,9 @@
 
 from collections.abc import Callable, Sequence
 
-from msgspec import Struct
-
 from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.ports import PushTransport
 from hearth.core.notifications.push.trays import TrayTracker
-
-
-class ChannelBadge(Struct, frozen=True, gc=False):
-    """The unread mentions or DMs of one channel that a user was notified of."""
-
-    channel_id: int
-    last_id: int
-    count: int
 
 
 class NotificationState:
@@ -26,5 +16,3 @@ class NotificationState:
         self.unsaved_decisions: Callable[[int], Sequence[Decision]] = lambda user_id: ()
         """Return a user's unflushed notification decisions."""
         self.trays = TrayTracker()
-        self.badges: dict[int, list[ChannelBadge]] = {}
-        """In a cluster, the badge counts that all leaders have reported for each led user."""

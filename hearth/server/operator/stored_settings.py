@@ -23,6 +23,8 @@ from hearth.config.stored_settings import (
 from hearth.core.commits import Commit
 from hearth.core.encryption import NONCE_BYTES
 from hearth.core.errors import ApiError, invalid_form
+from hearth.core.messages.files.image_processor import InvalidImageError
+from hearth.core.messages.files.images import parse_data_uri
 from hearth.core.operator.maintenance import SettingInfo, SettingList, StoredSettings
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.runtime.runtime import Runtime
@@ -37,7 +39,7 @@ RETRY_DELAY_S = 5.0
 _LIVE_FIELDS = (
     "name", "scale", "registration", "application_creators", "applications_per_person",
     "sticker_packs", "discovery", "media", "answer_s", "keep_deleted_s", "guests_check_voice",
-    "gif_provider", "direct_gifs", "limits",
+    "gif_provider", "direct_gifs", "limits", "identity", "icon",
 )  # fmt: skip
 """The runtime settings that change without a restart."""
 
@@ -120,7 +122,8 @@ class LiveSettings:
         async with self._lock:
             stored = {**self._stored, **values}
             stored = {name: value for name, value in stored.items() if value is not None}
-            if errors := await asyncio.to_thread(self._validate, values, stored):
+            errors = await asyncio.to_thread(self._validate, values, stored)
+            if errors := errors or await self._validate_icon(values.get("server.icon_data")):
                 raise invalid_form(
                     *((("values", name), "SETTING_INVALID", text) for name, text in errors.items())
                 )
@@ -148,6 +151,14 @@ class LiveSettings:
         if not errors and after.backups != self.config.backups:
             errors = _validate_backups(self.config, after)
         return errors
+
+    async def _validate_icon(self, uri: str | None) -> dict[str, str]:
+        if uri is not None:
+            try:
+                await self._runtime.images.render_icon(parse_data_uri(uri) or b"", 64, None)
+            except InvalidImageError as error:
+                return {"server.icon_data": str(error)}
+        return {}
 
     def _on_commit(self, commit: Commit) -> None:
         if not commit.aggregate_id:

@@ -248,6 +248,12 @@ class ImagePool:
             left = await self._cache.trim(self._cache_bytes * 9 // 10)
             self._headroom_bytes = self._cache_bytes - left
 
+    async def render_icon(self, data: bytes, size: int, margin: float | None) -> bytes:
+        async with self._temp_file() as original, self._temp_file() as result:
+            await asyncio.to_thread(self._append, original, data)
+            await self._convert("icon", original, result, size=size, margin=margin)
+            return await asyncio.to_thread(result.read_bytes)
+
     async def render_banner(self, banner: WidgetBanner, icon: bytes | None) -> bytes:
         key = banner, icon
         if key not in self._banners:

@@ -132,6 +132,8 @@ def handle_request(request: dict[str, Any]) -> dict[str, Any]:
                 return _parse_page(request)
             case "measure":
                 return _measure(request["file"])
+            case "icon":
+                return _render_icon(request)
             case "banner":
                 return _render_banner(request)
             case _:
@@ -293,6 +295,21 @@ def _render_banner(request: dict[str, Any]) -> dict[str, Any]:
     output = io.BytesIO()
     draw_banner(msgspec.convert(request["banner"], WidgetBanner), icon).save(output, "PNG")
     return {"png": base64.b64encode(output.getvalue()).decode()}
+
+
+def _render_icon(request: dict[str, Any]) -> dict[str, Any]:
+    """Center the image on a square. An opaque one takes the color of the image's corner."""
+    size, margin = request["size"], request["margin"]
+    inner = round(size * (1 - 2 * (margin or 0)))
+    upright = ImageOps.exif_transpose(_open(request["file"])[1])
+    image = _shrink(upright, inner, keep_gamut=False).convert("RGBA")
+    image = ImageOps.contain(image, (inner, inner))
+    icon = Image.new("RGBA", (size, size), 0 if margin is None else "white")
+    if margin is not None:
+        icon.alpha_composite(Image.new("RGBA", icon.size, image.getpixel((0, 0))))
+    icon.alpha_composite(image, ((size - image.width) // 2, (size - image.height) // 2))
+    icon.save(request["into"], "PNG")
+    return {}
 
 
 def _render_variant(request: dict[str, Any]) -> dict[str, Any]:

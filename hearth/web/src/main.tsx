@@ -16,7 +16,7 @@ import { awaited, setAwaited } from "./store/oauth/awaited.ts";
 import { applyPrefs, places } from "./store/shell/prefs.ts";
 import { session } from "./store/users/session.ts";
 import { painted, whenSettled } from "./store/shell/settled.ts";
-import { Flame } from "./ui/Icon.tsx";
+import { ServerIcon } from "./parts/shell/ServerIcon.tsx";
 import "./ui/install.ts";
 import { whenStyled } from "./ui/loading/stylesheet.ts";
 import { hash, navigate, path } from "./ui/router.ts";
@@ -141,7 +141,7 @@ function Splash(): JSX.Element {
   onCleanup(() => clearTimeout(timer));
   return (
     <main class="splash">
-      <Flame size={64} />
+      <ServerIcon size={64} />
       <Placeholder>
         <p role="status">
           <Show when={late()} fallback={<span class="unseen">{text.loading}</span>}>

@@ -24,12 +24,6 @@ OFFER = """() => {
 }"""
 """Offers to install the page, as Chromium does outside of private windows."""
 
-LOOK = """(state) => {
-  Object.defineProperty(document, "visibilityState", { value: state, configurable: true });
-  document.dispatchEvent(new Event("visibilitychange"));
-}"""
-"""Hides the page or shows it again. A headless browser has no other way."""
-
 
 async def _enter(page: Page, channel: str) -> None:
     """Open a channel of the first community."""
@@ -47,36 +41,36 @@ async def _say(page: Page, text: str) -> None:
 
 
 @pytest.mark.whole_browser
-async def test_hints_come_once(
+async def test_notifications_are_offered(
     server: Server, browser: Browser, clients: Callable[[str], Client]
 ) -> None:
     """An iPhone is told how to install the app, and anybody who missed a mention is asked."""
     phone: Any = {"user_agent": IPHONE, "service_workers": "allow", **PHONE}
-    ann = await WebUser.open(browser, server, "ann", WITHOUT_PUSH, **phone)
+    safari = "if (!localStorage.installed) delete window.Notification;"
+    ann = await WebUser.open(browser, server, "ann", safari + WITHOUT_PUSH, **phone)
     await skip_precache(ann.page.context)
     page = ann.page
     install = page.get_by_role("region", name="Install Hearth")
     notify = page.get_by_role("region", name="Get notified about mentions?")
     await _enter(page, "general")
     await _say(page, "hello")
-    await expect(install).to_contain_text("Share, then Add to Home Screen")
-    await install.get_by_role("button", name="Don't show this again").tap()
-    await expect(install).to_have_count(0)
-    await page.evaluate(LOOK, "hidden")
+    await expect(notify).to_contain_text("Share, then Add to Home Screen")
+    await notify.get_by_role("button", name="Not now").tap()
     me, bob = (await clients("ann").get("/users/@me")).body["id"], clients("bob")
     direct = (await bob.post("/users/@me/channels", {"recipient_id": me})).body["id"]
     await bob.post(f"/channels/{direct}/messages", {"content": "Are you there?"})
     await expect(page).to_have_title("(1) #general · Hearth")
     await expect(page.locator("link[rel=icon]")).to_have_attribute("href", re.compile("^data:"))
     await expect(notify).to_have_count(0)
-    await page.evaluate(LOOK, "visible")
+    # The installed app has its own storage.
+    await page.evaluate("localStorage.installed = 1; delete localStorage['hearth.alerts.offer']")
+    await page.reload()
     await expect(notify).to_be_visible()
     await expect(install).to_have_count(0)
     await page.context.grant_permissions(["notifications"])
     await notify.get_by_role("button", name="Turn on").tap()
     await expect(page.get_by_text("Notifications are on.")).to_be_visible()
     await expect(notify).to_have_count(0)
-    assert await page.evaluate("localStorage['hearth.hints']") == '["install","notify"]'
     # The settings still say how to install the app.
     await page.goto(f"{server.url}/settings/appearance")
     await expect(page.get_by_text("In Safari, tap")).to_be_visible()

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from hearth.actions.notifications.calls import NOTIFY_TASK
 from hearth.actions.notifications.notifier import Notifier
 from hearth.core.notifications.push.ports import DeliveryResult, Device, Notification
 from hearth.core.operations import Principal
@@ -54,6 +55,7 @@ class DeviceEnv:
     async def queue_due(self) -> None:
         """Put what is due into each leader's outbox."""
         for notifier in self.notifiers:
+            notifier.runtime.mentions.is_dirty = True  # As the running consumer's hook does.
             while await notifier.process_journal():
                 pass
             await notifier.send_due()
@@ -62,6 +64,7 @@ class DeviceEnv:
         """Wait until all outboxes are idle."""
         async with asyncio.timeout(10):
             for notifier in self.notifiers:
+                await notifier.runtime.tasks.wait(NOTIFY_TASK)
                 await notifier.outbox.idle.wait()
 
     async def send(self, device: Device, notification: Notification) -> DeliveryResult:

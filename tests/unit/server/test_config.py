@@ -52,6 +52,9 @@ def test_the_command_line_overrides_environment_and_file(tmp_path: Path):
 
 
 TEXTS = {
+    "icon": "/etc/hearth/icon.png",
+    "icon_data": "data:image/png;base64,AAAA",
+    **dict.fromkeys(("privacy_url", "terms_url", "legal_notice_url"), "https://example.org/legal"),
     "discord_client_id": "123456789012345678",
     "discord_client_secret": "a-long-random-text",
     "discord_url": "http://127.0.0.1:9000",

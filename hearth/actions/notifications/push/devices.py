@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from msgspec import Struct
 from msgspec.structs import replace
 
+from hearth.actions.notifications.push.badge import with_badge
 from hearth.actions.notifications.push.vapid import is_p256_point, vapid_public_key
 from hearth.actions.users.settings import adopt_client_locale
 from hearth.core.encryption import keyed_hash, unseal
@@ -198,6 +199,7 @@ async def send_test_notification(runtime: Runtime, user_id: int) -> list[DeviceT
         at_ms=runtime.wall_ms(),
         language=texts.language,
     )
+    notification = await with_badge(runtime, user_id, notification)
     devices = await runtime.metadata.list_devices(user_id)
     return await asyncio.gather(
         *(_test_device(runtime, device, notification) for device in devices)

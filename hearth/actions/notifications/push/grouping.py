@@ -16,7 +16,6 @@ from hearth.core.notifications.formatting import (
 )
 from hearth.core.notifications.push.ports import Notification
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.state.notifications import ChannelBadge
 
 SOUND_INTERVAL_MS = 30_000
 """Minimum time between sounds for one channel."""
@@ -80,7 +79,7 @@ class NotificationGrouper:
         burst = self._bursts.get(user_id) if guild_id else None
         next_ms = 0 if burst is None else _round_up(_last_sent_ms(burst, now_ms) + MIN_INTERVAL_MS)
         group = self._groups.get(user_id, {}).get(channel_id)
-        if group is not None:
+        if group is not None and group.send_count:
             sent_ms = _last_sent_ms(group, now_ms)
             at_ms = sent_ms + URGENT_INTERVAL_MS
             if {*kinds} == {"message"}:
@@ -140,6 +139,13 @@ class NotificationGrouper:
             location, summary, kind, unread, texts, text=text, silent=silent, badge=badge
         )
 
+    def track(self, user_id: int, channel_id: int, message_id: int, tag: str) -> None:
+        """Have another notification of a DM dismissed once its message has been read."""
+        empty = NotificationGroup(guild_id=0, sent_ms=self._runtime.wall_ms())
+        group = self._groups.setdefault(user_id, {}).setdefault(channel_id, empty)
+        group.last_id = max(group.last_id, message_id)
+        _add_tag(group, tag)
+
     def mark_delivered(self, user_id: int, tag: str) -> None:
         """Record that a device shows a notification, for all channels that share it."""
         for group in self._groups.get(user_id, {}).values():
@@ -174,15 +180,8 @@ class NotificationGrouper:
         return tags, group.delivered
 
     def badge_count(self, user_id: int) -> int:
-        """Return the number of unread mentions and DMs that a user was notified of."""
+        """Estimate a user's badge from the unread mentions and DMs that they were notified of."""
         return sum(group.urgent for group in self._groups.get(user_id, {}).values())
-
-    def badges(self, user_id: int) -> list[ChannelBadge]:
-        """Return the parts of `badge_count`."""
-        groups = self._groups.get(user_id, {}).items()
-        return [
-            ChannelBadge(id, group.last_id, group.urgent) for id, group in groups if group.urgent
-        ]
 
     def prune(self, since_ms: int) -> None:
         """Forget notifications that were sent before this time, or whose channel has moved."""

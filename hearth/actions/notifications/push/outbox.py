@@ -13,6 +13,7 @@ from typing import Literal
 
 from msgspec import Struct, field
 
+from hearth.actions.notifications.push.badge import with_badge
 from hearth.actions.notifications.push.device_state import DevicePush, confirm_push, prepare_push
 from hearth.actions.notifications.push.devices import delete_device, load_devices
 from hearth.actions.notifications.push.grouping import NotificationRenderer
@@ -24,7 +25,6 @@ from hearth.core.notifications.push.providers import get_push_host
 from hearth.core.notifications.rules import NotifiablePost, NotificationVerdict
 from hearth.core.ports.errors import StorageFullError
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.state.notifications import ChannelBadge
 
 logger = logging.getLogger(__name__)
 
@@ -131,13 +131,11 @@ class PushOutbox:
         on_outcome: OutcomeCallback,
         should_retry: RetryPredicate,
         refresh: RefreshCallback,
-        badges: Callable[[int], list[ChannelBadge]],
     ) -> None:
         self._runtime = runtime
         self._on_outcome = on_outcome
         self._should_retry = should_retry
         self._refresh = refresh
-        self._badges = badges
         self._logged_out: set[int] = set()
         """Users who logged out on some device since `idle` was set."""
         self._waiting: dict[tuple[int, str], PushJob] = {}
@@ -294,8 +292,10 @@ class PushOutbox:
                     return _DROPPED
             if job.is_released or not await self._refresh(job):
                 return _DROPPED
-            push = DevicePush(device, job.notification, self._badges(job.user_id))
+            push = DevicePush(device, job.notification)
             notification = await prepare_push(self._runtime, push)
+            if notification is not None:
+                notification = await with_badge(self._runtime, job.user_id, notification)
         except _OUTAGES:
             return DeliveryResult(result="later", reason=DELIVERY_ERRORS["server_error"])
         except Exception:

@@ -187,6 +187,7 @@ async def get_registration(scope: PublicScope) -> RegistrationOptionsObject:
     return RegistrationOptionsObject(
         mode=runtime.settings.registration,
         mail=runtime.email.is_enabled,
+        identity=runtime.settings.identity,
         passkey_origin=None if site is None else site.origin,
         providers=[
             ProviderObject(

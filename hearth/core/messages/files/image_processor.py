@@ -109,6 +109,13 @@ class MediaProcessor(Protocol):
         """
         ...
 
+    async def render_icon(self, data: bytes, size: int, margin: float | None) -> bytes:
+        """Fit an image into a square PNG. With a `margin`, a fraction of `size`, it is opaque.
+
+        Raises `InvalidImageError`, `StorageFullError`.
+        """
+        ...
+
     async def render_banner(self, banner: WidgetBanner, icon: bytes | None) -> bytes:
         """Return the PNG of a widget, with the image in the blob `icon` if it can be read.
 

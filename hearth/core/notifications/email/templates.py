@@ -3,12 +3,16 @@
 Names and messages are never treated as markup. `truncate_line` prevents header and line injection.
 """
 
+import re
 from collections.abc import Iterable, Sequence
 from html import escape
 from typing import NamedTuple
 
-from hearth.core.i18n.texts import AccountEmailTexts
+from msgspec.structs import replace
+
+from hearth.core.i18n.texts import AccountEmailTexts, Translations
 from hearth.core.notifications.email.ports import OutgoingEmail
+from hearth.core.operator.identity import ServerIdentity
 from hearth.core.text.unicode import ellipsize, single_line
 
 _PAGE_HTML = (
@@ -21,6 +25,7 @@ _BUTTON_HTML = (
     '<p><a href="{url}" style="display:inline-block;padding:.6rem 1rem;border-radius:.5rem;'
     'background:#b5470f;color:#fff;text-decoration:none">{label}</a></p>'
 )
+_ICON_HTML = '<img src="{}" alt="" width="32" height="32" style="vertical-align:middle"> '
 _FOOTER_STYLE = "font-size:.875rem;opacity:.75"
 
 
@@ -96,6 +101,21 @@ def render_account_email(
     if template.after:
         blocks.append(template.after)
     return render_email(to, template.subject, blocks, language=language)
+
+
+def brand_email(
+    email: OutgoingEmail, identity: ServerIdentity, origin: str, texts: Translations
+) -> OutgoingEmail:
+    """Add the server's name and icon above an email, and its legal links below."""
+    name = f"<strong>{escape(truncate_line(identity.name))}</strong>"
+    icon = _ICON_HTML.format(escape(origin + identity.icon_url())) if identity.icon else ""
+    text = email.text
+    html = re.sub("<body[^>]*>", lambda tag: f"{tag[0]}<p>{icon}{name}</p>", email.html, count=1)
+    if links := [EmailButton(*link) for link in identity.legal_links(texts)]:
+        text += "\n" + "".join(f"{_render_text(link)}\n" for link in links)
+        footer = " · ".join(map(_render_footer_html, links))
+        html = html.replace("</body>", f'<p style="{_FOOTER_STYLE}">{footer}</p></body>')
+    return replace(email, text=text, html=html)
 
 
 def _render_text(block: EmailBlock) -> str:

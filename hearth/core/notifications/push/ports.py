@@ -27,6 +27,13 @@ class Notification(Struct, frozen=True, gc=False, kw_only=True, omit_defaults=Tr
     language: str = "en"
     dismiss: tuple[tuple[str, int], ...] = ()
     """Other tags that were read elsewhere, and when. The device closes their notifications."""
+    is_missed_call: bool = False
+    """A missed call is delivered like a DM. Older nodes would reject a new `kind`."""
+
+    @property
+    def device_kind(self) -> str:
+        """The kind that devices are told."""
+        return "missed_call" if self.is_missed_call else self.kind
 
     @property
     def is_urgent(self) -> bool:

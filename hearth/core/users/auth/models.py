@@ -9,6 +9,7 @@ from msgspec import UNSET, Meta, Struct, UnsetType
 from hearth.core.guilds.display_names import name_limits
 from hearth.core.guilds.members import MemberObject
 from hearth.core.notifications.email.models import EmailInput
+from hearth.core.operator.identity import ServerIdentity
 from hearth.core.serialization import Form, Snowflake, timestamp
 from hearth.core.users.models import LoginSettings, Token, UserObject
 from hearth.core.validation import FormProblem
@@ -161,6 +162,7 @@ class RegistrationOptionsObject(Struct, gc=False, kw_only=True):
     mail: bool = False
     passkey_origin: str | None = None
     providers: list[ProviderObject] = []
+    identity: ServerIdentity = ServerIdentity()
 
 
 @wire_name("Registered")

@@ -178,7 +178,7 @@ def build_fcm_data(notification: Notification, *, text: bool) -> dict[str, str]:
     Without the text, apps fetch the message by ID.
     """
     data = {
-        "kind": notification.kind,
+        "kind": notification.device_kind,
         "tag": notification.tag,
         "path": notification.path,
         "at": str(notification.at_ms),

@@ -18,7 +18,9 @@ def redact_notification(notification: Notification) -> tuple[str, str]:
     """Return a title and body without names or message text."""
     if notification.kind == "test":
         return notification.title, notification.body
-    return get_translations(notification.language).notifications.hidden[notification.kind], ""
+    return get_translations(notification.language).notifications.hidden[
+        notification.device_kind
+    ], ""
 
 
 def build_web_push_payload(
@@ -39,7 +41,7 @@ def build_web_push_payload(
         "tag": notification.tag,
         "silent": notification.silent,
         "timestamp": notification.at_ms,
-        "data": {"kind": notification.kind},
+        "data": {"kind": notification.device_kind},
     }
     if notification.dismiss:
         fields["data"]["dismiss"] = dict(notification.dismiss)

@@ -3,20 +3,21 @@ import { texts } from "./index.ts";
 
 export const app = texts("app", {
   install: {
-    offer: "Install Hearth as an app",
+    offer: "Install %server% as an app",
     action: "Install",
     /** `share` is the icon of Safari's button. */
-    apple: "Install Hearth: tap {share}\u00a0Share, then Add to Home Screen",
+    apple: "Install %server%: tap {share}\u00a0Share, then Add to Home Screen",
     dismiss: "Don't show this again",
-    title: "Install Hearth",
-    hint: "Hearth gets its own icon and window, and you can share to it from other apps.",
+    title: "Install %server%",
+    hint: "%server% gets its own icon and window, and you can share to it from other apps.",
     appleHint: "In Safari, tap {share}\u00a0Share, then Add to Home Screen. Notifications work in the installed app only.",
     menu: "Look for Install or Add to Home Screen in your browser's menu.",
     done: "You're using the installed app.",
   },
-  update: { done: "Hearth was updated", reload: "Reload" },
+  update: { done: "%server% was updated", reload: "Reload" },
   notify: {
     offer: "Get notified about mentions?",
+    home: "To get notified, install the app: tap {share}\u00a0Share, then Add to Home Screen.",
     on: "Turn on",
     off: "Not now",
     done: "Notifications are on. You can change them in Settings.",

@@ -69,7 +69,7 @@ export const claims = texts("claims", {
     declined: "Your request was declined",
     failedIntro: "You can try again under “Your old messages” in the community menu.",
     open: "Open the community",
-    leave: "Go to Hearth",
+    leave: "Go to %server%",
     unchecked: "Your link couldn't be checked",
   },
   invitation: {

@@ -14,5 +14,5 @@ export const common = texts("common", {
   waiting: "Can't reach the server. Retrying…",
   close: "Close",
   cancel: "Cancel",
-  brand: "Hearth",
+  legal: { privacy_url: "Privacy notice", terms_url: "Terms of use", legal_notice_url: "Legal notice" },
 });

@@ -14,7 +14,7 @@ export const consoleSettings = texts("consoleSettings", {
   noUploads: { title: "Turn off uploads?", text: "With this limit at 0, no one can send files. To allow more, enter a large number.", action: "Turn off uploads" },
   intro: "Changes apply immediately. Separate list items with commas.",
   gifProxy: "This server proxies searches and stores GIFs, which needs the provider's approval. Without approval, enter an API key instead of the proxy key (“gifs.client_key” in the config file).",
-  parts: { general: "General", content: "Messages and emoji", files: "Files", bots: "Bots and limits", previews: "Link previews", gifs: "GIF search" },
+  parts: { identity: "Name, icon and legal links", general: "General", content: "Messages and emoji", files: "Files", bots: "Bots and limits", previews: "Link previews", gifs: "GIF search" },
   mail: {
     intro: "With a mail server, people can reset their passwords, and you get alerts by email.",
     server: "Outgoing email",
@@ -24,7 +24,11 @@ export const consoleSettings = texts("consoleSettings", {
     push: "Push notifications",
   },
   fields: {
-    "server.name": { label: "Server name", hint: "Shown in emails, passkeys and authenticator apps." },
+    "server.name": { label: "Server name", hint: "Shown on the login page, in the app and in emails." },
+    "server.icon_data": { label: "Change icon", hint: "Phones may keep the old name and icon until the app is reinstalled." },
+    "server.privacy_url": { label: "Privacy notice URL" },
+    "server.terms_url": { label: "Terms of use URL" },
+    "server.legal_notice_url": { label: "Legal notice URL" },
     "registration.mode": { label: "Registration", options: { open: "Anyone can register", invite: "Invite only", closed: "Closed (operators create accounts)" } },
     "discovery.enabled": { label: "Allow communities in Discover", hint: "Everyone with an account can find and join a listed community." },
     "moderation.keep_deleted_hours": { label: "Retention of deleted content (hours)", hint: "How long moderators can restore deleted content. Lowering it also purges older deletions, after a day." },

@@ -3,7 +3,9 @@ import { texts } from "./index.ts";
 
 export const entry = texts("entry", {
   username: "Username",
-  usernameHint: "Lowercase letters, numbers, dots and underscores. You can set a display name later.",
+  usernameHint: "Lowercase letters, numbers, dots and underscores.",
+  displayName: "Display name",
+  displayNameHint: "Optional. This is how others see you.",
   password: "Password",
   newPassword: "New password",
   passwordHint: "At least 8 characters.",
@@ -26,6 +28,7 @@ export const entry = texts("entry", {
     hasAccount: "Already have an account? {link}",
     logIn: "Log in",
     closed: "Registration is closed",
+    byProvider: "Continue with {provider} to create your account.",
     closedIntro: "This server isn't accepting new accounts. Ask the server operator.",
     inviteOnly: "You need an invite",
     inviteOnlyIntro: "Ask a member of a community on this server for an invite link, and open it.",
@@ -60,6 +63,7 @@ export const entry = texts("entry", {
     members: { one: "{count} member", other: "{count} members" },
     logIn: "Log in to accept the invite.",
     create: "Pick a name and a password, and you're in.",
+    byProvider: "Log in to join. If you're new here, continue with {provider}.",
     noNew: "Log in to join. This server isn't accepting new accounts.",
     logInAction: "Log in and join",
     createAction: "Create account and join",

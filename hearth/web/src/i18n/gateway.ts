@@ -4,5 +4,5 @@ import { texts } from "./index.ts";
 export const gateway = texts("gateway", {
   loggedOut: "You were logged out. Log in again.",
   old: "This page is out of date. Reload to update.",
-  windows: "Hearth is open in too many windows. Close some of them.",
+  windows: "%server% is open in too many windows. Close some of them.",
 });

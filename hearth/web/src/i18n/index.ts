@@ -17,12 +17,14 @@
 // - A text with plural forms takes `count`. English has `one` and `other`.
 // - A gap also takes an element: `composer.placeholder({ channel: <b>#general</b> })`. The result is
 //   then an element too, so a translation can move the gap.
+// - `%server%` is the server's name. Write "Hearth" only for the software.
 // - Write whole sentences. Never join two texts to one sentence: other languages order words otherwise.
 //
 // A translation is the file `i18n/languages/<language>.json`: { "composer": { "send": "Senden" } }. It
 // needs no code, and only its readers load it. The settings or the browser's list of languages choose the
 // file, and missing texts stay English. `I18N_ALL=1 vitest run src/i18n/languages` lists missing texts.
 import type { JSX } from "solid-js";
+import { readIdentity } from "../core/shell/identity.ts";
 
 /** A text, its plural forms, or a group of texts. */
 export type Message = string | { readonly [name: string]: Message };
@@ -104,6 +106,9 @@ async function loadTranslation(retries = 2): Promise<Record<string, Message>> {
 // Modules that import this one run after the translation has arrived.
 const translated = language === "en" ? {} : await loadTranslation();
 
+const server = readIdentity().name;
+const named = (text: string): string => text.replaceAll("%server%", () => server);
+
 /** Return the texts of an area, translated where the reader's language has them. */
 export function texts<const English extends { readonly [name: string]: Message }>(area: string, own: English): Words<English> {
   if (import.meta.env.MODE === "test") english[area] = own;
@@ -114,7 +119,7 @@ export function texts<const English extends { readonly [name: string]: Message }
 export function words(english: Message, other: Message | undefined, tongue: string): unknown {
   if (typeof english === "string") {
     const text = typeof other === "string" ? other : english;
-    return english.includes("{") ? (values: Values) => fill(text, values, tongue) : text;
+    return english.includes("{") ? (values: Values) => fill(text, values, tongue) : named(text);
   }
   const group = typeof other === "object" ? other : undefined;
   if ("other" in english) {
@@ -129,7 +134,7 @@ type Values = Record<string, JSX.Element>;
 
 function fill(text: string, values: Values, tongue: string): JSX.Element {
   const parts = text.split(/\{(\w+)\}/).map((part, at) => {
-    const value = at % 2 ? values[part] : part;
+    const value = at % 2 ? values[part] : named(part);
     return typeof value === "number" ? value.toLocaleString(tongue) : value;
   });
   return parts.every((part) => typeof part === "string") ? parts.join("") : parts;

@@ -13,7 +13,7 @@ export const markup = texts("markup", {
     "linked-roles": "Linked roles",
   },
   link: {
-    title: "Leaving Hearth",
+    title: "Leaving %server%",
     intro: "This link takes you to the following address.",
     lookalike: "This domain contains international characters, which can imitate another website.",
     trust: "Trust {domain} links from now on",

@@ -73,8 +73,8 @@ export const messages = texts("messages", {
     slow: "Slowmode is on. This message will be sent in {time}.",
     limit: "You're sending messages too quickly. This one will be sent in {time}.",
     soon: "Sending now…",
-    full: "Not sent yet: the server's disk is full. Hearth will keep trying.",
-    trouble: "Not sent yet: the server has a problem. Hearth will keep trying.",
+    full: "Not sent yet: the server's disk is full. %server% will keep trying.",
+    trouble: "Not sent yet: the server has a problem. %server% will keep trying.",
   },
   markdown: {
     role: "unknown role",

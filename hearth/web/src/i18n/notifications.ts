@@ -4,34 +4,35 @@ import { texts } from "./index.ts";
 export const notifications = texts("notifications", {
   /** Buttons and texts of a notification that the service worker shows. */
   worker: {
-    app: "Hearth",
+    app: "%server%",
     reply: "Reply",
     write: "Write a reply",
     read: "Mark as read",
     news: "You have new messages.",
-    failed: "That didn't work. Open Hearth and try again.",
+    failed: "That didn't work. Open %server% and try again.",
   },
   /** The server writes the same texts for people who are away. */
   place: "#{channel} · {community}",
   said: "{name}: {text}",
   more: "{text} and {count} more",
   /** Titles that tell nothing about the people and the place. */
-  hidden: { message: "New messages", mention: "New mention", direct: "New direct message", call: "Incoming call" },
+  hidden: { message: "New messages", mention: "New mention", direct: "New direct message", call: "Incoming call", missed: "Missed call" },
   count: { one: "{count} message", other: "{count} messages" },
   burst: { one: "{messages} messages in {count} community", other: "{messages} messages in {count} communities" },
   burstSaid: "{name} in {place}: {text}",
   call: "{name} is calling",
+  missed: "Missed call from {name}",
 
   heading: "Notifications",
   intro: "To mute a channel or community, open its menu.",
   here: {
     label: "Notifications on this device",
-    on: "You'll get notifications here, even when Hearth is closed.",
+    on: "You'll get notifications here, even when %server% is closed.",
     off: "Your browser will ask for permission.",
-    open: "Notifications only arrive while Hearth is open, because this browser's push service can't be reached.",
+    open: "Notifications only arrive while %server% is open, because this browser's push service can't be reached.",
     refused: "Your browser didn't allow notifications.",
     insecure: "Notifications require HTTPS. Ask the server operator to set it up.",
-    home: "On an iPhone or iPad, add Hearth to your Home Screen first: tap Share, then Add to Home Screen. Open it from there and come back to this page.",
+    home: "On an iPhone or iPad, add %server% to your Home Screen first: tap Share, then Add to Home Screen. Open it from there and come back to this page.",
     browser: "This browser can't show notifications.",
     denied: "You blocked notifications for this page. Allow them in your browser: click the icon in the address bar, then Notifications.",
     test: "Send a test",

@@ -66,7 +66,7 @@ export const voiceSettings = texts("voiceSettings", {
 });
 
 export const voiceCheck = texts("voiceCheck", {
-  title: "Voice test · Hearth",
+  title: "Voice test · %server%",
   states: { ok: "OK", warn: "Warning", bad: "Problem", waits: "Not tested" },
   row: "{state}:",
   testing: { text: "Testing the connection…", way: "This takes a few seconds." },
@@ -99,7 +99,7 @@ export const voiceCheck = texts("voiceCheck", {
   again: "Test again",
   privacy: "Nothing is recorded, and no one hears you.",
   logIn: "Log in",
-  back: "Back to Hearth",
+  back: "Back to %server%",
   loginNeeded: "Only members of this server can test it. Log in, then come back to this page.",
   off: "Voice is unavailable on this server. The server operator can find the cause with “hearth doctor voice”.",
 });

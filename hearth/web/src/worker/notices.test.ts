@@ -1,9 +1,9 @@
 // Tests of clicks on notifications. Browsers let no program click on them, so a stand-in for the browser does.
 import { afterEach, expect, test, vi } from "vitest";
-import { clicked } from "./notices.ts";
+import { clicked, show } from "./notices.ts";
 import type { ClickEvent, Page, Scope } from "./types.ts";
 
-const PERSON = { token: "secret", words: { failed: "failed" } };
+const PERSON = { token: "secret", words: { failed: "failed", answer: "Answer", decline: "Decline" } };
 
 /** Return a browser with these pages, and a log of what the worker asks of it. */
 function browser(pages: boolean[], status = 200) {
@@ -23,7 +23,7 @@ function browser(pages: boolean[], status = 200) {
     const notification = { title: "Ann", data: { path }, close: () => log.push("closed") };
     return clicked(scope, { notification, action: "", ...more } as unknown as ClickEvent);
   };
-  return { log, click };
+  return { log, click, scope };
 }
 
 afterEach(() => vi.unstubAllGlobals());
@@ -49,6 +49,16 @@ test("buttons mark a message as read, and reply to it", async () => {
     "closed", ["/api/v10/channels/2/messages", "secret", { content: "on my way", message_reference: { message_id: "3", fail_if_not_exists: false } }],
     "closed", [0, { open: PATH, reply: true }], [0, "focus"],
   ]);
+});
+
+test("a call has buttons only while it rings", async () => {
+  const { log, click, scope } = browser([]);
+  await click("/channels/@me/2", { action: "decline" });
+  expect(log).toEqual(["closed", ["/api/v10/channels/2/call/stop-ringing", "secret", {}]]);
+  const shown = vi.spyOn(scope.registration, "showNotification");
+  for (const kind of ["call", "missed_call"]) await show(scope, JSON.stringify({ notification: { navigate: PATH, data: { kind } } }));
+  expect(shown.mock.calls[0]?.[1]).toMatchObject({ requireInteraction: true, actions: [{ action: "answer" }, { action: "decline" }] });
+  expect(shown.mock.calls[1]?.[1]).not.toHaveProperty("actions");
 });
 
 test("a reply that the server refuses is shown again", async () => {

@@ -2,8 +2,10 @@
 import { storedPerson } from "../core/notifications/person.ts";
 import { messageOf, pathOf, type Pushed } from "../core/notifications/pushed.ts";
 import type { ClickEvent, Scope, Shown } from "./types.ts";
+import { saveAnswer } from "../core/notifications/answer.ts";
 
 const API = "/api/v10";
+const RING_VIBRATION_MS = [600, 300, 600, 300, 600, 300, 600];
 
 /**
  * Show the notification of a push.
@@ -30,7 +32,13 @@ export async function show(scope: Scope, text: string | undefined): Promise<void
     timestamp: told.timestamp ?? Date.now(),
     data: { path, at: told.timestamp ?? Date.now() },
   };
-  if (person && messageOf(path) && !done) {
+  if (told.data?.kind === "call") {
+    options.requireInteraction = true;
+    // Browsers reject a silent notification that vibrates.
+    if (!silent) options.vibrate = RING_VIBRATION_MS;
+    const { answer, decline } = person?.words ?? {};
+    if (answer && decline) options.actions = [{ action: "answer", title: answer }, { action: "decline", title: decline }];
+  } else if (person && messageOf(path) && !done && told.data?.kind !== "missed_call") {
     const { reply, write, read: seen } = person.words;
     const typed = "reply" in ((globalThis as { NotificationEvent?: { prototype: object } }).NotificationEvent?.prototype ?? {});
     options.actions = [
@@ -72,6 +80,9 @@ export async function clicked(scope: Scope, event: ClickEvent): Promise<void> {
   const { notification, action, reply } = event;
   notification.close();
   const path = String((notification.data as { path?: string } | null)?.path ?? "/");
+  const dm = /^\/channels\/@me\/(\d+)/.exec(path)?.[1];
+  if (dm && action === "decline") return tell(scope, notification, `/channels/${dm}/call/stop-ringing`, {});
+  if (dm && action === "answer") await saveAnswer(dm).catch(() => {});
   const about = messageOf(path);
   if (about && action === "read") return tell(scope, notification, `/channels/${about.channel}/messages/${about.message}/ack`, { token: null });
   if (about && reply?.trim()) {

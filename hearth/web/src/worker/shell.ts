@@ -61,7 +61,10 @@ async function page(event: FetchEvent): Promise<Response> {
   const answer = await Promise.race([asked.catch(() => null), late]);
   // A proxy in front of a stopped server answers with an error of its own.
   if (answer && answer.status < 500) return answer;
-  return (await kept("/")) ?? answer ?? asked;
+  const copy = await kept("/");
+  if (!copy) return answer ?? asked;
+  // The server's name and icon may have changed since (core/shell/identity.ts).
+  return new Response((await copy.text()).replace("<html", "<html data-cached"), { headers: copy.headers });
 }
 
 /** Return a kept picture, or the server's. Without a server, a large picture is the smaller copy from its message. */

@@ -48,6 +48,7 @@ export interface Shown extends NotificationOptions {
   actions?: { action: string; title: string; type?: "text"; placeholder?: string }[];
   renotify?: boolean;
   timestamp?: number;
+  vibrate?: number[];
 }
 
 export interface Scope {

@@ -12,6 +12,7 @@ import { token } from "../../store/users/session.ts";
 import { fresh } from "../shell/fresh.ts";
 import { inTurn } from "../shell/inTurn.ts";
 import { startWorker, worker } from "../shell/worker.ts";
+import { ringing } from "../../i18n/ringing.ts";
 
 /** Why this device cannot show notifications. `home`: iPhones need the app on the Home Screen first. */
 export type Obstacle = "insecure" | "home" | "browser" | "denied";
@@ -133,7 +134,7 @@ async function register(current: string): Promise<void> {
   const running = await startWorker();
   // Somebody may have logged out while the browser started the worker.
   if (token() !== current) return;
-  await keepPerson({ token: current, words: { ...text.worker } }).catch(() => {});
+  await keepPerson({ token: current, words: { ...text.worker, answer: ringing.answer, decline: ringing.decline } }).catch(() => {});
   await subscribe(running);
 }
 

@@ -173,7 +173,7 @@ export function registration(): Promise<Registration> {
 
 /** Create an account by a claim link or an invite, or freely if the server is open. */
 export async function register(
-  username: string, password: string, by: { claim?: string; invite?: string } = {},
+  username: string, password: string, by: { claim?: string; invite?: string; global_name?: string } = {},
 ): Promise<void> {
   const reply = await request<{ token: string }>("POST", "/auth/register", { body: { username, password, ...by } });
   start(reply.token);

@@ -724,7 +724,7 @@ export type Register = { username: string; password: string; global_name?: strin
 
 export type Registered = { token: string; show_verification_form: boolean };
 
-export type Registration = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject> };
+export type Registration = { mode: string; mail: boolean; passkey_origin: string | null; providers: Array<ProviderObject>; identity: ServerIdentity };
 
 export type RelationshipObject = { id: string; type: number; nickname: string | null; since: string; user?: UserObject; user_ignored: boolean };
 
@@ -830,7 +830,9 @@ export type SendError = { code: number; message: string };
 
 export type Separator = { id?: number | null; spacing?: 1 | 2 | null; divider?: boolean | null; type: 14 };
 
-export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits };
+export type ServerConfigObject = { gif_provider: string | null; direct_gifs: DirectGifsObject | null; limits: ContentLimits; identity: ServerIdentity };
+
+export type ServerIdentity = { name: string; icon: string | null; privacy_url: string | null; terms_url: string | null; legal_notice_url: string | null };
 
 export type SessionStartLimit = { total: number; remaining: number; reset_after: number; max_concurrency: number };
 

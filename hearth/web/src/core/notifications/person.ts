@@ -3,7 +3,7 @@
 /** The token of the session, and the texts in the person's language. */
 export interface Person {
   token: string;
-  words: { app: string; reply: string; write: string; read: string; news: string; failed: string };
+  words: { app: string; reply: string; write: string; read: string; news: string; failed: string; answer?: string; decline?: string };
 }
 
 const CACHE = "hearth.person";

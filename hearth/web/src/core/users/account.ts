@@ -11,6 +11,12 @@ export function normalUsername(text: string): string {
   return text.normalize("NFKC").toLowerCase().trim();
 }
 
+/** Return a username for a name such as "Ann Lee", or null if the text needs none or yields none. */
+export function suggestUsername(text: string): string | null {
+  const name = normalUsername(text).normalize("NFD").replace(/[\p{M}'’]/gu, "").replaceAll("ß", "ss").replace(/[\s.-]+/g, ".");
+  return name !== text.trim() && /^[a-z0-9._]{2,32}$/.test(name) ? name : null;
+}
+
 function length(text: string, { least, most }: { least: number; most: number }): string {
   const count = [...text].length;
   return count < least || count > most ? refusals.length({ least, most }) : "";

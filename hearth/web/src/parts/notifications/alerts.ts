@@ -1,5 +1,5 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
-import { createEffect, createMemo, createRoot, on, onCleanup } from "solid-js";
+import { createEffect, createMemo, createRoot, createSignal, on, onCleanup } from "solid-js";
 import { hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
 import { worker } from "../../actions/shell/worker.ts";
 import { playAlert } from "../../actions/voice/sounds.ts";
@@ -29,10 +29,14 @@ import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";
 import { type EventReminder, eventReminder, remindOf } from "./reminder.ts";
 import { inMainWindow } from "../shell/keyboard/navigation.ts";
+import { takeAnswer } from "../../core/notifications/answer.ts";
+import { answerCall } from "../voice/showCall.ts";
 
 /** Pause between two sounds for the same channel. */
 const SOUND_MS = 30_000;
 const RING_MS = 3000;
+/** How long a page that the Answer button opened waits to learn of the call. */
+const ANSWER_WAIT_MS = 15_000;
 
 /** The tag of the notification for many channels at once. The server uses the same. */
 const BURST = "burst";
@@ -150,6 +154,7 @@ function seen(channelId: Id): void {
   shown.delete(channelId);
   soundAt.delete(tagOf(channelId));
   void close(tagOf(channelId));
+  if (!ringing().includes(channelId)) void close(callTag(channelId));
   if (wasInBurst && ![...shown.values()].some((one) => one.inBurst)) void close(BURST);
 }
 
@@ -191,7 +196,7 @@ async function tidy(): Promise<void> {
     const address = (one.data as { path?: string } | null)?.path ?? (one as { navigate?: string }).navigate;
     const about = messageOf(pathOf(address, location.href));
     const channel = about && channels[about.channel];
-    const hasEnded = one.tag.startsWith(callTag("")) && !ringing().some((id) => callTag(id) === one.tag);
+    const hasEnded = !about && one.tag.startsWith(callTag("")) && !ringing().some((id) => callTag(id) === one.tag);
     if (one.tag === BURST || hasEnded || (channel && compare(about.message, lastRead(channel)) <= 0)) one.close();
   }
 }
@@ -202,14 +207,54 @@ function callerOf(id: Id): Id {
   return (channel && (voicesIn(channel)[0]?.user_id ?? channel.recipient_ids?.[0])) ?? "0";
 }
 
+/** The caller of each call that is ringing here. */
+const callers = new Map<Id, Id>();
+/** The channel whose call the person answered in a notification. */
+const [answered, setAnswered] = createSignal<Id | null>(null);
+
+async function checkAnswer(): Promise<void> {
+  if (setAnswered(await takeAnswer())) setTimeout(setAnswered, ANSWER_WAIT_MS, null);
+}
+
+/** Replace the notification of a call that ended unanswered. */
+function missed(id: Id): void {
+  const [channel, caller] = [channels[id], callers.get(id)];
+  if (!channel || !caller || isOpen(id) || isHeldBack(caller, serverNow())) return;
+  callers.delete(id);
+  if (!isLeader()) return;
+  const user = preferences.show_text ? users[caller] : undefined;
+  void show({
+    title: user ? text.missed({ name: authorName(undefined, user) }) : text.hidden.missed,
+    body: user && channel.type !== ChannelType.DM ? channelName(channel) : "",
+    navigate: `/channels/@me/${id}/${channel.last_message_id ?? id}`,
+    tag: callTag(id),
+    icon: avatarUrl(user),
+    silent: true,
+    data: { kind: "missed_call" },
+  });
+}
+
 /** Notify of calls and ring, as long as they do, on every page of the client. */
 function watchCalls(): void {
-  createEffect<Id[]>((before) => {
+  createEffect(() => {
     const now = ringing();
-    for (const id of now) if (!before.includes(id)) called(id);
-    for (const id of before) if (!now.includes(id)) void close(callTag(id));
-    return now;
-  }, []);
+    for (const id of now) {
+      if (callers.has(id)) continue;
+      callers.set(id, callerOf(id));
+      called(id);
+    }
+    for (const id of callers.keys()) {
+      if (now.includes(id)) continue;
+      callers.delete(id);
+      void close(callTag(id));
+    }
+  });
+  createEffect(() => {
+    const channel = channels[answered() ?? ""];
+    if (!channel || session.connection !== "ready" || !ringing().includes(channel.id)) return;
+    setAnswered(null);
+    answerCall(channel);
+  });
   const rings = createMemo(() => ringing().some((id) => !isHeldBack(callerOf(id), serverNow())));
   createEffect(() => {
     if (!rings()) return;
@@ -229,7 +274,7 @@ function called(id: Id): void {
   const named = preferences.show_text;
   const icon = named ? avatarUrl(users[caller]) : undefined;
   const title = named ? text.call({ name: channelName(channel) }) : text.hidden.call;
-  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, silent: canPlayEffects() || !callSound() || statusOf(myId()) === "dnd" });
+  void show({ title, navigate: `/channels/@me/${id}`, tag: callTag(id), icon, data: { kind: "call" }, silent: canPlayEffects() || !callSound() || statusOf(myId()) === "dnd" });
 }
 
 /** Follow a click on a notification. */
@@ -237,6 +282,7 @@ function follow(event: MessageEvent<{ open?: string; reply?: boolean } | null>):
   const { open, reply } = event.data ?? {};
   if (!open) return;
   navigate(open);
+  void checkAnswer();
   const message = messages[open.split("/").at(-1) ?? ""];
   if (reply && message) setReplyingTo(message.channel_id, message);
 }
@@ -247,6 +293,7 @@ let started = false;
 export function startAlerts(): void {
   void loadPreferences();
   void tidy();
+  void checkAnswer();
   if (started) return;
   started = true;
   joinWindows();
@@ -255,6 +302,8 @@ export function startAlerts(): void {
       READY: catchUp,
       MESSAGE_CREATE: hear,
       MESSAGE_ACK: read,
+      CALL_UPDATE: (d: { channel_id: Id; missed?: Id[] }) => void (d.missed?.includes(myId()) && missed(d.channel_id)),
+      CALL_DELETE: (d: { channel_id: Id }) => missed(d.channel_id),
       MESSAGE_DELETE: (d: { id: Id; channel_id: Id }) => void (shown.get(d.channel_id)?.last === d.id && seen(d.channel_id)),
       MESSAGE_DELETE_BULK: (d: { ids: Id[]; channel_id: Id }) => void (d.ids.includes(shown.get(d.channel_id)?.last ?? "") && seen(d.channel_id)),
       NOTIFICATION_PREFERENCES_UPDATE: hearPreferences,
@@ -269,6 +318,8 @@ export function startAlerts(): void {
     createEffect(on(token, () => void renew()));
     const mentions = createMemo(() => (session.phase === "in" ? totalMentions() : 0));
     createEffect(() => void showCount(mentions()));
+    // A push may have changed the badge while this page was frozen.
+    document.addEventListener("visibilitychange", () => void showCount(mentions()));
     watchCalls();
   });
 }

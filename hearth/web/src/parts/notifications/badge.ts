@@ -1,26 +1,27 @@
 // The number of unread mentions in the favicon and on the installed app.
+import { serverIcon } from "../../store/shell/identity.ts";
 
 const SIZE = 64;
 const ICON = "/flame.svg";
 
-let flame: Promise<HTMLImageElement> | null = null;
+const icons: Record<string, Promise<HTMLImageElement>> = {};
 
-function loadFlame(): Promise<HTMLImageElement> {
+function loadIcon(url: string): Promise<HTMLImageElement> {
   return new Promise((done, failed) => {
     const image = new Image(SIZE, SIZE);
     image.onload = () => done(image);
     image.onerror = failed;
-    image.src = ICON;
+    image.src = url;
   });
 }
 
 /** Return the favicon with a number in its corner. */
-async function drawn(count: number): Promise<string> {
+async function drawn(plain: string, count: number): Promise<string> {
   const canvas = document.createElement("canvas");
   canvas.width = canvas.height = SIZE;
   const pen = canvas.getContext("2d");
-  if (!pen) return ICON;
-  pen.drawImage(await (flame ??= loadFlame()), 0, 0, SIZE, SIZE);
+  if (!pen) return plain;
+  pen.drawImage(await (icons[plain] ??= loadIcon(plain)), 0, 0, SIZE, SIZE);
   const radius = 20;
   const at = SIZE - radius;
   // A gap around the circle keeps it apart from the flame.
@@ -49,9 +50,10 @@ export async function showCount(count: number): Promise<void> {
   wanted = count;
   if ("setAppBadge" in navigator) void (count ? navigator.setAppBadge(count) : navigator.clearAppBadge()).catch(() => {});
   const icon = document.querySelector<HTMLLinkElement>('link[rel="icon"]');
-  const url = count ? await drawn(count).catch(() => ICON) : ICON;
+  const plain = serverIcon("/favicon.ico") ?? ICON;
+  const url = count ? await drawn(plain, count).catch(() => plain) : plain;
   if (icon && wanted === count && icon.getAttribute("href") !== url) {
-    icon.type = count ? "image/png" : "image/svg+xml";
+    icon.type = url !== ICON ? "image/png" : "image/svg+xml";
     icon.href = url;
   }
 }

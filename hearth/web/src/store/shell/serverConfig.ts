@@ -2,9 +2,10 @@
 import { createSignal } from "solid-js";
 import type { ServerConfigObject } from "../../core/api/schema.ts";
 import type { Reducers } from "../events.ts";
+import { updateIdentity } from "./identity.ts";
 
 /** These fill in for the offline copy, and for a node that runs an older version. */
-const DEFAULTS: ServerConfigObject = {
+const DEFAULTS: Omit<ServerConfigObject, "identity"> = {
   gif_provider: null,
   direct_gifs: null,
   limits: { message_length: 4000, emojis: 250, stickers: 60, sounds: 48 },
@@ -19,7 +20,10 @@ export { serverConfig };
 export const maxMessageLength = (previous = ""): number =>
   Math.max(serverConfig().limits.message_length, Array.from(previous).length);
 
-const replace = (config?: ServerConfigObject) => setServerConfig({ ...DEFAULTS, ...config });
+function replace(config?: ServerConfigObject): void {
+  setServerConfig({ ...DEFAULTS, ...config });
+  if (config?.identity) updateIdentity(config.identity);
+}
 
 export const reducers: Reducers = {
   READY: (d: { server_config?: ServerConfigObject }) => replace(d.server_config),

@@ -16,6 +16,7 @@ import { type ConsolePage, GROUPS, PAGES } from "./pages.ts";
 import { ProofQuestion } from "./ProofQuestion.tsx";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const PAGE_GROUPS = GROUPS.map((group): PageGroup => [
   group === "start" ? "" : text.groups[group],
@@ -42,7 +43,7 @@ function Frame(): JSX.Element {
   };
   createEffect(on(() => parts().slice(0, 2).join("/"), show, { defer: true }));
   createEffect(() => {
-    document.title = `${page().title} · ${text.title} · Hearth`;
+    document.title = `${page().title} · ${text.title} · ${serverName()}`;
   });
   onCleanup(() => proofAnswered(false));
   return (

@@ -5,7 +5,6 @@ import { acceptInvite, lookUpInvite } from "../../actions/guilds/guilds.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { Refusal, reasonOf } from "../../core/api/refusal.ts";
 import type { Invite as InviteObject } from "../../core/api/types.ts";
-import { common } from "../../i18n/common.ts";
 import { entry } from "../../i18n/entry.ts";
 import { enter } from "../../parts/guilds/joined.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -13,11 +12,13 @@ import { movingBy, setMoving } from "../../store/imports/moving.ts";
 import { userName } from "../../store/users/users.ts";
 import { Avatar } from "../../ui/Avatar.tsx";
 import { Button } from "../../ui/Button.tsx";
-import { Flame } from "../../ui/Icon.tsx";
 import { navigate, path } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { createResource } from "../../ui/loading/resource.ts";
 import styles from "../users/auth/Entry.module.css";
+import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
+import { Brand } from "../users/auth/Brand.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const Invited = lazy(() => import("../../parts/community/events/Invited.tsx"));
 
@@ -96,7 +97,7 @@ export default function Invite(props: { code: string }): JSX.Element {
     return member() ? text.already({ community: one.guild.name }) : text.title({ community: one.guild.name });
   };
   createEffect(() => {
-    document.title = `${title()} · Hearth`;
+    document.title = `${title()} · ${serverName()}`;
   });
   const join = async () => {
     setBusy(true);
@@ -114,9 +115,7 @@ export default function Invite(props: { code: string }): JSX.Element {
   return (
     <main class={styles.page}>
       <section class={styles.card} aria-busy={!invite()}>
-        <p class={styles.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand />
         <Show when={found()}>{(one) => <InvitedTo invite={one()} />}</Show>
         <div>
           <h1>{title()}</h1>
@@ -163,6 +162,7 @@ export default function Invite(props: { code: string }): JSX.Element {
           )}
         </Show>
       </section>
+      <LegalLinks />
     </main>
   );
 }

@@ -24,6 +24,8 @@ import { sending } from "../../ui/sending.ts";
 import { Brand } from "../users/auth/Brand.tsx";
 import styles from "../users/auth/Entry.module.css";
 import { InvitedTo, lookUp } from "../guilds/Invite.tsx";
+import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const text = claims.move;
 
@@ -37,13 +39,14 @@ export default function Move(): JSX.Element {
           <Arriving code={code()} link={/^as=([\w-]+)$/.exec(hash())?.[1] ?? ""} />
         </Show>
       </section>
+      <LegalLinks />
     </main>
   );
 }
 
 function Head(props: { title: string; intro?: string }): JSX.Element {
   createEffect(() => {
-    document.title = `${props.title} · Hearth`;
+    document.title = `${props.title} · ${serverName()}`;
   });
   // Each step replaces the button that had the focus.
   return (

@@ -18,6 +18,8 @@ import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
 import { Brand } from "../users/auth/Brand.tsx";
 import styles from "../users/auth/Entry.module.css";
+import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const text = oauth.request;
 addFieldWords({ APPLICATION_PRIVATE: text.private, INVALID_REDIRECT_URI: text.wrongRedirect });
@@ -57,7 +59,7 @@ export default function Authorize(): JSX.Element {
     })
     .catch((failure) => setFault(faultOf(failure)));
   createEffect(() => {
-    document.title = `${fault() ? text.broken : (asked()?.application.name ?? text.loading)} · Hearth`;
+    document.title = `${fault() ? text.broken : (asked()?.application.name ?? text.loading)} · ${serverName()}`;
   });
 
   return (
@@ -81,6 +83,7 @@ export default function Authorize(): JSX.Element {
           </Show>
         </Show>
       </section>
+      <LegalLinks />
     </main>
   );
 }

@@ -21,6 +21,7 @@ import { type PageGroup, SettingsLayout } from "./SettingsLayout.tsx";
 import { USER_PAGES, userPageView } from "./userPages.ts";
 import { ViewerHost } from "../../parts/messages/media/ViewerHost.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const Applications = lazy(() => import("../bots/applications/Applications.tsx"));
 const GuildSettings = lazy(() => import("../guilds/GuildSettings.tsx"));
@@ -57,7 +58,7 @@ export default function Settings(): JSX.Element {
   addEventListener("keydown", keys);
   onCleanup(() => removeEventListener("keydown", keys));
   createEffect(() => {
-    document.title = `${title()} · Hearth`;
+    document.title = `${title()} · ${serverName()}`;
   });
   const actions = (
     <Show when={!guildId() && !application()}>

@@ -12,6 +12,7 @@ import { follow, match, navigateUp, path } from "../../ui/router.ts";
 import type { PageLink } from "./guildPages.ts";
 import { searchPages } from "./searchPages.ts";
 import styles from "./SettingsLayout.module.css";
+import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
 
 export type PageGroup<Page = PageLink> = [heading: string, pages: Page[]];
 
@@ -101,6 +102,7 @@ export function SettingsLayout(props: LayoutProps): JSX.Element {
             )}
           </Index>
           <div class={styles.actions}>{props.actions}</div>
+          <LegalLinks />
         </nav>
       </div>
       <Show when={!listOnly()}>{props.children}</Show>

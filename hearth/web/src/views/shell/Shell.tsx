@@ -41,12 +41,13 @@ import { calls, own } from "../../store/voice/voice.ts";
 import { backCloses } from "../../ui/back.ts";
 import { Button } from "../../ui/Button.tsx";
 import { keepFocus } from "../../ui/focus.ts";
-import { Flame } from "../../ui/Icon.tsx";
 import { narrow, tight, touch } from "../../ui/media.ts";
 import { navigate, path } from "../../ui/router.ts";
 import { focusOnArrival, revealSelectedRows } from "../../parts/shell/keyboard/focus.ts";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
 import styles from "./Shell.module.css";
+import { ServerIcon } from "../../parts/shell/ServerIcon.tsx";
+import { serverName } from "../../store/shell/identity.ts";
 
 const loadFriends = () => import("../users/Friends.tsx");
 const Friends = lazy(loadFriends);
@@ -124,7 +125,7 @@ export default function Shell(): JSX.Element {
     const one = channel();
     const name = one ? signedName(one) : guild() ? guild()?.name : path() === "/discover" ? shell.discover : shell.friends;
     const count = totalMentions();
-    document.title = `${count ? `(${count}) ` : ""}${name} · Hearth`;
+    document.title = `${count ? `(${count}) ` : ""}${name} · ${serverName()}`;
   });
 
   // Ctrl F must find the search box at once, and what takes the place of a channel must not blink.
@@ -177,8 +178,8 @@ export default function Shell(): JSX.Element {
             fallback={
               <>
                 <header class={styles.head}>
-                  <Flame size={22} />
-                  <span>{common.brand}</span>
+                  <ServerIcon size={22} />
+                  <span class="cut">{serverName()}</span>
                 </header>
                 <SwitcherButton />
                 <div class={styles.list} data-region>
@@ -252,13 +253,13 @@ export default function Shell(): JSX.Element {
             }}
           </Match>
           <Match when={isSought()}>
-            <Header icon="home" title={guild()?.name ?? common.brand} />
+            <Header icon="home" title={guild()?.name ?? serverName()} />
             <Under />
           </Match>
           <Match when={lost()} keyed>
             {(one) => (
               <>
-                <Header icon="home" title={guild()?.name ?? common.brand} />
+                <Header icon="home" title={guild()?.name ?? serverName()} />
                 <Under />
                 <Suspense>
                   <Lost channelId={one.channelId} guildId={guildId()} seen={one.seen} />
@@ -369,10 +370,10 @@ function Nowhere(props: { guildId: string | null }): JSX.Element {
   const manage = () => props.guildId !== null && mayIn(props.guildId, "MANAGE_CHANNELS");
   return (
     <>
-      <Header icon="home" title={props.guildId ? (guilds[props.guildId]?.name ?? "") : common.brand} />
+      <Header icon="home" title={props.guildId ? (guilds[props.guildId]?.name ?? "") : serverName()} />
       <Under />
       <div class={styles.empty}>
-        <Flame size={56} />
+        <ServerIcon size={56} />
         <h2>{manage() ? shell.empty.title : shell.empty.hidden}</h2>
         <Show when={manage()} fallback={<p class="soft">{shell.empty.ask}</p>}>
           <p class="soft">{shell.empty.create}</p>

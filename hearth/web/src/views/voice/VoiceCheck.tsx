@@ -3,16 +3,17 @@ import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
 import { tryMicrophone } from "../../actions/voice/devices.ts";
 import { obstacle, supportsFallback, tryVoice, type Way, type Ways } from "../../actions/voice/voiceCheck.ts";
 import { reasonOf } from "../../core/api/refusal.ts";
-import { common } from "../../i18n/common.ts";
 import { voice } from "../../i18n/voice.ts";
 import { voiceCheck as text } from "../../i18n/voiceSettings.ts";
 import { session } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
-import { Flame, Icon } from "../../ui/Icon.tsx";
+import { Icon } from "../../ui/Icon.tsx";
 import { follow } from "../../ui/router.ts";
 import entry from "../users/auth/Entry.module.css";
 import meter from "./VoiceSettings.module.css";
 import styles from "./VoiceCheck.module.css";
+import { LegalLinks } from "../../parts/shell/LegalLinks.tsx";
+import { Brand } from "../users/auth/Brand.tsx";
 
 type State = "ok" | "warn" | "bad" | "waits";
 
@@ -98,9 +99,7 @@ export default function VoiceCheck(): JSX.Element {
   return (
     <main class={entry.page}>
       <div class={`${entry.card} ${styles.card}`}>
-        <p class={entry.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand />
         <div role="status" class={styles.verdict} data-verdict={verdict().state}>
           <h1>{verdict().text}</h1>
           <p class="soft">{verdict().way}</p>
@@ -136,6 +135,7 @@ export default function VoiceCheck(): JSX.Element {
           <a href="/" onClick={follow}>{session.phase === "out" ? text.logIn : text.back}</a>
         </p>
       </div>
+      <LegalLinks />
     </main>
   );
 }

@@ -1,7 +1,7 @@
 // One quiet line under the header: load the newer client, install the app, or turn on notifications.
 import { createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
-import { turnOn } from "../../../actions/notifications/push.ts";
+import { obstacle, turnOn } from "../../../actions/notifications/push.ts";
 import { app as text } from "../../../i18n/app.ts";
 import { mayIn } from "../../../store/guilds/channels.ts";
 import { guilds } from "../../../store/guilds/guilds.ts";
@@ -59,10 +59,12 @@ function Hint(): JSX.Element {
       </Match>
       <Match when={currentHint() === "notify"}>
         <section class={styles.hint} aria-label={text.notify.offer}>
-          <p>{text.notify.offer}</p>
-          <Button kind="quiet" busy={busy()} class={styles.yes} onClick={() => void notify()}>
-            {text.notify.on}
-          </Button>
+          <Show when={obstacle() !== "home"} fallback={<p>{text.notify.home({ share: <Icon name="share" size={16} class={styles.icon} /> })}</p>}>
+            <p>{text.notify.offer}</p>
+            <Button kind="quiet" busy={busy()} class={styles.yes} onClick={() => void notify()}>
+              {text.notify.on}
+            </Button>
+          </Show>
           <Button kind="quiet" onClick={() => endHint("notify")}>
             {text.notify.off}
           </Button>

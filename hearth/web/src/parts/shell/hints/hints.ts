@@ -1,5 +1,5 @@
-// Decides when a hint about the app fits: after the first message, and after missed mentions.
-import { createEffect, createRoot, createSignal } from "solid-js";
+// Decides when a hint about the app fits: after a message, a mention or a call.
+import { createEffect, createRoot, createSignal, on } from "solid-js";
 import { obstacle } from "../../../actions/notifications/push.ts";
 import { isApplePhone } from "../../../core/shell/browser.ts";
 import type { Message } from "../../../core/api/types.ts";
@@ -11,6 +11,8 @@ import { totalMentions } from "../../../store/notifications/reads.ts";
 import { myId, session } from "../../../store/users/session.ts";
 import { canInstall, isApp } from "../../../ui/install.ts";
 import { touch } from "../../../ui/media.ts";
+import { isOfferDue, snoozeOffer } from "../../../store/notifications/offer.ts";
+import { ringing } from "../../../store/voice/voice.ts";
 
 export type Hint = "install" | "notify";
 
@@ -22,39 +24,34 @@ export const isMine = (message: Message) => message.author.id === myId() && (mes
 
 const [wrote, setWrote] = createSignal(Object.values(messages).some(isMine));
 const [asking, setAsking] = createSignal(false);
+/** Whether the person has answered an offer during this visit. One hint is enough. */
+const [asked, setAsked] = createSignal(false);
+
+/** iPhones have no permission to ask for until the app is installed. */
+const permission = (): NotificationPermission => (obstacle() === "home" && !isApp() ? "default" : obstacle() ? "denied" : Notification.permission);
 
 /** Return the hint to show now, or null. */
 export function currentHint(): Hint | null {
   if (asking()) return "notify";
+  if (asked()) return null;
   const fits = wrote() && touch() && !isApp() && (byHand || canInstall());
   return fits && !pastHints().includes("install") ? "install" : null;
 }
 
-/** Remove a hint for good. */
+/** Remove the hint to install for good, or the offer of notifications for some days. */
 export function endHint(hint: Hint): void {
-  if (hint === "notify") setAsking(false);
-  if (!pastHints().includes(hint)) setPastHints([...pastHints(), hint]);
+  if (hint === "install") return setPastHints([...new Set([...pastHints(), hint])]);
+  snoozeOffer();
+  setAsked(true);
+  setAsking(false);
 }
 
-/** Ask once whether to turn on notifications, unless the browser was asked before. */
-function ask(): void {
-  if (pastHints().includes("notify") || wanted() || obstacle() || Notification.permission !== "default") return;
-  endHint("notify");
-  setAsking(true);
-}
-
-const [visible, setVisible] = createSignal(document.visibilityState === "visible");
-/** Whether the page was hidden at some time. */
-let returned = !visible();
-document.addEventListener("visibilitychange", () => {
-  returned ||= document.visibilityState === "hidden";
-  setVisible(document.visibilityState === "visible");
-});
+const ask = () => setAsking(isOfferDue(permission()));
 
 createRoot(() => {
-  addStore({ reducers: { MESSAGE_CREATE: (d: Message) => isMine(d) && setWrote(true) } });
-  // Phones cut the connection of a hidden page, so the missed mentions may come only after the return.
+  addStore({ reducers: { MESSAGE_CREATE: (d: Message) => isMine(d) && setWrote(true) && ask() } });
   createEffect(() => {
-    if (visible() && returned && session.connection === "ready" && totalMentions()) ask();
+    if (session.connection === "ready" && isOfferDue(permission()) && (wrote() || totalMentions() || ringing().length)) ask();
   });
+  createEffect(on(wanted, () => setAsking(false), { defer: true }));
 });

@@ -8,12 +8,14 @@ import { outside } from "../../../i18n/discovery.ts";
 import { userName } from "../../../store/users/users.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
-import { Flame } from "../../../ui/Icon.tsx";
 import { loaded } from "../../../ui/loaded.ts";
 import { navigate, path } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
 import styles from "../../users/auth/Entry.module.css";
 import { Contents } from "./Contents.tsx";
+import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { Brand } from "../../users/auth/Brand.tsx";
+import { serverName } from "../../../store/shell/identity.ts";
 
 const text = outside.template;
 
@@ -25,7 +27,7 @@ export default function UseTemplate(): JSX.Element {
   const title = () => loaded(found)?.name ?? (found.error ? text.unknown : text.loading);
   const leave = () => navigate("/", { replace: true });
   createEffect(() => {
-    document.title = `${title()} · Hearth`;
+    document.title = `${title()} · ${serverName()}`;
   });
   return (
     <main class={styles.page}>
@@ -37,9 +39,7 @@ export default function UseTemplate(): JSX.Element {
           void send();
         }}
       >
-        <p class={styles.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand />
         <div>
           <h1 dir="auto">{title()}</h1>
           <Show when={loaded(found)?.description}>{(about) => <p dir="auto">{about()}</p>}</Show>
@@ -66,6 +66,7 @@ export default function UseTemplate(): JSX.Element {
           )}
         </Show>
       </form>
+      <LegalLinks />
     </main>
   );
 }

@@ -10,6 +10,7 @@ import { say } from "../../../ui/toast.tsx";
 import { ask, Buttons, type Call, createLoad, Part } from "../pieces.tsx";
 import { isNumber, type Name, type Setting, type Settings, textOf, type Value, valueOf } from "./fields.ts";
 import styles from "./server.module.css";
+import { IconField } from "./IconField.tsx";
 
 type Values = Partial<Record<Name, Value>>;
 
@@ -143,6 +144,9 @@ function Field(props: { name: Name; setting: Setting; typed: string; hint?: stri
         <div class={styles.wide}>
           <Switch label={words.label} hint={error() ?? hint()} checked={props.typed === "true"} disabled={props.setting.fixed} onChange={(on) => props.onType(String(on))} />
         </div>
+      </Match>
+      <Match when={props.name === "server.icon_data"}>
+        <IconField label={words.label} hint={hint()} error={error()} fixed={props.setting.fixed} value={props.typed} onChange={props.onType} />
       </Match>
       <Match when={words.options}>
         <SelectField

@@ -4,11 +4,13 @@ import { Icon } from "../../../ui/Icon.tsx";
 import { Brand } from "../../users/auth/Brand.tsx";
 import entry from "../../users/auth/Entry.module.css";
 import styles from "./Setup.module.css";
+import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { serverName } from "../../../store/shell/identity.ts";
 
 /** One page of the setup. */
 export function Page(props: { step?: number; class?: string; title: string; intro: string; onSubmit?: () => void; children?: JSX.Element }): JSX.Element {
   createEffect(() => {
-    document.title = `${props.title} · Hearth`;
+    document.title = `${props.title} · ${serverName()}`;
   });
   return (
     <main class={entry.page}>
@@ -27,6 +29,7 @@ export function Page(props: { step?: number; class?: string; title: string; intr
         </div>
         {props.children}
       </form>
+      <LegalLinks />
     </main>
   );
 }

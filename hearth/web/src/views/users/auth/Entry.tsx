@@ -2,7 +2,7 @@
 import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid-js";
 import { logIn, logInWithCode, register, type Registration, registration, resetPassword, type Ticket } from "../../../actions/users/session.ts";
 import { claimLinkWorks, logInWithPasskey } from "../../../actions/users/signIn.ts";
-import { problems } from "../../../core/users/account.ts";
+import { problems, suggestUsername } from "../../../core/users/account.ts";
 import { passkeysWork } from "../../../core/users/passkeys.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
 import { entry as text } from "../../../i18n/entry.ts";
@@ -18,6 +18,8 @@ import styles from "./Entry.module.css";
 import { arrive, InvitedTo, lookUp } from "../../guilds/Invite.tsx";
 import { OtherWays } from "./OtherWays.tsx";
 import { createResource } from "../../../ui/loading/resource.ts";
+import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { serverName } from "../../../store/shell/identity.ts";
 
 export type Kind = "login" | "register" | "claim" | "invite" | "reset";
 
@@ -28,6 +30,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
   const [ticket, setTicket] = createSignal<Ticket | null>(null);
   const [known, setKnown] = createSignal(props.kind === "login");
   const [username, setUsername] = createSignal(movingBy(props.code)?.username ?? "");
+  const [displayName, setDisplayName] = createSignal("");
   const [password, setPassword] = createSignal("");
   const [code, setCode] = createSignal("");
   const [errors, setErrors] = createSignal<Record<string, string>>({});
@@ -65,11 +68,22 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     if (known() || (invited() && mode() === "closed")) return "log";
     return invited() || !mode() || mode() === "open" ? "create" : "closed";
   };
+  const creating = () => step() === "create" || step() === "claim";
+  /** A provider through which this visitor can get an account. */
+  const admitting = () => server()?.providers.find((one) => one.mode === "open" || (one.mode === "invite" && invited() && !guessable()));
+  /** People type their real name as the username. It becomes the display name. */
+  const splitName = () => {
+    const suggested = creating() && suggestUsername(username());
+    if (!suggested) return;
+    if (!displayName()) setDisplayName(username().trim());
+    setUsername(suggested);
+  };
   const title = () => {
     const lost = expired();
     if (lost) return lost.title;
     if (settingUp()) return text.claim.inSetup;
     if (appointed()) return text.claim.operator;
+    if (step() === "closed" && admitting()) return text.create.title;
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnly : text.create.closed;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].title;
     const found = invite()?.found;
@@ -81,9 +95,12 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     if (appointed()) return text.claim.operatorIntro;
     if (step() === "log" && restored) return text.restored;
     if (step() === "log" && !invited() && awaited()) return text.awaited;
+    const provider = admitting()?.name;
+    if (step() === "closed" && provider) return text.create.byProvider({ provider });
     if (step() === "closed") return mode() === "invite" ? text.create.inviteOnlyIntro : text.create.closedIntro;
     if (!invited() || step() === "second") return text[step() as Exclude<Step, "closed">].intro;
     if (step() === "create") return text.invite.create;
+    if (mode() === "closed" && provider) return text.invite.byProvider({ provider });
     return mode() === "closed" ? text.invite.noNew : text.invite.logIn;
   };
   const action = () => {
@@ -91,7 +108,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     return step() === "create" ? text.invite.createAction : text.invite.logInAction;
   };
   createEffect(() => {
-    document.title = `${title()} · Hearth`;
+    document.title = `${title()} · ${serverName()}`;
   });
 
   const inviteCode = () => (invited() ? props.code : undefined);
@@ -106,14 +123,14 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
     const [name, now] = [username().trim(), step()];
     if (now === "second") return logInWithCode((ticket() as Ticket).ticket, code());
     if (now === "reset") return void setGuarded(!(await resetPassword(props.code, password(), code())));
-    if (now === "claim") return register(name, password(), { claim: props.code });
-    if (now === "create") return register(name, password(), invited() ? { invite: props.code } : {});
+    const global_name = displayName().trim() || undefined;
+    if (now === "claim") return register(name, password(), { claim: props.code, global_name });
+    if (now === "create") return register(name, password(), { invite: inviteCode(), global_name });
     setTicket(await logIn(name, password()));
   };
   const submit = async () => {
     setError("");
-    const fresh = { create: true, claim: true }[step() as string] ?? false;
-    const wrong: Record<string, string> = fresh ? problems(username(), password()) : {};
+    const wrong: Record<string, string> = creating() ? problems(username(), password()) : {};
     setErrors(wrong);
     if (!Object.keys(wrong).length) await send(run);
   };
@@ -132,7 +149,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
       const { login: _, ...fields } = failure.fields;
       // The server says the same about a wrong name and a wrong password. One message is enough.
       setErrors(fields);
-      if (!["username", "password", "code"].some((field) => fields[field])) setError(failure.message);
+      if (!["username", "password", "code", "global_name"].some((field) => fields[field])) setError(failure.message);
     } finally {
       setBusy(false);
     }
@@ -176,6 +193,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
                 error={errors().username}
                 value={username()}
                 onInput={(event) => setUsername(event.currentTarget.value)}
+                onBlur={splitName}
               />
             </Show>
             <TextField
@@ -188,6 +206,17 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
               error={errors().password}
               value={password()}
               onInput={(event) => setPassword(event.currentTarget.value)}
+            />
+          </Show>
+          <Show when={creating()}>
+            <TextField
+              label={text.displayName}
+              name="nickname"
+              autocomplete="nickname"
+              hint={text.displayNameHint}
+              error={errors().global_name}
+              value={displayName()}
+              onInput={(event) => setDisplayName(event.currentTarget.value)}
             />
           </Show>
           <Show when={step() === "second" || guarded()}>
@@ -251,6 +280,7 @@ export default function Entry(props: { kind: Kind; code: string }): JSX.Element 
           </Match>
         </Switch>
       </form>
+      <LegalLinks />
     </main>
   );
 }

@@ -3,33 +3,33 @@ import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid
 import { confirmAddress, forgotPassword } from "../../../actions/users/mail.ts";
 import { registration } from "../../../actions/users/session.ts";
 import { Refusal } from "../../../core/api/refusal.ts";
-import { common } from "../../../i18n/common.ts";
 import { mail as text } from "../../../i18n/mail.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
-import { Flame } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { createBackgroundResource } from "../../../ui/loading/resource.ts";
 import styles from "./Entry.module.css";
+import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { Brand } from "./Brand.tsx";
+import { serverName } from "../../../store/shell/identity.ts";
 
 export default function MailPage(props: { code: string }): JSX.Element {
   return (
     <main class={styles.page}>
       <div class={styles.card}>
-        <p class={styles.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand />
         <Show when={props.code} fallback={<Forgot />}>
           <Verify code={props.code} />
         </Show>
       </div>
+      <LegalLinks />
     </main>
   );
 }
 
 function Head(props: { title: string; intro?: string }): JSX.Element {
   createEffect(() => {
-    document.title = `${props.title} · Hearth`;
+    document.title = `${props.title} · ${serverName()}`;
   });
   return (
     <div role="status">

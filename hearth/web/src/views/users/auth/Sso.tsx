@@ -3,17 +3,18 @@ import { createEffect, createSignal, type JSX, Match, Show, Switch } from "solid
 import { logInWithCode, type Ticket } from "../../../actions/users/session.ts";
 import { finishVisit, type Newcomer, registerNewcomer, takeVisit } from "../../../actions/users/signIn.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
-import { common } from "../../../i18n/common.ts";
 import { entry } from "../../../i18n/entry.ts";
 import { signIn } from "../../../i18n/signIn.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { TextField } from "../../../ui/Field.tsx";
-import { Flame } from "../../../ui/Icon.tsx";
 import { navigate } from "../../../ui/router.ts";
 import { sending } from "../../../ui/sending.ts";
 import { say } from "../../../ui/toast.tsx";
 import styles from "./Entry.module.css";
 import { arrive } from "../../guilds/Invite.tsx";
+import { LegalLinks } from "../../../parts/shell/LegalLinks.tsx";
+import { Brand } from "./Brand.tsx";
+import { serverName } from "../../../store/shell/identity.ts";
 
 const text = signIn.back;
 
@@ -55,7 +56,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
     return { title: text.unknown, intro: newcomer()?.mode === "invite" ? entry.create.inviteOnlyIntro : entry.create.closedIntro };
   };
   createEffect(() => {
-    document.title = `${words().title} · Hearth`;
+    document.title = `${words().title} · ${serverName()}`;
   });
   const field = (more: { label: string; hint?: string } & JSX.InputHTMLAttributes<HTMLInputElement>, action: string) => (
     <>
@@ -74,9 +75,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
           void send();
         }}
       >
-        <p class={styles.brand}>
-          <Flame size={32} /> {common.brand}
-        </p>
+        <Brand />
         <div aria-live="polite">
           <h1>{words().title}</h1>
           <p class="soft">{words().intro}</p>
@@ -96,6 +95,7 @@ export default function Sso(props: { provider: string }): JSX.Element {
           <p class={styles.foot}>{text.hasAccount({ provider })}</p>
         </Show>
       </form>
+      <LegalLinks />
     </main>
   );
 }

@@ -1,0 +1,74 @@
+"""Counts the number on the app's icon, which must equal what an open client shows."""
+
+import asyncio
+import logging
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.users.read_states import count_mentions
+from hearth.core.errors import ApiError
+from hearth.core.notifications.push.ports import Notification
+from hearth.core.ports.errors import StorageFullError
+from hearth.core.threads.access import can_read_channel
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
+
+logger = logging.getLogger(__name__)
+
+COUNT_TIMEOUT_S = 2.0
+"""Shorter than a failover, because each count blocks one of the outbox's slots."""
+
+
+async def with_badge(runtime: Runtime, user_id: int, notification: Notification) -> Notification:
+    """Set a notification's badge. If counting fails, it keeps its sender's estimate."""
+    try:
+        if notification.kind != "message":  # Those come in bulk, and change no count.
+            await catch_up(runtime)
+        if runtime.read_states.has_unwritten(user_id):
+            await runtime.read_states.flush()
+        async with asyncio.timeout(COUNT_TIMEOUT_S):
+            return replace(notification, badge=await _count_unread(runtime, user_id))
+    except (ApiError, StorageFullError, TimeoutError):
+        pass
+    except Exception:
+        logger.exception("badge not counted user=%d", user_id)
+    return notification
+
+
+async def _count_unread(runtime: Runtime, user_id: int) -> int:
+    """Return the unread DMs, and the unread mentions in readable channels and joined threads."""
+    data = await runtime.metadata.ready_data(user_id)
+    dm_ids = {dm.channel.id for dm in data.private}
+    guilds = await _load_mentioning_guilds(runtime, user_id, data.guild_ids)
+    if not dm_ids and not guilds:
+        return 0
+    counts = await count_mentions(runtime, user_id, data.personal, guilds, dm_ids)
+    return sum(
+        count
+        for channel_id, count in counts.items()
+        if channel_id in dm_ids or any(_has_badge(guild, user_id, channel_id) for guild in guilds)
+    )
+
+
+async def _load_mentioning_guilds(
+    runtime: Runtime, user_id: int, guild_ids: list[int]
+) -> list[Aggregate]:
+    """Load only the guilds with unread mentions, because each can take a call to its leader."""
+    targets = {user_id, *guild_ids}
+    for guild_id in guild_ids:
+        snapshot = await runtime.load_membership(guild_id, [user_id])
+        if snapshot is not None and user_id in snapshot.members:
+            targets.update(snapshot.members[user_id].roles)
+    channel_ids = await runtime.metadata.mention_counts(user_id, targets)
+    found = {await runtime.aggregate_id_of(channel_id) for channel_id in channel_ids}
+    return [await runtime.load_aggregate(id, members=[user_id]) for id in guild_ids if id in found]
+
+
+def _has_badge(guild: Aggregate, user_id: int, channel_id: int) -> bool:
+    snapshot = guild.snapshot
+    return (
+        snapshot is not None
+        and can_read_channel(snapshot, user_id, channel_id)
+        and (channel_id in snapshot.channels or snapshot.has_joined(user_id, channel_id))
+    )
