@@ -1,5 +1,6 @@
 """Keeps the last transactions of the log in memory, because five consumers read each of them."""
 
+import asyncio
 from collections import deque
 from itertools import islice
 
@@ -10,6 +11,9 @@ from hearth.store.messages.writer import BatchOutcome
 MAX_ENTRIES = 4_096
 """Maximum entries that are kept. Consumers read once a second."""
 
+TTL_S = 60.0
+"""The cache is emptied this long after its first entry, so that an idle server holds none."""
+
 
 class JournalCache:
     """A contiguous tail of the journal, and the records that it created."""
@@ -19,9 +23,12 @@ class JournalCache:
         self._keys: deque[bytes] = deque()
         """The key of each entry in these rows."""
         self._records: dict[bytes, bytes] = {}
+        self._expiry: asyncio.TimerHandle | None = None
 
     def add(self, outcome: BatchOutcome) -> None:
         """Record a committed batch."""
+        if self._expiry is None:
+            self._expiry = asyncio.get_running_loop().call_later(TTL_S, self.clear)
         rows, keys, records = self._rows, self._keys, self._records
         done: list[tuple[int, int, int]] = []
         for entry, error in outcome:
@@ -43,7 +50,10 @@ class JournalCache:
                 records.pop(keys.popleft(), None)
 
     def clear(self) -> None:
-        """Forget everything, because the log has lost rows or messages."""
+        """Forget everything. This is required when the log loses rows or messages."""
+        if self._expiry is not None:
+            self._expiry.cancel()
+            self._expiry = None
         self._rows.clear()
         self._keys.clear()
         self._records.clear()

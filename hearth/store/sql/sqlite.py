@@ -22,7 +22,7 @@ from hearth.store.sql.database import Database, Row, SqlConnection, Value
 from hearth.store.sql.sqlite_tools import sqlite_tools
 
 _READONLY_CACHE_KIB = 256
-"""Page cache per worker connection. Every write by the leader invalidates it anyway."""
+"""Page cache per read-only connection. Every write invalidates it anyway."""
 
 _BUSY_TIMEOUT_MS = 10_000
 """Maximum wait for another process, such as an operator's shell or a backup program."""
@@ -251,7 +251,7 @@ class SqliteEngine:
         pragmas = [f"busy_timeout = {_BUSY_TIMEOUT_MS}", "foreign_keys = ON", "secure_delete = ON"]
         # WAL lets readers run alongside the writer. FULL makes each commit durable.
         pragmas += ["journal_mode = WAL", "synchronous = FULL"] if write else ["query_only = ON"]
-        if self._readonly:
+        if not write:
             pragmas.append(f"cache_size = -{_READONLY_CACHE_KIB}")
         try:
             for pragma in pragmas:
