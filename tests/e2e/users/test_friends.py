@@ -93,6 +93,8 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await expect(profile.get_by_role("textbox", name="Note")).to_have_value("owes me a book")
     # A direct message becomes a group of three, and the group grows and shrinks.
     await profile.get_by_role("button", name="Message").click()
+    await page.get_by_role("button", name="Show profile").click()
+    await profile.get_by_role("button", name="Close").click()
     await page.get_by_role("button", name="Add people").click()
     await page.get_by_role("checkbox", name="cat").check()
     # The answer is lost. The second attempt finds the group that the first one created.
@@ -101,6 +103,9 @@ async def test_friends_have_notes_and_nicknames_and_join_groups(
     await expect(page.get_by_text("Can't reach the server")).to_be_visible()
     await page.get_by_role("dialog").get_by_role("button", name="Add people").click()
     await expect(page.get_by_role("heading", level=1)).to_have_text("Bobby, cat")
+    members = page.get_by_role("complementary", name="Members")
+    await expect(members.get_by_role("button")).to_contain_text(["ann", "Bobby", "cat"])
+    await expect(members.get_by_role("button", name="Group owner")).to_contain_text("ann")
     private = (await clients("ann").get("/users/@me/channels")).body
     assert len([item for item in private if item["type"] == ChannelType.GROUP_DM]) == 1
     await page.get_by_role("button", name="Group settings").click()

@@ -1,23 +1,28 @@
-"""Every route and event that the web client's source uses exists on the server."""
+"""The web client uses only what the server has, and offers everything that the API allows."""
 
 import json
 import re
-from collections import Counter
+from collections import Counter, defaultdict
 from contextlib import closing
+from functools import cache
 from http.client import HTTPConnection
 
 import pytest
+from msgspec.inspect import type_info
 
 from hearth.actions.all import MODULES
 from hearth.actions.console.allowlist import ALLOWED_OPERATIONS
 from hearth.core.errors import ApiError
 from hearth.core.events.all import EVENTS
 from hearth.core.operations import OPERATIONS
+from hearth.core.unsupported_params import UNSUPPORTED_PARAMS
 from hearth.net.gateway.member_lists.tracker import LIST_UPDATE
 from hearth.net.rest.app import SETUP_PATH
 from hearth.net.rest.router import Router, is_text_param
+from tests.support import client_exceptions as exceptions
 from tests.support.harness import Server
 from tests.support.paths import ROOT
+from tests.support.setting_effects import CONTROLS, SETTINGS
 
 assert MODULES
 
@@ -66,6 +71,9 @@ OPAQUE = [
     ("api/picture.ts", "GET {}"),
     ("api/upload.ts", UNKNOWN),
     # The client's own files, and requests that the service worker passes on.
+    ("api/chunks.ts", "GET /assets/{}"),
+    ("gateway/bootstrap.ts", "GET {}"),
+    ("voice/playback/clip.ts", "GET {}"),
     ("voice/dave/loader.ts", "GET {}"),
     ("voice/suppressor.ts", "GET {}"),
     *[("worker/shell.ts", "GET {}")] * 4,
@@ -73,6 +81,12 @@ OPAQUE = [
 """Calls that name no route of their own."""
 
 ROUTER = Router(OPERATIONS.values())
+
+SOURCES = ROOT / "hearth/web/src"
+COMMENTS_AND_IMPORTS = re.compile(r"/\*\*.*?\*/|\s//[^\n]*|\nimport [^;]*;", re.DOTALL)
+WRITTEN_NAME = re.compile(r'[{,]\s*(\w+)(?=\s*[:,}])|\.(\w+) =[^=]|"(\w+)"|[?&](\w+)=')
+"""An object's key, an assigned property, a string or a URL parameter."""
+PAGINATION = {"limit", "before", "after"}
 
 
 @pytest.fixture(scope="module")
@@ -136,8 +150,9 @@ def test_a_server_answers_the_requests_outside_the_api(usage, tmp_path):
 
 def test_the_server_sends_every_handled_event(usage):
     # The gateway builds these for one session, so they are not declared as events.
-    ready = (ROOT / "hearth/net/gateway/ready.py").read_text()
-    sent = {*EVENTS, LIST_UPDATE, *re.findall(r'Payload\.from_json\("(\w+)"', ready)}
+    gateway = ROOT / "hearth/net/gateway"
+    source = (gateway / "ready.py").read_text() + (gateway / "commands.py").read_text()
+    sent = {*EVENTS, LIST_UPDATE, *re.findall(r'Payload\.from_json\("(\w+)"', source)}
     # The client derives this one from MESSAGE_CREATE.
     assert {name for _, name in usage["handlers"]} - sent == {"EPHEMERAL_MESSAGE_CREATE"}
 
@@ -148,3 +163,119 @@ def test_every_locally_applied_event_has_a_handler(usage):
     assert unhandled == [
         ("actions/users/session.ts", UNKNOWN)
     ]  # It applies what the gateway sends.
+
+
+@cache
+def written_names(source):
+    matches = WRITTEN_NAME.findall(COMMENTS_AND_IMPORTS.sub("", source))
+    return frozenset(map("".join, matches))
+
+
+def operation_names(request):
+    method, _, path = request.partition("?")[0].partition(f" {API}")
+    operation, params = ROUTER.find(method, path)
+    return [operation.name, params["name"]] if request.startswith(CONSOLE) else [operation.name]
+
+
+@pytest.fixture(scope="module")
+def offered(usage):
+    """Each used operation, with the names that its requests and their callers write.
+
+    This matches names, not data flow, so a field can hide behind another of the same name.
+    """
+    sources = {
+        path.relative_to(SOURCES).as_posix(): path.read_text()
+        for path in SOURCES.rglob("*.ts*")
+        if ".test." not in path.name
+    }
+    importers = defaultdict(list)
+    for source in sources.values():
+        for name in set(re.findall(r'/(\w+\.tsx?)"', source)):
+            importers[name].append(source)
+
+    calls = list(usage["declarations"])
+    declared = {(file, request) for file, request, _ in calls}
+    calls += [(file, request, sources[file]) for file, request in {*usage["requests"]} - declared]
+    for file, patterns in COMPUTED.items():
+        for before, values, after in map(VALUES.split, patterns):
+            calls += [(file, before + value + after, sources[file]) for value in values.split(",")]
+
+    names = defaultdict(set)
+    for file, request, declaration in calls:
+        if not is_operation(request):
+            continue
+        functions = re.findall(r"^export (?:async )?\w+ (\w+)", declaration, re.MULTILINE)
+        callers = [
+            source
+            for source in importers[file.rpartition("/")[2]]
+            if any(re.search(rf"{function}\b", source) for function in functions)
+        ]
+        if not functions or len(re.findall(rf"\b{functions[0]}\(", sources[file])) > 1:
+            callers.append(sources[file])
+        for operation in operation_names(request):
+            names[operation].update(*map(written_names, [declaration, *callers]))
+    names = dict(names)
+    for file, operations in exceptions.FIELD_SOURCES.items():
+        for operation in operations.split():
+            names[operation] |= written_names(sources[file])
+    for operation, controls in CONTROLS.items():
+        names[operation].update(re.findall(r"\w+", " ".join(controls.values())))
+    return names
+
+
+def test_the_client_offers_every_operation(offered):
+    assert exceptions.EQUIVALENTS.keys() - offered.keys() == set()
+    groups = [*exceptions.OPERATIONS_LEFT_OUT.values(), *exceptions.EQUIVALENTS.values()]
+    listed = set(" ".join(groups).split())
+    routed = {name for name, operation in OPERATIONS.items() if operation.method}
+    changes = {name for name, policy in ALLOWED_OPERATIONS.items() if policy.summary}
+    unused = (routed | changes) - offered.keys()
+    assert not unused - listed, f"add a control or an exception: {sorted(unused - listed)}"
+    assert not listed - unused, f"remove these exceptions: {sorted(listed - unused)}"
+
+
+def missing_fields(kind, names, parents=()):
+    """Yield the path of each outermost field that is not in `names`."""
+    for field in getattr(kind, "fields", ()):
+        path = (*parents, field.encode_name)
+        if field.encode_name not in names:
+            yield ".".join(path)
+        elif field.encode_name not in parents:
+            yield from missing_fields(field.type, names, path)
+    wrapped = [getattr(kind, name, None) for name in ("type", "item_type", "value_type")]
+    for inner in filter(None, [*wrapped, *getattr(kind, "types", ())]):
+        yield from missing_fields(inner, names, parents)
+
+
+def ineffective_fields(operation):
+    inert = (SETTINGS[operation].inert if operation in SETTINGS else None) or {}
+    unsupported = (
+        row.parameter.rpartition(".")[2]
+        for row in UNSUPPORTED_PARAMS
+        if row.operation == operation and not (row.values or row.bits)
+    )
+    return {*" ".join(inert.values()).split(), *unsupported}
+
+
+def test_the_client_offers_every_field(offered):
+    missing = set()
+    for name in offered:
+        related = [name, *exceptions.EDITED_LATER.get(name, "").split()]
+        names = PAGINATION.union(*(offered[other] | ineffective_fields(other) for other in related))
+        for kind in filter(None, (OPERATIONS[name].body, OPERATIONS[name].query)):
+            missing |= {f"{name}:{path}" for path in missing_fields(type_info(kind), names)}
+    listed = {
+        f"{name}:{path}"
+        for table in exceptions.FIELDS_LEFT_OUT.values()
+        for operations, paths in table.items()
+        for name in operations.split()
+        for path in paths.split()
+    }
+    missing = {
+        next((parent for parent in listed if path.startswith(f"{parent}.")), path)
+        for path in missing
+    }
+    assert missing == listed, (
+        f"add a control or an exception: {sorted(missing - listed)}; "
+        f"remove these exceptions: {sorted(listed - missing)}"
+    )

@@ -111,6 +111,7 @@ export const community = texts("community", {
     until: "expires {date}",
     copy: "Copy link",
     revoke: "Revoke",
+    temporary: "temporary membership",
   },
   bans: {
     title: "Bans",

@@ -196,6 +196,7 @@ export const dialogs = texts("dialogs", {
     everyone: "Suppress @everyone and @here",
     roles: "Suppress all role @mentions",
     more: "Sounds, keywords and quiet hours",
+    push: "Push notifications",
   },
   stage: {
     public: "Show in Discover",

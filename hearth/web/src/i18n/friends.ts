@@ -28,4 +28,10 @@ export const friends = texts("friends", {
   unblock: "Unblock",
   withdraw: "Cancel request",
   decline: "Decline",
+  active: "Active now",
+  join: "Join",
+  joinChannel: "Join {channel} in {community}",
+  view: "View",
+  viewChannel: "View {channel} in {community}",
+  others: {"one": "{names} and {count} other", "other": "{names} and {count} others"},
 });

@@ -38,5 +38,10 @@ export const later = texts("later", {
     lost: "This message was deleted, or you no longer have access to it.",
     dueAt: "Reminder: {time}",
     wasDue: "Reminded: {time}",
+    filter: "Filter",
+    everyone: "Include @everyone mentions",
+    roles: "Include role mentions",
+    everywhere: "Include all communities",
+    older: "Show older mentions",
   },
 });

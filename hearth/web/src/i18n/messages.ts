@@ -141,4 +141,5 @@ export const messages = texts("messages", {
     callLasted: { one: "{name} started a call that lasted {count} minute.", other: "{name} started a call that lasted {count} minutes." },
     unknown: "{name}: this message can't be shown here yet.",
   },
+  editAttachments: "Edit attachments",
 });

@@ -21,4 +21,7 @@ export const ownData = texts("ownData", {
     done: "Your account has been deleted.",
     lastOperator: "You're the only operator of this server. Make someone else an operator first, under People in the server console.",
   },
+  disable: "Disable account",
+  disableIntro: "Logs you out on all devices and deletes nothing. Log in again to reactivate your account.",
+  disableQuestion: "Disable your account?",
 });

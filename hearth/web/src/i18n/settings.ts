@@ -81,6 +81,9 @@ export const settings = texts("settings", {
     turnedOff: "Two-factor authentication is off.",
     codes: "Save these recovery codes somewhere you can access without your phone. Each works once, and they won't be shown again.",
     copy: "Copy codes",
+    regenerate: "Generate new recovery codes",
+    regenerateWarning: "Your old recovery codes will stop working.",
+    generate: "Generate",
   },
   devices: {
     intro: "You're logged in on these devices. Log out any device you don't recognize, then change your password.",

@@ -53,6 +53,7 @@ export const shell = texts("shell", {
     out: "Remove from folder",
     dissolve: "Remove folder",
     edit: "Folder settings",
+    voice: "Someone is in a voice channel",
   },
   header: {
     goPlain: "Quick switcher",
@@ -71,6 +72,9 @@ export const shell = texts("shell", {
     search: "Search",
     searchLabel: "Search messages",
     searchTip: "Search messages ({keys})",
+    video: "Start video call",
+    joinVideo: "Join with video",
+    profile: "Show profile",
   },
   channels: {
     label: "Channels",

@@ -15,6 +15,7 @@ export const userProfile = texts("userProfile", {
     modView: "Open in mod view",
     removeTimeout: "Remove timeout",
     volume: "User volume",
+    bypassVerification: "Bypass verification",
   },
   confirm: {
     blockTitle: "Block {name}?",
@@ -44,4 +45,5 @@ export const userProfile = texts("userProfile", {
     preview: "Preview",
     reset: "Reset",
   },
+  groupOwner: "Group owner",
 });

@@ -33,6 +33,7 @@ export const welcoming = texts("welcoming", {
     badChoices: "Enter 2 to 8 choices, one per line.",
     tooMany: "Enter at most 16 rules of up to 300 characters.",
     empty: "Write a rule or add a question first.",
+    placeholder: "Placeholder",
   },
   onboarding: {
     title: "Onboarding",

@@ -7,6 +7,7 @@ import { calls, own, ownIs, renewed, ringing, server, stages, voiceOf } from "..
 import { setSounds } from "../../src/store/voice/voiceDevice.ts";
 import { ann, bob, cat, GROUP, GUILD, guild, NEW, OTHER_GUILD, ready, receive, VOICE } from "../support/session.ts";
 import type { Row, Table } from "./table.ts";
+import { channelStatuses } from "../../src/store/voice/channelStatus.ts";
 
 const state = ({ id }: { id: string }, more = {}) => ({ user_id: id, guild_id: GUILD, channel_id: VOICE, session_id: id, ...more });
 const stage = (topic: string, more = {}) => ({ guild_id: GUILD, channel_id: VOICE, topic, ...more });
@@ -26,7 +27,19 @@ const changes = (...steps: [payload: object, change: Partial<ReturnType<typeof s
   for (const [payload, change] of steps) sets(payload, summary, { ...summary(), ...change });
 };
 
+const changesStatus = (payload: object, expected?: string): Row => ({ sets }) => {
+  receive("CHANNEL_STATUSES", { guild_id: GUILD, channels: [{ id: VOICE, status: "chess" }] });
+  sets(payload, () => channelStatuses[VOICE], expected);
+};
+
 export const voiceRows: Table = {
+  "store/voice/channelStatus.ts": {
+    READY: changesStatus(ready()),
+    GUILD_CREATE: changesStatus(activeGuild),
+    CHANNEL_DELETE: changesStatus({ id: VOICE }),
+    CHANNEL_STATUSES: changesStatus({ guild_id: GUILD, channels: [] }, ""),
+    VOICE_CHANNEL_STATUS_UPDATE: changesStatus({ id: VOICE, status: "go" }, "go"),
+  },
   "store/voice/voice.ts": {
     async READY(delivery) {
       delivery.invalidates(ready(), renewed);

@@ -61,8 +61,12 @@ export async function acceptInvite(code: string): Promise<Invite> {
   return joined;
 }
 
-export function createInvite(channelId: Id, options: { max_age: number; max_uses: number; role_ids?: Id[] }): Promise<Invite> {
+export function createInvite(channelId: Id, options: { max_age: number; max_uses: number; role_ids?: Id[]; temporary?: boolean }): Promise<Invite> {
   return request<Invite>("POST", `/channels/${channelId}/invites`, { body: options });
+}
+
+export function listChannelInvites(channelId: Id): Promise<Invite[]> {
+  return request<Invite[]>("GET", `/channels/${channelId}/invites`);
 }
 
 export function listInvites(guildId: Id): Promise<Invite[]> {
@@ -228,4 +232,8 @@ export async function timeOut(guildId: Id, userId: Id, seconds: number, reason: 
 
 export async function rename(guildId: Id, userId: Id | "@me", nick: string | null): Promise<void> {
   await request("PATCH", `/guilds/${guildId}/members/${userId}`, { body: { nick } });
+}
+
+export async function setMemberFlags(guildId: Id, userId: Id, flags: number): Promise<void> {
+  await request("PATCH", `/guilds/${guildId}/members/${userId}`, { body: { flags } });
 }

@@ -15,6 +15,7 @@ import { token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
 import { command } from "../users/session.ts";
+import type { AttachmentRequest } from "../../core/api/schema.ts";
 
 /** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
 const MOST_PAGES = 4;
@@ -173,6 +174,11 @@ export async function edit(message: Message, content: string): Promise<void> {
   apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { content: named } }));
 }
 
+/** Keep only the given attachments of a message, with their new descriptions and spoiler marks. */
+export async function editAttachments(message: Message, attachments: AttachmentRequest[]): Promise<void> {
+  apply("MESSAGE_UPDATE", await request<Message>("PATCH", path(message), { body: { attachments } }));
+}
+
 export async function remove(message: Message): Promise<void> {
   await request("DELETE", path(message));
   apply("MESSAGE_DELETE", { id: message.id, channel_id: message.channel_id });
@@ -203,8 +209,14 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
 }
 
 /** Return the latest messages that mention the person, the newest first. */
-export async function listMentions(): Promise<Message[]> {
-  const found = await request<Message[]>("GET", "/users/@me/mentions", { query: { limit: 25 } });
+export async function listMentions(filter: { guild_id?: Id; roles: boolean; everyone: boolean }, count: number): Promise<Message[]> {
+  const found: Message[] = [];
+  while (found.length < count) {
+    const limit = Math.min(100, count - found.length);
+    const page = await request<Message[]>("GET", "/users/@me/mentions", { query: { ...filter, limit, before: found.at(-1)?.id } });
+    found.push(...page);
+    if (page.length < limit) break;
+  }
   for (const message of found) learn(message.author);
   return found;
 }

@@ -24,6 +24,12 @@ export async function enableTotp(password: string, secret: string, code: string)
   return (reply.backup_codes ?? []).map((one) => one.code);
 }
 
+/** Replace all recovery codes, and return the new ones. */
+export async function regenerateRecoveryCodes(password: string): Promise<string[]> {
+  const reply = await request<Reply>("POST", "/users/@me/mfa/codes-verification", { body: { password, regenerate: true } });
+  return (reply.backup_codes ?? []).map(({ code }) => code);
+}
+
 export async function disableTotp(code: string): Promise<void> {
   taken(await request<Reply>("POST", "/users/@me/mfa/totp/disable", { body: { code } }), false);
 }

@@ -36,3 +36,9 @@ export async function deleteAccount(password: string): Promise<void> {
   await request("POST", "/users/@me/delete", { body: { password } });
   await logOut(true);
 }
+
+/** Disable the account until its next login. */
+export async function disableAccount(password: string): Promise<void> {
+  await request("POST", "/users/@me/disable", { body: { password } });
+  await logOut(true);
+}

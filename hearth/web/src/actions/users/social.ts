@@ -52,6 +52,11 @@ async function newGroup(userIds: Id[], key: string): Promise<Id> {
   }
 }
 
+/** Send a user a direct message, and wait until the server has it. Repeating a nonce sends no duplicate. */
+export async function sendDm(userId: Id, content: string, nonce: string): Promise<void> {
+  await request("POST", `/channels/${await openDm([userId])}/messages`, { body: { content, nonce, enforce_nonce: true } });
+}
+
 export async function closeDm(channelId: Id): Promise<void> {
   leaving(channelId);
   await request("DELETE", `/channels/${channelId}`);

@@ -382,6 +382,7 @@ export interface Invite {
   flags?: number;
   roles?: { id: Id; name: string }[];
   new_member?: boolean;
+  temporary?: boolean;
   /** Set by the client if the person must ask to join first. */
   applying?: boolean;
   inviter?: User;
@@ -406,6 +407,7 @@ export interface NotificationSettings {
   message_notifications: number;
   suppress_everyone: boolean;
   suppress_roles: boolean;
+  mobile_push?: boolean;
   hide_muted_channels?: boolean;
   mute_scheduled_events?: boolean;
   mute_config?: MuteConfig | null;

@@ -3,10 +3,10 @@ import { idAt } from "../api/snowflake.ts";
 import type { Id } from "../api/types.ts";
 import { fold, SIGNED_LETTER, stems, UNSPACED } from "../text/words.ts";
 
-export const KINDS = ["from", "mentions", "in", "has", "before", "after", "pinned"] as const;
+export const KINDS = ["from", "mentions", "in", "has", "before", "after", "pinned", "authortype", "replyto", "site", "filename", "filetype"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** `value` is an ID (from, mentions, in), a word (has, pinned) or a day such as "2026-11-27" (before, after). */
+/** `value` is an ID, a word or a day such as "2026-11-27". For mentions, it can be "everyone", or "&" and a role's ID. */
 export interface Filter {
   kind: Kind;
   value: string;
@@ -21,6 +21,8 @@ export const MOST = 10_000;
 /** Kinds of which a search has at most one: a new filter replaces the old one. */
 const SINGLE = new Set<Kind>(["before", "after", "pinned"]);
 
+const BEGUN_FILTER = new RegExp(String.raw`(?:^|\s)(${KINDS.join("|")}):([^\s:]*)$`, "i");
+const FILTER = new RegExp(`^(${KINDS.join("|")}):"?([^"]+)"?$`, "i");
 const DAY = /^(\d{4})-(\d{1,2})-(\d{1,2})$/;
 
 /** Return the filters with one more. */
@@ -30,7 +32,7 @@ export function withFilter(all: Filter[], one: Filter): Filter[] {
 
 /** Return the filter that a person is typing at the end of a text, such as "from:bo", and where it starts. */
 export function begunFilter(text: string): { kind: Kind; typed: string; from: number } | null {
-  const found = /(?:^|\s)(from|mentions|in|has|before|after|pinned):([^\s:]*)$/i.exec(text);
+  const found = BEGUN_FILTER.exec(text);
   if (!found) return null;
   const [, kind, typed] = found as unknown as [string, string, string];
   return { kind: kind.toLowerCase() as Kind, typed: typed.toLowerCase(), from: text.length - kind.length - typed.length - 1 };
@@ -41,7 +43,7 @@ export function splitFilters(text: string): { words: string; typed: { kind: Kind
   const typed: { kind: Kind; value: string }[] = [];
   const words: string[] = [];
   for (const [part] of text.matchAll(/\w+:"[^"]*"|"[^"]*"|[^\s"]+|"/g)) {
-    const found = /^(from|mentions|in|has|before|after|pinned):"?([^"]+)"?$/i.exec(part);
+    const found = FILTER.exec(part);
     if (found) typed.push({ kind: (found[1] as string).toLowerCase() as Kind, value: (found[2] as string).toLowerCase() });
     else words.push(part);
   }
@@ -81,8 +83,20 @@ export function asksAnything(text: string, filters: Filter[]): boolean {
 export function queryOf(text: string, filters: Filter[], sort: Sort, page: number): Record<string, string | Id[]> {
   const values = (kind: Kind) => filters.filter((one) => one.kind === kind).map((one) => one.value);
   const query: Record<string, string | Id[]> = { limit: String(PAGE), offset: String(page * PAGE) };
-  const lists = { author_id: "from", mentions: "mentions", channel_id: "in", has: "has" } as const;
-  for (const [name, kind] of Object.entries(lists)) if (values(kind).length) query[name] = values(kind);
+  const lists = {
+    author_id: values("from"),
+    mentions: values("mentions").filter((value) => /^\d/.test(value)),
+    mentions_role_id: values("mentions").filter((value) => value.startsWith("&")).map((value) => value.slice(1)),
+    channel_id: values("in"),
+    has: values("has").map((value) => (value === "forward" ? "snapshot" : value)),
+    author_type: values("authortype"),
+    replied_to_user_id: values("replyto"),
+    link_hostname: values("site").map((value) => value.replace(/^https?:\/\//, "").replace(/\/.*/, "")),
+    attachment_filename: values("filename"),
+    attachment_extension: values("filetype"),
+  };
+  for (const [name, list] of Object.entries(lists)) if (list.length) query[name] = list;
+  if (values("mentions").includes("everyone")) query.mention_everyone = "true";
   const [before, after, pinned] = [values("before")[0], values("after")[0], values("pinned")[0]];
   if (before) query.max_id = idAt(begins(before));
   // Results are newer than min_id, so they start with the first moment of the next day.

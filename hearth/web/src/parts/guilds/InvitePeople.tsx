@@ -10,17 +10,20 @@ import { inviteLink } from "../../core/console/setup.ts";
 import type { Id } from "../../core/api/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { hiddenChannels } from "../../i18n/hiddenChannels.ts";
-import { channelName, channels, mayIn, worldOf } from "../../store/guilds/channels.ts";
+import { channelName, channels, may, mayIn, worldOf } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { Button } from "../../ui/Button.tsx";
 import { Dialog } from "../../ui/Dialog.tsx";
-import { SelectField, TextField } from "../../ui/Field.tsx";
+import { SelectField, Switch, TextField } from "../../ui/Field.tsx";
 import { copy } from "../../ui/clipboard.ts";
 import { allHidden, HiddenChannels, hiddenIn } from "../imports/HiddenChannels.tsx";
 import { span } from "../shell/durations.ts";
 import { InviteCode, localHint, ShareInvite } from "./sharing.tsx";
 import { InviteOptions } from "../community/welcome/InviteOptions.tsx";
 import styles from "../shell/Pair.module.css";
+import { invites } from "../../i18n/invites.ts";
+import { InviteFriends } from "./InviteFriends.tsx";
+import { ChannelInvites } from "./ChannelInvites.tsx";
 
 const text = dialogs.invite;
 
@@ -31,9 +34,10 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
   const [age, setAge] = createSignal("604800");
   const [uses, setUses] = createSignal("0");
   const [roleIds, setRoleIds] = createSignal<Id[]>([]);
+  const [temporary, setTemporary] = createSignal(false);
   const [file, setFile] = createSignal<File>();
   const [invite] = createResource(
-    () => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), list: file() }),
+    () => ({ max_age: Number(age()), max_uses: Number(uses()), role_ids: roleIds(), temporary: temporary(), list: file() }),
     async ({ list, ...options }) => {
       const made = list ? createTargetedInvite(props.channelId, options, list) : createInvite(props.channelId, options);
       const [{ code }, authority] = await Promise.all([made, ownAuthority()]);
@@ -72,13 +76,19 @@ export default function InvitePeople(props: { channelId: Id; onClose: () => void
       <Show when={!seen() && allHidden(guildId()) && mayIn(guildId(), "ADMINISTRATOR")}>
         <HiddenChannels guildId={guildId()} hidden={hiddenIn(guildId())} />
       </Show>
+      <InviteFriends link={link()} />
       <InviteCode code={shown()?.code} />
       <TextField label={text.link} readonly value={link()} hint={localHint} error={invite.error ? (invite.error as Error).message : undefined} onFocus={(event) => event.currentTarget.select()} />
       <div class={styles.pair}>
         <SelectField label={text.age} value={age()} options={AGES} onChange={(event) => setAge(event.currentTarget.value)} />
         <SelectField label={text.uses} value={uses()} options={USES} onChange={(event) => setUses(event.currentTarget.value)} />
       </div>
-      <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile} />
+      <InviteOptions guildId={guildId()} roleIds={roleIds()} onRoles={setRoleIds} onFile={setFile}>
+        <Switch label={invites.temporary} hint={invites.temporaryHint} checked={temporary()} onChange={setTemporary} />
+      </InviteOptions>
+      <Show when={may(channel(), "MANAGE_CHANNELS")}>
+        <ChannelInvites channelId={props.channelId} exceptCode={shown()?.code} />
+      </Show>
     </Dialog>
   );
 }

@@ -102,7 +102,7 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   );
 }
 
-export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.Element {
+export function MemberRow(props: { item: Item | undefined; guildId?: Id; ownerId?: Id | null }): JSX.Element {
   const item = () => props.item;
   const group = () => {
     const one = item();
@@ -112,7 +112,7 @@ export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.E
     const one = item();
     return one && "member" in one ? one.member : null;
   };
-  const title = (id: string) => (id === "online" ? text.online : id === "offline" ? text.offline : (rolesOf(props.guildId).find((role) => role.id === id)?.name ?? ""));
+  const title = (id: string) => (id === "online" ? text.online : id === "offline" ? text.offline : (rolesOf(props.guildId ?? "").find((role) => role.id === id)?.name ?? ""));
   return (
     <div class={styles.row}>
       <Show when={group()}>
@@ -137,7 +137,7 @@ export function MemberRow(props: { item: Item | undefined; guildId: Id }): JSX.E
                 <span class="cut" data-colour={colourIn(props.guildId, id()) ? "" : undefined} style={{ "--role": colourIn(props.guildId, id()) }}>
                   {nameIn(props.guildId, id())}
                 </span>
-                <UserBadges id={id()} guildId={props.guildId} />
+                <UserBadges id={id()} guildId={props.guildId} ownerId={props.ownerId} />
               </span>
               <CustomStatus id={id()} />
             </span>

@@ -22,6 +22,7 @@ import { follow, path } from "../../ui/router.ts";
 import { RailDm } from "../users/RailDm.tsx";
 import styles from "./Rail.module.css";
 import { dragged, dragging, folderName, moveKeys, over, told } from "./railMoves.ts";
+import { activeVoiceChannels, own } from "../../store/voice/voice.ts";
 
 const RailMenu = lazy(() => import("./RailMenu.tsx"));
 
@@ -155,6 +156,18 @@ function handle(key: string, onMenu: OnMenu, takes: () => boolean) {
 }
 const side = (key: string) => (over()?.key === key ? over()?.side : undefined);
 
+const hasVoice = (guildIds: string[]) => guildIds.some((id) => activeVoiceChannels(id).length > 0);
+
+function VoiceBadge(props: { guildIds: string[] }): JSX.Element {
+  return (
+    <Show when={hasVoice(props.guildIds)}>
+      <span class={styles.voice} data-joined={(own.phase === "connected" && props.guildIds.includes(own.guildId ?? "")) || undefined}>
+        <Icon name="volume" size={12} />
+      </span>
+    </Show>
+  );
+}
+
 function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Element {
   const badge = () => guildBadge(props.id);
   return (
@@ -168,11 +181,13 @@ function Entry(props: { id: string; inside?: boolean; onMenu: OnMenu }): JSX.Ele
             aria-current={place().guild === props.id ? "page" : undefined}
             data-unread={badge().unread || undefined}
             aria-label={named(guild().name, badge().unread, badge().mentions)}
+            aria-description={hasVoice([props.id]) ? text.voice : undefined}
             data-tip={guild().name}
             data-tip-at="end"
             onClick={follow}
           >
             <Avatar id={props.id} name={guild().name} src={iconUrl(guild() as Guild)} size={48} square />
+            <VoiceBadge guildIds={[props.id]} />
             <Badge count={badge().mentions} class={styles.badge} />
           </a>
         </li>
@@ -190,6 +205,7 @@ function FolderEntry(props: { folder: Folder; onMenu: OnMenu }): JSX.Element {
   const unread = () => !isOpen() && badges().some((one) => one.unread);
   const mentions = () => (isOpen() ? 0 : badges().reduce((sum, one) => sum + one.mentions, 0));
   const name = () => text.folder({ name: folderName(props.folder) });
+  const hiddenGuilds = () => (isOpen() ? [] : props.folder.guild_ids);
   const colour = () => props.folder.color;
   return (
     <li
@@ -207,6 +223,7 @@ function FolderEntry(props: { folder: Folder; onMenu: OnMenu }): JSX.Element {
         aria-expanded={isOpen()}
         aria-label={named(name(), unread(), mentions())}
         data-unread={unread() || undefined}
+        aria-description={hasVoice(hiddenGuilds()) ? text.voice : undefined}
         data-holds={(!isOpen() && props.folder.guild_ids.includes(place().guild ?? "")) || undefined}
         data-tip={folderName(props.folder)}
         data-tip-at="end"
@@ -219,6 +236,7 @@ function FolderEntry(props: { folder: Folder; onMenu: OnMenu }): JSX.Element {
             </For>
           </Show>
         </span>
+        <VoiceBadge guildIds={hiddenGuilds()} />
         <Badge count={mentions()} class={styles.badge} />
       </button>
       <Show when={isOpen()}>

@@ -136,6 +136,7 @@ export function menuOf(message: Message, of: Channel, row: Element, pressed?: El
       ...(can.quick ? quickReactionItems(message, of, can.quick, () => can.react?.(row)) : []),
       can.reply && { text: words.reply, icon: "reply", run: can.reply },
       can.edit && { text: words.edit, icon: "pencil", run: can.edit },
+      can.edit && message.attachments.length > 0 && { text: words.editAttachments, icon: "clip", fold: "phone", run: () => openDialog({ kind: "attachments", message }) },
       can.forward && { text: words.forward, icon: "forward", run: can.forward },
       can.thread && { text: threadLinks.start, icon: "thread", fold: "phone", run: can.thread },
       can.publish && { text: words.publish, icon: "megaphone", run: can.publish },

@@ -22,6 +22,8 @@ const Person = lazy(() => import("../moderation/members/Person.tsx"));
 const Access = lazy(() => import("../moderation/members/Access.tsx"));
 const ViewAs = lazy(() => import("../moderation/members/ViewAs.tsx"));
 const OldMessages = lazy(() => import("../imports/OldMessages.tsx"));
+const EditChannelStatus = lazy(() => import("../voice/EditChannelStatus.tsx"));
+const EditAttachments = lazy(() => import("../messages/media/EditAttachments.tsx"));
 const StageTopic = lazy(() => import("../voice/StageTopic.tsx"));
 const NewThread = lazy(() => import("../threads/NewThread.tsx"));
 const EditThread = lazy(() => import("../threads/EditThread.tsx"));
@@ -81,6 +83,8 @@ export function Dialogs(): JSX.Element {
         <Match when={of("access")} keyed>{(asked) => <Access {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("viewAs")} keyed>{(asked) => <ViewAs {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("claim")} keyed>{(asked) => <OldMessages {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("channelStatus")} keyed>{(asked) => <EditChannelStatus {...asked} onClose={closeDialog} />}</Match>
+        <Match when={of("attachments")} keyed>{(asked) => <EditAttachments {...asked} onClose={closeDialog} />}</Match>
         <Match when={of("stage")}>{(asked) => <StageTopic channelId={asked().channelId} onClose={closeDialog} />}</Match>
         <Match when={channels[of("thread")?.channelId ?? ""]}>{(channel) => <NewThread channel={channel()} message={of("thread")?.message} onClose={closeDialog} />}</Match>
         <Match when={channels[of("editThread")?.channelId ?? ""]}>{(thread) => <EditThread thread={thread()} onClose={closeDialog} />}</Match>

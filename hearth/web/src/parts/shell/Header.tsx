@@ -29,6 +29,8 @@ import { openSwitcher } from "./keyboard/switcher.ts";
 import { attempt } from "../../ui/toast.tsx";
 import { closeThread } from "../threads/navigation.ts";
 import { isAgeGated } from "../../store/moderation/ageGate.ts";
+import { showProfile } from "../users/profile.ts";
+import { startVideoCall } from "../voice/showCall.ts";
 
 const text = shell.header;
 
@@ -73,6 +75,7 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
           <>
             <Show when={isPrivate(channel()) && may(channel(), "CONNECT") && own.channelId !== channel().id}>
               <IconButton icon="phone" label={calls[channel().id] ? text.joinCall : text.call} onClick={() => void attempt(() => call(channel(), !calls[channel().id]))} />
+              <IconButton class={styles.wide} icon="camera" label={calls[channel().id] ? text.joinVideo : text.video} onClick={() => startVideoCall(channel())} />
             </Show>
             <Show when={channel().type === ChannelType.ANNOUNCEMENT && !(touch() && narrow())}>
               <Show when={narrow()} fallback={<Button onClick={askToFollow}>{messages.follow}</Button>}>
@@ -100,8 +103,11 @@ export function Header(props: { title: string; channel?: Channel; icon?: IconNam
       <Show when={personal()?.type === ChannelType.GROUP_DM && personal()}>
         {(group) => <IconButton class={styles.go} icon="gear" label={text.group} onClick={() => openDialog({ kind: "group", channelId: group().id })} />}
       </Show>
-      <Show when={props.channel && !personal()}>
-        <IconButton icon="people" label={text.members} class={styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !place().thread && !chatting() && panel() === "none"} onClick={toggleMembers} />
+      <Show when={props.channel?.type === ChannelType.DM && props.channel.recipient_ids?.[0]}>
+        {(id) => <IconButton class={styles.wide} icon="user" label={text.profile} onClick={(event) => showProfile(id(), undefined, event.currentTarget)} />}
+      </Show>
+      <Show when={props.channel && props.channel.type !== ChannelType.DM}>
+        <IconButton icon="people" label={text.members} class={personal() ? styles.wide : styles.people} pressed={tight() ? pane() === "members" : membersOpen() && !place().thread && !chatting() && panel() === "none"} onClick={toggleMembers} />
       </Show>
       <Show when={props.channel}>
         <button type="button" class={styles.find} data-find data-tip={shortcut("search") ? text.searchTip({ keys: keysFor("search") }) : text.searchLabel} aria-label={text.searchLabel} aria-pressed={panel() === "search"} onClick={() => setPanel(panel() === "search" ? "none" : "search")}>

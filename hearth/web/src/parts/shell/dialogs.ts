@@ -16,6 +16,8 @@ export type Asked =
   | { kind: "access"; guildId: Id; userId: Id }
   | { kind: "claim"; guildId: Id; authorId?: Id }
   | { kind: "viewAs"; guildId: Id }
+  | { kind: "channelStatus"; channelId: Id }
+  | { kind: "attachments"; message: Message }
   | { kind: "stage"; channelId: Id }
   | { kind: "thread"; channelId: Id; message?: Message }
   | { kind: "editThread"; channelId: Id }

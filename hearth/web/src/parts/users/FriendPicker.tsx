@@ -1,5 +1,6 @@
 // A list of friends to choose from, with a search field.
 import { createSignal, For, type JSX, Show } from "solid-js";
+import { Dynamic } from "solid-js/web";
 import { type Id, RelationshipType } from "../../core/api/types.ts";
 import { fold } from "../../core/text/words.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -13,6 +14,12 @@ import styles from "./FriendPicker.module.css";
 const text = dialogs.direct;
 
 export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => void; without?: Id[]; nobody?: string }): JSX.Element {
+  const toggle = (id: Id) => props.onChange(props.chosen.includes(id) ? props.chosen.filter((one) => one !== id) : [...props.chosen, id]);
+  return <FriendList {...props} row="label" control={(id) => <input type="checkbox" checked={props.chosen.includes(id)} onChange={() => toggle(id)} />} />;
+}
+
+/** Friends with a control each. In a `label` row, a click anywhere activates the control. */
+export function FriendList(props: { row: "label" | "div"; control: (id: Id) => JSX.Element; without?: Id[]; nobody?: string }): JSX.Element {
   const [query, setQuery] = createSignal("");
   const all = () =>
     Object.values(relationships)
@@ -23,7 +30,6 @@ export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => 
       .filter((one) => [one.name, `@${one.username}`, userName(users[one.id])].some((name) => fold(name).includes(fold(query().trim()))))
       .sort((a, b) => a.name.localeCompare(b.name))
       .map((one) => one.id);
-  const toggle = (id: Id) => props.onChange(props.chosen.includes(id) ? props.chosen.filter((one) => one !== id) : [...props.chosen, id]);
   return (
     <>
       <TextField type="search" label={text.find} value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
@@ -31,14 +37,14 @@ export function FriendPicker(props: { chosen: Id[]; onChange: (chosen: Id[]) => 
         <For each={found()} fallback={<li class="soft">{(!all().length && props.nobody) || text.nobody}</li>}>
           {(id) => (
             <li>
-              <label class={styles.friend}>
+              <Dynamic component={props.row} class={styles.friend}>
                 <Face id={id} size={32} status />
                 <span class="cut grow">{nameIn(undefined, id)}</span>
                 <Show when={nameIn(undefined, id) !== users[id]?.username}>
                   <span class="soft small cut">{users[id]?.username}</span>
                 </Show>
-                <input type="checkbox" checked={props.chosen.includes(id)} onChange={() => toggle(id)} />
-              </label>
+                {props.control(id)}
+              </Dynamic>
             </li>
           )}
         </For>

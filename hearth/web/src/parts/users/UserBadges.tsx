@@ -9,12 +9,13 @@ import { Icon } from "../../ui/Icon.tsx";
 import { memberRoleIcon } from "../guilds/roles/RoleIcon.tsx";
 import styles from "./UserBadges.module.css";
 
-export function UserBadges(props: { id: Id; guildId?: Id }): JSX.Element {
+export function UserBadges(props: { id: Id; guildId?: Id; ownerId?: Id | null }): JSX.Element {
+  const owner = () => (props.guildId ? userProfile.owner : userProfile.groupOwner);
   return (
     <>
       {memberRoleIcon(props.guildId, props.id)}
-      <Show when={guilds[props.guildId ?? ""]?.owner_id === props.id}>
-        <span class={styles.crown} role="img" aria-label={userProfile.owner} data-tip={userProfile.owner}>
+      <Show when={(props.ownerId ?? guilds[props.guildId ?? ""]?.owner_id) === props.id}>
+        <span class={styles.crown} role="img" aria-label={owner()} data-tip={owner()}>
           <Icon name="crown" size={14} />
         </span>
       </Show>

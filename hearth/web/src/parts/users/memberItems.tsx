@@ -1,9 +1,9 @@
 // The items of the user menu that manage a member: nickname, roles and sanctions.
-import { giveRole, timeOut } from "../../actions/guilds/guilds.ts";
+import { giveRole, setMemberFlags, timeOut } from "../../actions/guilds/guilds.ts";
 import type { Id } from "../../core/api/types.ts";
 import { profile } from "../../i18n/profile.ts";
 import { userProfile } from "../../i18n/userProfile.ts";
-import { memberOf } from "../../store/guilds/guilds.ts";
+import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { myId } from "../../store/users/session.ts";
 import type { MenuItem } from "../../ui/Menu.tsx";
 import { isFuture } from "../../store/time/clock.ts";
@@ -14,8 +14,11 @@ import { openDialog } from "../shell/dialogs.ts";
 import type { Section } from "../shell/sections.ts";
 import { RoleDot } from "../guilds/roles/RoleDot.tsx";
 import { moderationRights } from "./rights.ts";
+import { mayIn } from "../../store/guilds/channels.ts";
 
 const text = userProfile.menu;
+
+const BYPASSES_VERIFICATION = 1 << 2;
 
 /** Return the end of a running timeout in Unix milliseconds. */
 export function timeoutEnd(guildId: Id | undefined, userId: Id): number | undefined {
@@ -35,6 +38,17 @@ export function roleItems(guildId: Id, userId: Id): MenuItem[] {
   });
 }
 
+/** Return the switch that exempts a member from the verification level, if the guild has one. */
+function verificationItem(guildId: Id, userId: Id): MenuItem | undefined {
+  const member = memberOf(guildId, userId);
+  const sanctions = (["MODERATE_MEMBERS", "KICK_MEMBERS", "BAN_MEMBERS"] as const).every((name) => mayIn(guildId, name));
+  const allowed = sanctions || mayIn(guildId, "MANAGE_GUILD") || mayIn(guildId, "MANAGE_ROLES");
+  if (!member || member.user.bot || userId === myId() || !allowed || !guilds[guildId]?.verification_level) return undefined;
+  const flags = member.flags ?? 0;
+  const run = () => void attempt(() => setMemberFlags(guildId, userId, flags ^ BYPASSES_VERIFICATION));
+  return { text: text.bypassVerification, fold: "phone", toggle: true, checked: Boolean(flags & BYPASSES_VERIFICATION), run };
+}
+
 export function memberSections(guildId: Id, userId: Id): Section[] {
   const may = moderationRights(guildId, userId);
   const moderate = (what: keyof typeof may) => () => openDialog({ kind: "moderate", guildId, userId, what });
@@ -46,6 +60,7 @@ export function memberSections(guildId: Id, userId: Id): Section[] {
     [
       may.rename && { text: profile.nickname, fold: "phone", icon: "pencil", run: moderate("rename") },
       roles.length > 0 && { text: profile.roles, items: roles },
+      verificationItem(guildId, userId),
       memberOf(guildId, userId) && { text: text.permissions, fold: "phone", icon: "key", run: open("access") },
       userId !== myId() && isModerator(guildId) && { text: text.modView, fold: "phone", icon: "shield", run: open("person") },
     ],

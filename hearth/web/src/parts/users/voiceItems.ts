@@ -10,6 +10,7 @@ import { homeOf, isSpeaker, isStage, myChannel, own, voiceOf } from "../../store
 import { changeVolume, volumeOf } from "../../store/voice/voiceDevice.ts";
 import { attempt } from "../../ui/toast.tsx";
 import type { Section } from "../shell/sections.ts";
+import { canMoveMembersTo } from "../voice/memberDrag.ts";
 
 /** In percent. */
 export const MAX_VOLUME = 200;
@@ -65,7 +66,7 @@ function moderatorItems(guildId: Id, channel: Channel, state: VoiceState): Secti
     const destinations = channelTree(guildId)
       .flatMap((branch) => branch.channels)
       .filter((other) => isVoice(other) && other.id !== channel.id)
-      .filter((other) => may(other, "CONNECT") && may(other, "MOVE_MEMBERS"))
+      .filter(canMoveMembersTo)
       .map((other) => ({ text: channelName(other), run: change({ channel_id: other.id }) }));
     if (destinations.length) items.push({ text: text.move, fold: "phone", items: destinations });
     if (id !== myId() || own.phase === "none") {

@@ -1,5 +1,5 @@
 // The people in a voice channel, listed below its name.
-import { For, type JSX, Show } from "solid-js";
+import { For, type JSX, Show, Suspense } from "solid-js";
 import { join } from "../../actions/voice/voice.ts";
 import type { Channel, VoiceState } from "../../core/api/types.ts";
 import { call } from "../../i18n/call.ts";
@@ -13,6 +13,11 @@ import { showCall } from "./showCall.ts";
 import { Face } from "../users/Face.tsx";
 import { showProfile } from "../users/profile.ts";
 import styles from "./Voices.module.css";
+import { lazy } from "../../ui/loading/lazy.ts";
+import { touch } from "../../ui/media.ts";
+import { canDragMember, startMemberDrag } from "./memberDrag.ts";
+
+const ChannelStatus = lazy(() => import("./ChannelStatus.tsx"));
 
 const text = voice.people;
 
@@ -48,10 +53,15 @@ export function Voices(props: { channel: Channel }): JSX.Element {
   };
   return (
     <Show when={list().length || listeners()}>
+      <Suspense>{!isStage(props.channel) && <ChannelStatus channel={props.channel} />}</Suspense>
       <ul class={styles.voices} aria-label={text.label}>
         <For each={list()}>
           {(one) => (
-            <li class={styles.row}>
+            <li
+              class={styles.row}
+              draggable={!touch() && canDragMember(one.user_id, props.channel)}
+              onDragStart={(event) => event.currentTarget.draggable && startMemberDrag(event, one.user_id, props.channel)}
+            >
               <button
                 type="button"
                 class={styles.voice}

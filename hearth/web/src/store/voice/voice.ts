@@ -73,6 +73,12 @@ export function voicesIn(channel: Channel): VoiceState[] {
     .sort((a, b) => nameIn(channel.guild_id, a.user_id).localeCompare(nameIn(channel.guild_id, b.user_id)));
 }
 
+/** Return a guild's visible voice channels that have somebody in them, except the inactive channel. */
+export function activeVoiceChannels(guildId: Id): Channel[] {
+  const ids = new Set(Object.values(states[guildId] ?? {}).map((state) => state.channel_id ?? ""));
+  return [...ids].flatMap((id) => channels[id] ?? []).filter((channel) => channel.id !== guilds[guildId]?.afk_channel_id && may(channel, "VIEW_CHANNEL"));
+}
+
 export const isStage = (channel: Channel): boolean => channel.type === ChannelType.STAGE;
 
 /** On a stage: speakers, people invited to speak, and people who asked to speak. */

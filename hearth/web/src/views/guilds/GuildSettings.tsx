@@ -2,14 +2,13 @@
 import { type Component, createSignal, type JSX, Match, Show, Suspense, Switch } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
 import { lazy } from "../../ui/loading/lazy.ts";
-import { changeGuild, listInvites, revokeInvite } from "../../actions/guilds/guilds.ts";
+import { changeGuild, listInvites } from "../../actions/guilds/guilds.ts";
 import { ownAuthority } from "../../actions/console/setup.ts";
 import { iconUrl } from "../../core/api/cdn.ts";
 import { inviteLink } from "../../core/console/setup.ts";
-import type { Id, Invite } from "../../core/api/types.ts";
+import type { Id } from "../../core/api/types.ts";
 import { fold } from "../../core/text/words.ts";
 import { community as text } from "../../i18n/community.ts";
-import { locale } from "../../i18n/index.ts";
 import { settings } from "../../i18n/settings.ts";
 import { mayIn } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
@@ -21,13 +20,13 @@ import { ImagePicker } from "../../parts/messages/media/ImagePicker.tsx";
 import { Rows } from "../../ui/Rows.tsx";
 import { attempt, say } from "../../ui/toast.tsx";
 import { draftOf } from "../../parts/shell/drafts.ts";
-import { copy } from "../../ui/clipboard.ts";
 import { MoreSettings } from "./MoreSettings.tsx";
 import { Defaults } from "./Defaults.tsx";
 import { deskPage } from "../moderation/pages.ts";
 import styles from "../settings/Settings.module.css";
 import { Transfer } from "./Transfer.tsx";
 import { Placeholder } from "../../parts/shell/LoadStatus.tsx";
+import { InviteRow } from "../../parts/guilds/InviteRow.tsx";
 
 const Roles = lazy(() => import("./Roles.tsx"));
 const Bots = lazy(() => import("../bots/Bots.tsx"));
@@ -181,19 +180,6 @@ function Overview(props: { guildId: Id }): JSX.Element {
   );
 }
 
-/** The flag of an invite that only certain people can accept. */
-const TARGETED = 16;
-
-/** Return where an invite leads, who created it, how often it was used and when it expires. */
-function facts(one: Invite): string {
-  const words = text.invites;
-  const uses = one.uses ?? 0;
-  const used = one.max_uses ? words.usedOf({ used: uses, count: one.max_uses }) : uses ? words.used({ count: uses }) : words.unused;
-  const date = one.expires_at && new Date(one.expires_at).toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" });
-  const special = [...(one.roles ?? []).map(({ name }) => words.gives({ name })), ...((one.flags ?? 0) & TARGETED ? [words.targeted] : [])];
-  return [words.to({ channel: one.channel?.name ?? "" }), words.by({ name: userName(one.inviter) }), used, ...(date ? [words.until({ date })] : []), ...special, ...(one.paused ? [words.paused] : [])].join(" · ");
-}
-
 /** With more invites than this, the list has a search field. */
 const MANY = 12;
 
@@ -217,20 +203,7 @@ function Invites(props: { guildId: Id }): JSX.Element {
         <TextField label={text.invites.find} type="search" value={query()} onInput={(event) => setQuery(event.currentTarget.value)} />
       </Show>
       <Rows found={list} list={found()} nothing={query() ? text.invites.notFound : text.invites.none}>
-        {(one) => (
-          <>
-            <span class={styles.facts}>
-              <b>{one.code}</b>
-              <span class="soft small">{facts(one)}</span>
-            </span>
-            <Button kind="quiet" icon="copy" onClick={() => void copy(inviteLink(one.code, location.origin, authority()))}>
-              {text.invites.copy}
-            </Button>
-            <Button kind="quiet" onClick={() => void attempt(() => revokeInvite(one.code)).then(() => refetch())}>
-              {text.invites.revoke}
-            </Button>
-          </>
-        )}
+        {(one) => <InviteRow invite={one} link={inviteLink(one.code, location.origin, authority())} onRevoked={() => void refetch()} />}
       </Rows>
     </div>
   );

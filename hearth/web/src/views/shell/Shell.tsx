@@ -2,6 +2,7 @@
 import { createEffect, createMemo, createSignal, on, type JSX, Match, Show, Suspense, Switch, untrack } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { lookForCall } from "../../actions/voice/voice.ts";
+import { ChannelType } from "../../core/api/types.ts";
 import { parsePlace } from "../../core/guilds/channels/route.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
 import { common } from "../../i18n/common.ts";
@@ -62,6 +63,7 @@ const Forum = lazy(() => import("../../parts/threads/forum/Forum.tsx"));
 const ThreadBar = lazy(() => import("../../parts/threads/ThreadBar.tsx"));
 const ThreadPanel = lazy(() => import("../../parts/threads/ThreadPanel.tsx"));
 const ThreadList = lazy(() => import("../../parts/threads/ThreadList.tsx"));
+const GroupMembers = lazy(() => import("../../parts/messages/dms/GroupMembers.tsx"));
 const ThreadMembers = lazy(() => import("../../parts/threads/Members.tsx"));
 const loadMembers = () => import("../../parts/guilds/MemberList.tsx");
 const MemberList = lazy(loadMembers);
@@ -88,7 +90,7 @@ export default function Shell(): JSX.Element {
   const searchScope = () => channel()?.guild_id ?? channel()?.id ?? null;
   /** The thread beside the channel. It gives way to other panels, and waits for its channel's age gate. */
   const sideThread = () => (channel() && panel() === "none" && !isAgeGated(place().channel as string) ? place().thread : undefined);
-  const withMembers = () => channel()?.guild_id !== undefined;
+  const withMembers = () => channel() !== undefined && channel()?.type !== ChannelType.DM;
   /** Narrow screens show the lists of communities and channels only on request. Messages come first. */
   const withNav = () => painted() || !narrow() || !channel();
 
@@ -293,11 +295,11 @@ export default function Shell(): JSX.Element {
           </Suspense>
         )}
       </Show>
-      <Show when={channel()?.guild_id ? channel() : undefined}>
+      <Show when={withMembers() && channel()}>
         {(one) => (
           <div class={styles.members} data-region>
             <Show when={membersLoaded()}>
-              <Suspense>{isThread(one()) ? <ThreadMembers thread={one()} /> : <MemberList channel={one()} />}</Suspense>
+              <Suspense>{isThread(one()) ? <ThreadMembers thread={one()} /> : isPrivate(one()) ? <GroupMembers group={one()} /> : <MemberList channel={one()} />}</Suspense>
             </Show>
           </div>
         )}

@@ -17,7 +17,7 @@ import { Button } from "../../ui/Button.tsx";
 import { TextField } from "../../ui/Field.tsx";
 import { navigate } from "../../ui/router.ts";
 import { say } from "../../ui/toast.tsx";
-import { DataExport, Deletion } from "./OwnData.tsx";
+import { DataExport, Deletion, DisableAccount } from "./OwnData.tsx";
 import styles from "../settings/Settings.module.css";
 import { OperatorResets, Passkeys, Providers } from "./WaysIn.tsx";
 
@@ -81,6 +81,7 @@ export function Account(): JSX.Element {
         <Email />
       </Suspense>
       <DataExport />
+      <DisableAccount />
       <Deletion />
     </div>
   );

@@ -19,6 +19,7 @@ import { openDialog } from "../../parts/shell/dialogs.ts";
 import { Face } from "../../parts/users/Face.tsx";
 import { showProfile } from "../../parts/users/profile.ts";
 import styles from "./Friends.module.css";
+import { ActiveNow } from "./ActiveNow.tsx";
 
 type Tab = "online" | "all" | "waiting" | "blocked";
 
@@ -61,6 +62,7 @@ export default function Friends(): JSX.Element {
           </Show>
         </section>
       </Show>
+      <ActiveNow />
       <form
         class={styles.add}
         onSubmit={(event) => {

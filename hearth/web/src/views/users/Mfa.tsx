@@ -1,12 +1,12 @@
 // Two-factor authentication: an authenticator app, and recovery codes.
 import { createEffect, createSignal, For, type JSX, Show } from "solid-js";
-import { disableTotp, drawSecret, enableTotp } from "../../actions/users/mfa.ts";
+import { disableTotp, drawSecret, enableTotp, regenerateRecoveryCodes } from "../../actions/users/mfa.ts";
 import { base32 } from "../../core/users/base32.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { settings } from "../../i18n/settings.ts";
 import { signIn } from "../../i18n/signIn.ts";
 import { draftOf } from "../../parts/shell/drafts.ts";
-import { createProof, ProofField } from "../../parts/users/Proof.tsx";
+import { createProof, ProofDialog, ProofField } from "../../parts/users/Proof.tsx";
 import { me } from "../../store/users/session.ts";
 import { Button } from "../../ui/Button.tsx";
 import { copy } from "../../ui/clipboard.ts";
@@ -26,6 +26,7 @@ export default function Mfa(): JSX.Element {
     setDrawn();
     if (now) void attempt(() => drawSecret(now).then((found) => now === secret() && setDrawn(found)));
   });
+  const regenerating = draftOf("security.regenerate", () => "");
   const password = createProof();
   const [code, setCode] = createSignal("");
   const [codes, setCodes] = createSignal<string[]>([]);
@@ -51,7 +52,7 @@ export default function Mfa(): JSX.Element {
   const codeField = () => (
     <TextField label={text.code} inputmode="numeric" autocomplete="one-time-code" error={errors().code} value={code()} onInput={(event) => setCode(event.currentTarget.value)} />
   );
-  return (
+  const form = (
     <form
       class={styles.part}
       onSubmit={(event) => {
@@ -77,10 +78,11 @@ export default function Mfa(): JSX.Element {
           <>
             <p class="soft">{text.on}</p>
             {codeField()}
-            <div>
+            <div class={styles.actions}>
               <Button type="submit" kind="bad" disabled={!code()}>
                 {text.turnOff}
               </Button>
+              <Button onClick={() => regenerating.set("open")}>{text.regenerate}</Button>
             </div>
           </>
         }
@@ -119,5 +121,13 @@ export default function Mfa(): JSX.Element {
         </Show>
       </Show>
     </form>
+  );
+  return (
+    <>
+      {form}
+      <Show when={regenerating()}>
+        <ProofDialog title={text.regenerate} intro={text.regenerateWarning} action={text.generate} run={(proof) => regenerateRecoveryCodes(proof).then(setCodes)} onClose={regenerating.clear} />
+      </Show>
+    </>
   );
 }

@@ -1,6 +1,6 @@
 // The export of the own data, and the deletion of the own account.
 import { createEffect, createSignal, type JSX, onCleanup, Show } from "solid-js";
-import { deleteAccount, type Export, exportedFile, FAILED, lastExport, requestExport } from "../../actions/users/ownData.ts";
+import { deleteAccount, disableAccount, type Export, exportedFile, FAILED, lastExport, requestExport } from "../../actions/users/ownData.ts";
 import { addCodeWords } from "../../core/api/refusals.ts";
 import { longDate } from "../../core/time/time.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
@@ -66,6 +66,22 @@ export function DataExport(): JSX.Element {
           </Button>
         </Show>
       </div>
+    </section>
+  );
+}
+
+export function DisableAccount(): JSX.Element {
+  const open = draftOf("account.disable", () => "");
+  return (
+    <section class={styles.part}>
+      <h2>{ownData.disable}</h2>
+      <p class="soft">{ownData.disableIntro}</p>
+      <div>
+        <Button onClick={() => open.set("open")}>{ownData.disable}</Button>
+      </div>
+      <Show when={open()}>
+        <ProofDialog bad title={ownData.disableQuestion} intro={ownData.disableIntro} action={ownData.disable} run={disableAccount} onClose={open.clear} />
+      </Show>
     </section>
   );
 }

@@ -10,11 +10,12 @@ import styles from "./Welcome.module.css";
 
 const text = newcomers.invite;
 
-export function InviteOptions(props: { guildId: Id; roleIds: Id[]; onRoles: (ids: Id[]) => void; onFile: (file: File | undefined) => void }): JSX.Element {
+export function InviteOptions(props: { guildId: Id; roleIds: Id[]; onRoles: (ids: Id[]) => void; onFile: (file: File | undefined) => void; children: JSX.Element }): JSX.Element {
   return (
     <details class={styles.more}>
       <summary>{text.more}</summary>
       <div class={styles.stack}>
+        {props.children}
         <Show when={givableRoles(props.guildId).length}>
           <Several label={text.roles} chosen={props.roleIds} offered={givableRoles(props.guildId).map((one) => [one.id, one.name])} nameOf={(id) => roles[props.guildId]?.[id]?.name ?? ""} onChange={props.onRoles} />
         </Show>

@@ -6,6 +6,7 @@ import { type Channel, ChannelType, type Id } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, channels, channelTree, may } from "../../../store/guilds/channels.ts";
 import { attempt } from "../../../ui/toast.tsx";
+import { memberDropAction } from "../../voice/memberDrag.ts";
 
 const text = shell.channels;
 
@@ -72,6 +73,10 @@ export function dragging(channel: () => Channel) {
       setDragged(channel());
     },
     onDragOver(event: DragEvent & { currentTarget: HTMLElement }) {
+      if (memberDropAction(event, channel())) {
+        event.preventDefault();
+        return void setOver({ id: channel().id, side: "into" });
+      }
       const one = dragged();
       if (!one || one.guild_id !== channel().guild_id || one.id === channel().id) return;
       const moving = one.type === ChannelType.CATEGORY;
@@ -86,6 +91,12 @@ export function dragging(channel: () => Channel) {
       if (over()?.id === channel().id && !event.currentTarget.contains(event.relatedTarget as Node | null)) setOver(null);
     },
     onDrop(event: DragEvent) {
+      const moveMember = memberDropAction(event, channel());
+      if (moveMember) {
+        event.preventDefault();
+        moveMember();
+        return drop();
+      }
       const [one, spot] = [dragged(), over()];
       if (!one || !spot) return;
       event.preventDefault();

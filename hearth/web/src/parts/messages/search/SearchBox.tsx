@@ -11,7 +11,7 @@ import offered from "../../../ui/Choices.module.css";
 import { Icon } from "../../../ui/Icon.tsx";
 import { say } from "../../../ui/toast.tsx";
 import { Face } from "../../users/Face.tsx";
-import { type Choice, choicesFor, filterFor, wordsOf } from "./choices.ts";
+import { type Choice, choicesFor, filterFor, USER_KINDS, wordsOf } from "./choices.ts";
 import { takeEarly } from "./EarlySearch.tsx";
 import styles from "./Search.module.css";
 
@@ -42,7 +42,7 @@ export function SearchBox(props: { channel: Channel; onDown: () => void }): JSX.
     // Enter takes the first suggestion only for a filter that is being typed.
     setChosen(begun ? 0 : -1);
     const of = guildId();
-    if ((begun?.kind === "from" || begun?.kind === "mentions") && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
+    if (begun && USER_KINDS.has(begun.kind) && of && guilds[of]?.large && begun.typed) findMembers(of, begun.typed);
   };
   const run = (filters = search.filters) => {
     const { words: left, typed } = splitFilters(text());

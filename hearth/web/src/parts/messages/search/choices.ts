@@ -7,7 +7,7 @@ import { longDate } from "../../../core/time/time.ts";
 import { type Channel, type Id, isWebhook } from "../../../core/api/types.ts";
 import { search } from "../../../i18n/search.ts";
 import { channelName, channels, hasMessageAccess, isPrivate, isSuggestible, isVoice, isWritten, may } from "../../../store/guilds/channels.ts";
-import { members, nameIn } from "../../../store/guilds/guilds.ts";
+import { members, nameIn, rolesOf } from "../../../store/guilds/guilds.ts";
 import { messages } from "../../../store/messages/messages.ts";
 import { myId } from "../../../store/users/session.ts";
 import { userName, users } from "../../../store/users/users.ts";
@@ -21,6 +21,7 @@ export interface Choice {
   kind: Kind;
 }
 
+export const USER_KINDS = new Set<Kind>(["from", "mentions", "replyto"]);
 const HAS = Object.entries(search.has);
 const DAYS: [days: number, words: string][] = [
   [0, search.days.today],
@@ -40,10 +41,17 @@ function othersIn(guildId: Id): Set<Id> {
   return new Set(theirs.map((one) => one.author.id));
 }
 
+/** Return the names of a guild's roles by their value in a mentions filter. */
+function roleNames(guildId: Id | undefined): Map<string, string> {
+  return new Map(rolesOf(guildId ?? "").map(({ id, name }) => (id === guildId ? ["everyone", "everyone"] : [`&${id}`, name])));
+}
+
 /** Return a filter as a person reads it, such as "from: bob". */
 export function wordsOf(filter: Filter, guildId: Id | undefined): string {
   const { kind, value } = filter;
-  if (kind === "from" || kind === "mentions") return `${kind}: ${nameIn(guildId, value)}`;
+  const role = kind === "mentions" && roleNames(guildId).get(value);
+  if (role) return `${kind}: @${role}`;
+  if (USER_KINDS.has(kind)) return `${kind}: ${nameIn(guildId, value)}`;
   if (kind === "in") return `in: #${channels[value] ? channelName(channels[value]) : search.unknown}`;
   if (kind === "before" || kind === "after") return `${kind}: ${longDate(midday(value))}`;
   return `${kind}: ${value}`;
@@ -64,7 +72,7 @@ export function choicesFor(text: string, channel: Channel): Choice[] {
 
 /** Return the filter that typed text means, as if it was chosen from the suggestions; null if nothing fits. */
 export function filterFor(kind: Kind, typed: string, channel: Channel): Filter | null {
-  const people = kind === "from" || kind === "mentions";
+  const people = USER_KINDS.has(kind);
   if (people && typed === "me") return { kind, value: myId() };
   const list = values(kind, people ? typed.replace(/^@/, "") : typed, channel);
   const exact = list.find((one) => [one.label, one.note].some((name) => name.toLowerCase() === typed));
@@ -75,12 +83,20 @@ function values(kind: Kind, typed: string, channel: Channel): Choice[] {
   const guildId = channel.guild_id;
   const made = (value: string, label: string, note: string, userId?: Id): Choice => ({ kind, label, note, userId, filter: { kind, value } });
   switch (kind) {
+    case "authortype":
+      return ["user", "bot", "webhook"].filter((value) => value.startsWith(typed)).map((value) => made(value, value, ""));
+    case "site":
+    case "filename":
+    case "filetype":
+      return typed ? [made(typed, typed, search.hints[kind])] : [];
+    case "replyto":
     case "from":
     case "mentions": {
       const ids = guildId ? Object.keys(members[guildId] ?? {}) : [...(channel.recipient_ids ?? []), myId()];
       if (kind === "from" && guildId) ids.push(...othersIn(guildId));
       const found = bestMatches([...new Set(ids)], typed, (id) => [nameIn(guildId, id), userName(users[id]), users[id]?.username ?? ""]);
-      return found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id));
+      const roles = kind === "mentions" && typed ? bestMatches([...roleNames(guildId)], typed.replace(/^@/, ""), ([, name]) => [name]) : [];
+      return [...found.map((id) => made(id, nameIn(guildId, id), users[id]?.username ?? "", id)), ...roles.map(([value, name]) => made(value, `@${name}`, ""))];
     }
     case "in": {
       const all = Object.values(channels).filter((one) => one.guild_id === guildId && (isWritten(one) || isForum(one)) && isSuggestible(one) && hasMessageAccess(one) && may(one, "READ_MESSAGE_HISTORY"));

@@ -80,6 +80,7 @@ export default function Notifications(props: { guildId?: Id; channelId?: Id; onC
           onChange={(suppress_everyone) => change({ suppress_everyone })}
         />
         <Switch label={text.roles} checked={notifications[key]?.suppress_roles ?? false} onChange={(suppress_roles) => change({ suppress_roles })} />
+        <Switch label={text.push} checked={notifications[key]?.mobile_push ?? true} onChange={(mobile_push) => change({ mobile_push })} />
         <Switch label={text.events} checked={notifications[key]?.mute_scheduled_events ?? false} onChange={(mute_scheduled_events) => change({ mute_scheduled_events })} />
       </Show>
       <a

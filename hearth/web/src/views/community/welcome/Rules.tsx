@@ -83,7 +83,10 @@ export default function Rules(props: { guildId: Id }): JSX.Element {
                     <Tools list={draft.questions} index={index()} name={name()} />
                   </div>
                   <SelectField label={text.kind} value={one.field_type} options={KINDS} onChange={(event) => (one.field_type = event.currentTarget.value as FormField["field_type"])} />
-                  <Show when={one.field_type === "MULTIPLE_CHOICE"}>
+                  <Show
+                    when={one.field_type === "MULTIPLE_CHOICE"}
+                    fallback={<TextField label={text.placeholder} maxlength="150" value={one.placeholder ?? ""} onInput={(event) => (one.placeholder = event.currentTarget.value || undefined)} />}
+                  >
                     <TextArea label={text.choices} hint={text.badChoices} required value={one.lines} onInput={(event) => (one.lines = event.currentTarget.value)} />
                   </Show>
                   <Switch label={welcoming.required} checked={one.required ?? true} onChange={(on) => (one.required = on)} />

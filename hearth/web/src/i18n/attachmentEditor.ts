@@ -1,0 +1,9 @@
+// Texts of the dialog that edits a sent message's attachments.
+import { texts } from "./index.ts";
+
+export const attachmentEditor = texts("attachmentEditor", {
+  description: "Description (alt text)",
+  spoiler: "Mark as spoiler",
+  removed: "This file will be permanently removed when you save.",
+  keep: "Keep {name}",
+});
