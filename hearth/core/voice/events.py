@@ -170,7 +170,7 @@ class _CallEvent(Event):
 @event("CALL_UPDATE", intent=USERS_ONLY_INTENT, to="channel")
 @wire_name("CallUpdate")
 class CallUpdate(_CallEvent):
-    """The list of users that a call rings changed."""
+    """The users that a call rings changed. Hearth adds `missed`: those who never reacted."""
 
     missed: tuple[int, ...] = ()
     """The users whose ringing just ended before they answered or declined. A Hearth extension."""

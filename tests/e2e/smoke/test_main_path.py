@@ -51,7 +51,7 @@ async def test_links_create_accounts_and_set_passwords(
     # A reload keeps the form, and sends no code.
     await owner.page.reload()
     # Both fields are marked, not only the first.
-    await owner.log_in("olga the great", "short")
+    await owner.log_in("olga the great!", "short")
     await expect(owner.page.get_by_text("Use lowercase letters, numbers")).to_be_visible()
     await expect(owner.page.get_by_text("Use 8 to 128 characters.")).to_be_visible()
     await owner.page.get_by_label("Username").fill("olga")

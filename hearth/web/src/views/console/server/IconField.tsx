@@ -17,7 +17,7 @@ export function IconField(props: {
   onChange: (value: string) => void;
 }): JSX.Element {
   return (
-    <div class={styles.wide}>
+    <div class={`${styles.wide} ${styles.stack}`}>
       <ImagePicker
         square
         label={props.label}
