@@ -87,7 +87,7 @@ export async function request<T = unknown>(method: string, path: string, options
       const sentAt = performance.now();
       reply = await fetch(url, { method, headers, body, signal, keepalive });
       // The header drops up to a second. An error page may come from a proxy with another clock.
-      if (reply.ok) sampleClock(Date.parse(reply.headers.get("Date") ?? ""), performance.now() - sentAt + 1000);
+      if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
       // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.
       if (reply.status === 413 || reply.status === 403) data = await reply.json().catch(() => null);
       else if (reply.status !== 204) data = await reply.json();
