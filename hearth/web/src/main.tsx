@@ -24,7 +24,7 @@ import { guardImeKeys } from "./ui/text/ime.ts";
 import { showTips } from "./ui/tips.ts";
 import { say, Toasts } from "./ui/toast.tsx";
 import { addTypeface } from "./ui/typeface.ts";
-import { unlockEffectsOnGesture } from "./voice/playback/effects.ts";
+import { unlockEffectsOnGesture } from "./actions/voice/autoplay.ts";
 import "./ui/tokens.css";
 import "./ui/base.css";
 import "./ui/keyboard.ts";

@@ -23,7 +23,7 @@ import { myId, session, token } from "../../store/users/session.ts";
 import { statusOf, users } from "../../store/users/users.ts";
 import { ringing, voicesIn } from "../../store/voice/voice.ts";
 import { navigate, path } from "../../ui/router.ts";
-import { canPlayEffects } from "../../voice/playback/effects.ts";
+import { canPlayEffects } from "../../actions/voice/autoplay.ts";
 import { firstLine } from "../messages/markup/plainText.ts";
 import { showCount } from "./badge.ts";
 import { isLeader, joinWindows } from "./leader.ts";

@@ -11,7 +11,7 @@ import { hueOf } from "../../../ui/Avatar.tsx";
 import { Button, IconButton } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
 import { below, Menu, type Spot } from "../../../ui/Menu.tsx";
-import { keepPlaying } from "../../../voice/playback/resume.ts";
+import { keepPlaying } from "../../../actions/voice/autoplay.ts";
 import { PopOutButton } from "../PopOutButton.tsx";
 import { StreamVolume } from "../StreamVolume.tsx";
 import { Face } from "../../users/Face.tsx";

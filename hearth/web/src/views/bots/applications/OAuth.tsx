@@ -16,7 +16,7 @@ export function OAuth({ application }: Page): JSX.Element {
   const redirects = draftOf(`application.${id}.redirects`, () => application.redirect_uris.join("\n"));
   let sent: string[] = [];
   const save = () => {
-    sent = redirects().split(/\n|[,;]?[\s，、،]+(?=https?:\/\/)/).map((line) => line.trim()).filter(Boolean);
+    sent = redirects().split(/\n|[,;]?[\s，、،]{1,16}(?=https?:\/\/)/).map((line) => line.trim()).filter(Boolean);
     return changeApplication(id, { redirect_uris: sent });
   };
   const fault = (errors: Record<string, string>) => {
