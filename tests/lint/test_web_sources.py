@@ -50,6 +50,7 @@ def _violations(path: Path, text: str, all_sources: str) -> Iterator[str]:
         yield f"uses {found[0]}"
     # Workers and worklets have no connection from which to learn the server's time.
     has_own_clock = layer == "worker" or path.name.endswith(("serverClock.ts", ".worklet.ts"))
+    has_own_clock |= path.match("notifications/answer.ts")  # It compares with the worker's time.
     if not has_own_clock and DEVICE_CLOCK.search(text):
         yield "reads the device's clock; use serverNow from core/time/serverClock.ts"
     if path.parent != WEB / "src/ui/loading" and (found := SOLID_LOADERS.search(text)):

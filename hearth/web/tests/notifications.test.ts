@@ -3,7 +3,7 @@
 import { afterEach, expect, test, vi } from "vitest";
 import { saveAnswer } from "../src/core/notifications/answer.ts";
 import type { Pushed } from "../src/core/notifications/pushed.ts";
-import { readIdentity } from "../src/core/shell/identity.ts";
+import { readIdentity } from "../src/i18n/identity.ts";
 import { suggestUsername } from "../src/core/users/account.ts";
 import { startAlerts } from "../src/parts/notifications/alerts.ts";
 import { answerCall } from "../src/parts/voice/showCall.ts";

@@ -24,7 +24,7 @@
 // needs no code, and only its readers load it. The settings or the browser's list of languages choose the
 // file, and missing texts stay English. `I18N_ALL=1 vitest run src/i18n/languages` lists missing texts.
 import type { JSX } from "solid-js";
-import { readIdentity } from "../core/shell/identity.ts";
+import { readIdentity } from "./identity.ts";
 
 /** A text, its plural forms, or a group of texts. */
 export type Message = string | { readonly [name: string]: Message };

@@ -63,7 +63,7 @@ async function page(event: FetchEvent): Promise<Response> {
   if (answer && answer.status < 500) return answer;
   const copy = await kept("/");
   if (!copy) return answer ?? asked;
-  // The server's name and icon may have changed since (core/shell/identity.ts).
+  // The server's name and icon may have changed since (i18n/identity.ts).
   return new Response((await copy.text()).replace("<html", "<html data-cached"), { headers: copy.headers });
 }
 

@@ -1,7 +1,7 @@
 // The server's current name, icon and legal links.
 import { createSignal } from "solid-js";
 import type { ServerIdentity } from "../../core/api/schema.ts";
-import { DEFAULT_IDENTITY, readIdentity } from "../../core/shell/identity.ts";
+import { DEFAULT_IDENTITY, readIdentity } from "../../i18n/identity.ts";
 import { keep } from "./kept.ts";
 
 const equals = (a: ServerIdentity, b: ServerIdentity) => JSON.stringify(a) === JSON.stringify(b);

@@ -1,7 +1,7 @@
 // The server's name, icon and legal links when the page loaded. The server embeds them unless they are the defaults.
-import type { ServerIdentity } from "../api/schema.ts";
+// Texts name the server, so this lies below every other layer.
 
-export type Identity = Required<ServerIdentity>;
+type Identity = { name: string } & Record<"icon" | "privacy_url" | "terms_url" | "legal_notice_url", string | null>;
 
 export const DEFAULT_IDENTITY: Identity = {
   name: "Hearth",
@@ -17,7 +17,7 @@ export function readIdentity(): Identity {
     const text = document.documentElement.hasAttribute("data-cached")
       ? localStorage.getItem("hearth.identity")
       : document.querySelector("meta[name=identity]")?.getAttribute("content");
-    return { ...DEFAULT_IDENTITY, ...(JSON.parse(text ?? "{}") as ServerIdentity) };
+    return { ...DEFAULT_IDENTITY, ...(JSON.parse(text ?? "{}") as Partial<Identity>) };
   } catch {
     return DEFAULT_IDENTITY;
   }
