@@ -1,9 +1,11 @@
 """Title, description and image of web pages, in every encoding and without any order."""
 
 import gzip
+from unittest.mock import Mock
 
 import pytest
 
+from hearth.core.messages.previews import html_tags
 from hearth.core.messages.previews.open_graph import (
     MAX_DESCRIPTION_LENGTH,
     OEMBED_TYPE,
@@ -127,3 +129,10 @@ def test_oembed_yields_only_text():
     post = '{"author_name": "Ann", "title": 7, "html": "<blockquote><p>a<br><i>&lt;3</i></p>"}'
     assert page(post, OEMBED_TYPE) == PageMetadata(title="Ann", description="a <3")
     assert page("[]", OEMBED_TYPE) == page("Not found", OEMBED_TYPE) == PageMetadata()
+
+
+def test_a_missing_end_tag_is_searched_for_once(monkeypatch: pytest.MonkeyPatch):
+    pattern = Mock(wraps=html_tags._END_TAGS["title"])
+    monkeypatch.setitem(html_tags._END_TAGS, "title", pattern)
+    found = page("<title>a<script></script>" * 50 + "<meta name=description content=b>")
+    assert (found.title, found.description, pattern.search.call_count) == ("a", "b", 1)

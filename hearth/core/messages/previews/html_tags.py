@@ -38,6 +38,7 @@ class PageTags(Struct):
 def find_tags(html: str) -> PageTags:
     """Collect the tags outside comments, scripts and inline images."""
     tags, position, open_elements, has_head_title = PageTags(), 0, set[str](), False
+    is_unclosed = False
     while match := _TAG.search(html, position):
         name, position = (match[1] or "").lower(), match.end()
         if not match[3]:
@@ -47,10 +48,11 @@ def find_tags(html: str) -> PageTags:
             _add_tag(tags, name, attributes, "noscript" in open_elements, has_head_title)
         elif name == "body":
             has_head_title = bool(tags.title)
-        elif match[2].endswith("/"):
-            continue
+        elif match[2].endswith("/") or (name == "title" and is_unclosed):
+            continue  # Searching again for a missing end tag would take quadratic time.
         elif name in _END_TAGS:
             end = _END_TAGS[name].search(html, position)
+            is_unclosed |= end is None
             if name == "title" and not tags.title and "svg" not in open_elements:
                 text = html[position : end.start()] if end else html[position:].partition("<")[0]
                 tags.title = decode_entities(text).strip()
