@@ -2,7 +2,7 @@
 
 from msgspec.structs import asdict, replace
 
-from hearth.actions.messages.files.attachments import find_linked_file
+from hearth.actions.messages.files.local_links import find_shareable_file
 from hearth.actions.messages.render import (
     decode_messages,
     load_message,
@@ -79,7 +79,7 @@ async def report_message(
     around = [other for other in (*older, *newer) if other.type in USER_MESSAGE_TYPES]
     context = sorted([*around, message], key=lambda other: other.id)
     await load_message_users(scope.runtime, context)
-    files = await _copy_evidence(scope.runtime, message)
+    files = await _copy_evidence(scope, message)
     reported = replace(_quote_message(scope, message), attachments=files)
     quotes = tuple(
         reported if other is message else _quote_message(scope, other) for other in context
@@ -122,15 +122,18 @@ def _build_report(scope: GuildScope, body: ReportCreate) -> Report:
     )
 
 
-async def _copy_evidence(runtime: Runtime, message: Message) -> tuple[Attachment, ...]:
+async def _copy_evidence(scope: MessageScope, message: Message) -> tuple[Attachment, ...]:
     """Return a message's files, and the local ones that it shares by a signed link.
 
+    The reporter must still be able to open a link, or a moderator could revive any expired one.
     The copies get their own IDs, so that the author's URLs still end with the originals.
     """
+    runtime = scope.runtime
+    message = runtime.renew_links(message)
     files, written_ms = [*message.attachments], message.edited_at_ms or created_ms(message.id)
     for link in filter(None, map(parse_file_link, find_preview_links(message.content))):
         is_shared = link.is_valid(runtime.settings.key, written_ms)
-        if is_shared and (row := await find_linked_file(runtime, link)):
+        if is_shared and (row := await find_shareable_file(scope, link)):
             files.append(
                 Attachment(
                     id=row.id,

@@ -8,7 +8,7 @@ from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.core.errors import CASE_DECIDED, UNKNOWN_CASE, UNKNOWN_CHANNEL
 from hearth.core.operations import OPERATOR
 from tests.support.actions.accounts import operate
-from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.attachments import uploaded_file
 from tests.support.actions.gifs import served_type
 from tests.support.actions.messages import post
@@ -104,15 +104,25 @@ async def test_a_reported_image_lasts_as_long_as_its_case(app: AppHarness, endin
     assert bool(await alerts(app)) == (ending == "purged author")
 
 
-@pytest.mark.parametrize("signed", [True, False])
-async def test_a_report_keeps_a_file_that_a_link_shares(app: AppHarness, signed: bool) -> None:
+@pytest.mark.parametrize(
+    ("source", "signed", "days", "kept"),
+    [
+        (TEXT, True, 2, True),
+        (TEXT, False, 2, False),
+        (HIDDEN, True, 0, True),
+        (HIDDEN, True, 2, False),
+    ],
+)
+async def test_a_report_keeps_a_file_that_a_link_shares(
+    app: AppHarness, source: int, signed: bool, days: int, kept: bool
+) -> None:
     channel = (await direct_message(app, BOB, CAT))["channel_id"]
-    original = await post(app, BOB, TEXT, {}, await uploaded_file(app))
+    original = await post(app, ANN, source, {}, await uploaded_file(app))
     url = original["attachments"][0]["url"]
-    message = await say(app, BOB, url if signed else url.partition("?")[0], channel)
-    app.clock.seconds += 2 * 86_400
-    await app.call("report_message", CAT, SPAM, **message)
-    await app.call("delete_message", BOB, channel_id=TEXT, message_id=int(original["id"]))
+    message = await say(app, CAT, url if signed else url.partition("?")[0], channel)
+    app.clock.seconds += days * 86_400
+    await app.call("report_message", BOB, SPAM, **message)
+    await app.call("delete_message", ANN, channel_id=source, message_id=int(original["id"]))
     (report,) = (await app.call("list_reports_as_operator", SHELL, {}))["reports"]
     files = report["context"][-1]["attachments"]
-    assert any([await served_type(app, file["url"]) for file in files]) == signed
+    assert any([await served_type(app, file["url"]) for file in files]) == kept
