@@ -56,7 +56,7 @@ from hearth.core.rate_limits import Rate
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import User
 from hearth.runtime.maintenance import purge_channels
-from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error
+from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error, hide_presence
 from hearth.runtime.oauth import require_grantor
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, Scope, UserScope
@@ -345,12 +345,11 @@ async def leave_dm(scope: ChannelScope) -> DmChannelObject:
         return rendered
     own_recipient = scope.snapshot.recipients[caller_id]
     if own_recipient.open:
-        await scope.commit(
-            save=[replace(own_recipient, open=False)],
-            events=[
-                DmChannelDelete(scope.channel, caller_id, other_recipient_ids(scope, caller_id))
-            ],
-        )
+        other_ids = other_recipient_ids(scope, caller_id)
+        events: list[Event] = [DmChannelDelete(scope.channel, caller_id, other_ids)]
+        for other_id in other_ids:
+            events += await hide_presence(scope.runtime, caller_id, other_id)
+        await scope.commit(save=[replace(own_recipient, open=False)], events=events)
     return rendered
 
 

@@ -42,7 +42,7 @@ from hearth.core.users.relationships import (
     relationship_object,
 )
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.moderation.dm_gate import is_unsanctioned_in
+from hearth.runtime.moderation.dm_gate import hide_presence, is_unsanctioned_in
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, RelationshipScope
 
@@ -184,6 +184,7 @@ async def _block(
     if theirs is not None and theirs.type != BLOCKED:
         delete.append(theirs)
         events.append(RelationshipRemove(user_id, caller_id, theirs.type, theirs.nickname))
+    events += await hide_presence(runtime, caller_id, user_id)
     await scope.commit(save=[after], delete=delete, events=events)
     await end_dm_call(runtime, caller_id, user_id)
 

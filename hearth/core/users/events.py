@@ -172,6 +172,8 @@ class FriendPresence(UserEvent):
 
     id: int
     presence: Presence | None
+    is_hidden: bool = False
+    """Whether only this viewer sees the user go offline."""
 
     def data(self, context: EventContext) -> Any:
         return friend_presence(self.id, self.presence)

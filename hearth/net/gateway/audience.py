@@ -69,11 +69,11 @@ class EventRouter:
     ) -> None:
         """Send to a user's sessions, or only to `sessions`. Bots receive it on one shard."""
         if isinstance(event, FriendPresence) and not self._runtime.presence.is_gossiped:
-            if event.presence is None:
+            if event.presence is not None:
+                self.online_friends.add(event.id)
+            elif not event.is_hidden:
                 self.online_friends.discard(event.id)
                 self.online_in_ready.discard(event.id)
-            else:
-                self.online_friends.add(event.id)
         if self._pending_sessions:
             for pending in self._pending_sessions.for_user(event.user_id):
                 if isinstance(event, FriendPresence):

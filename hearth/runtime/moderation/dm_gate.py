@@ -6,6 +6,7 @@ from hearth.core.errors import CANNOT_MESSAGE_USER, REACTION_BLOCKED, ApiError
 from hearth.core.guilds.channels import ChannelType
 from hearth.core.messages.dms.access import DmContext, is_dm_allowed
 from hearth.core.permissions import P, resolve_permissions
+from hearth.core.users.events import FriendPresence
 from hearth.core.users.models import User
 from hearth.core.users.relationships import RelationshipType
 from hearth.runtime.moderation.read_only import sanction_error
@@ -155,3 +156,19 @@ async def dm_denied_error(runtime: Runtime, sender: User, recipient: User) -> Ap
     if guilds and not await is_unsanctioned_in(runtime, sender.id, guilds):
         return ApiError(CANNOT_MESSAGE_USER, {"reason": "read-only member"})
     return ApiError(CANNOT_MESSAGE_USER)
+
+
+async def hide_presence(runtime: Runtime, user_id: int, viewer_id: int) -> list[FriendPresence]:
+    """Return the event that shows a user offline to someone who sees them only through their DM.
+
+    Call this before closing the DM or blocking the viewer, who can't tell the two apart.
+    """
+    metadata = runtime.metadata
+    relationship = await metadata.relationship(user_id, viewer_id)
+    if (
+        (relationship and relationship.type == RelationshipType.FRIEND)
+        or await metadata.shared_guilds(user_id, viewer_id, runtime.wall_ms())
+        or viewer_id not in await metadata.presence_watchers(user_id)
+    ):
+        return []
+    return [FriendPresence(viewer_id, user_id, None, is_hidden=True)]

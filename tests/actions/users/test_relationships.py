@@ -298,3 +298,22 @@ async def test_a_presence_is_listed_while_a_dm_is_open_on_both_sides(app: AppHar
     assert await listed() == [(BOB, "online")]
     await app.call("create_relationship", BOB, {"type": 2}, user_id=ANN)
     assert await listed() == []
+
+
+@pytest.mark.parametrize("is_stranger", [True, False])
+@pytest.mark.parametrize("order", [("close", "block"), ("block", "close")])
+async def test_a_stranger_who_ends_a_dm_goes_offline_once(
+    app: AppHarness, order: tuple[str, str], is_stranger: bool
+) -> None:
+    dm = int((await app.call("create_dm", CAT, {"recipient_id": str(BOB)}))["id"])
+    await app.call("create_message", CAT, {"content": "hi"}, channel_id=dm)
+    if is_stranger:
+        await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=CAT)
+    app.take_events()
+    for step in order:
+        if step == "close":
+            await app.call("delete_channel", CAT, channel_id=dm)
+        else:
+            await app.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
+        sent = [e for commit in app.commits for e in commit.events if e.name == "PRESENCE_UPDATE"]
+        assert [(e.user_id, e.id, e.presence) for e in sent] == [(BOB, CAT, None)] * is_stranger

@@ -12,6 +12,8 @@ const DELAY_MS = 300;
 
 /** Users with a DM. Their status is visible only if they have it open too, which only the server knows. */
 const uncertain = new Set<Id>();
+/** Users who went offline, or only closed their DM. A message opens it again. */
+const mayHaveClosed = new Set<Id>();
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 const isStranger = (id: Id) =>
@@ -47,6 +49,12 @@ addStore({
     CHANNEL_CREATE: checkRecipients,
     CHANNEL_DELETE: checkRecipients,
     GUILD_MEMBER_REMOVE: (d: { user: { id: Id } }) => check([d.user.id]),
+    PRESENCE_UPDATE(d: Presence & { guild_id?: Id }) {
+      if (d.status === "offline" && !d.guild_id) mayHaveClosed.add(d.user.id);
+      else mayHaveClosed.delete(d.user.id);
+    },
+    MESSAGE_CREATE: (d: { channel_id: Id }) =>
+      check(channels[d.channel_id]?.recipient_ids?.filter((id) => mayHaveClosed.delete(id)) ?? []),
     GUILD_DELETE: () => check(Object.keys(users)),
   },
 });
