@@ -8,6 +8,7 @@ import { Embeds } from "../src/parts/messages/embeds/Embeds.tsx";
 import { Markdown } from "../src/parts/messages/markup/Markdown.tsx";
 import Search from "../src/parts/messages/search/Search.tsx";
 import { connectionIs } from "../src/store/users/session.ts";
+import { statusOf } from "../src/store/users/users.ts";
 import * as toasts from "../src/ui/toast.tsx";
 import { GROUP, logIn, M1, message, receive, storedChannel, TEXT } from "./support/session.ts";
 
@@ -68,4 +69,24 @@ test("an invite to another server opens there, and this server never sees its co
   fireEvent.click(screen.getByRole("button", { name: "Open invite" }));
   expect(open.mock.calls.map(([url]) => String(url))).toEqual([invite]);
   expect(requestedPaths().join()).not.toContain("chess");
+});
+
+test("the join dialog recognizes a local invite under Discord's host", async () => {
+  respond([]);
+  respond({ code: "local" });
+  render(() => <AddGuild onClose={() => {}} />);
+  fireEvent.input(screen.getByRole("textbox"), { target: { value: "discord.gg/local" } });
+  expect(screen.queryByRole("button", { name: /^Join/ })).toBeNull();
+  await screen.findByRole("button", { name: /^Join/ });
+  expect(requestedPaths().at(-1)).toMatch(/invites\/local$/);
+});
+
+test("a stranger's status returns when a message reopens the DM", async () => {
+  const user = { id: "777", username: "stranger" };
+  receive("CHANNEL_CREATE", { id: "778", type: 1, recipients: [user] });
+  await import("../src/actions/users/strangers.ts");
+  receive("PRESENCE_UPDATE", { user, status: "offline" });
+  server.mockImplementation(() => Promise.resolve(Response.json([{ user, status: "idle" }])));
+  receive("MESSAGE_CREATE", { ...message(M1), channel_id: "778", guild_id: undefined });
+  await expect.poll(() => statusOf(user.id), { timeout: 30_000 }).toBe("idle");
 });

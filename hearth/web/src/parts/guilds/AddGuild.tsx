@@ -2,7 +2,8 @@
 import { createSignal, type JSX, Show } from "solid-js";
 import { acceptInvite } from "../../actions/guilds/guilds.ts";
 import { myRequests } from "../../actions/community/welcome.ts";
-import { parseInvite } from "../../core/moderation/invites.ts";
+import { localTarget } from "../../actions/messages/markup/localLinks.ts";
+import { parseInvite, type PastedInvite } from "../../core/moderation/invites.ts";
 import { dialogs } from "../../i18n/dialogs.ts";
 import { safety } from "../../i18n/safety.ts";
 import { session } from "../../store/users/session.ts";
@@ -22,7 +23,11 @@ export default function AddGuild(props: { onClose: () => void }): JSX.Element {
   const [link, setLink] = createSignal("");
   const [asked, setAsked] = createSignal(false);
   createBackgroundResource(() => myRequests().then((found) => setAsked(found.length > 0)));
-  const invite = () => parseInvite(link(), location.origin);
+  const invite = (): PastedInvite => {
+    const pasted = parseInvite(link(), location.origin);
+    const target = pasted.kind === "foreign" ? localTarget(pasted.url) : undefined;
+    return target?.kind === "invite" ? { kind: "local", code: target.id } : pasted;
+  };
   const hint = () => {
     const pasted = invite();
     if (pasted.kind === "foreign") return safety.invite.foreign({ host: pasted.host });
