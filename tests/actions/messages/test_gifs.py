@@ -1,6 +1,7 @@
 """GIF and video links, favorites, and search through a provider."""
 
 from collections.abc import AsyncIterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,13 +12,17 @@ from hearth.config.sections import Config, GifsConfig, OutboundConfig
 from hearth.core import errors
 from hearth.core.errors import ApiError, ErrorSpec
 from hearth.core.messages.files.attachments import IS_ANIMATED, SIGNED_URL_TTL_S
+from hearth.core.messages.gifs.models import GIF_LIBRARY
 from hearth.core.permissions import P
 from hearth.net.outbound.policy import OutboundPolicy
 from hearth.server.gifs import start_gifs
 from hearth.server.operator.stored_settings import LiveSettings
+from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, TEXT, AppHarness
 from tests.support.actions.attachments import post, uploaded_file
+from tests.support.actions.exports import export
 from tests.support.actions.gifs import configure, delete, served_type
+from tests.support.actions.retention import run_for, set_rule
 from tests.support.fakes.gif_site import API_KEY, GIPHY_OUTAGE, GifSite, gif_site
 from tests.support.samples.images import animation
 
@@ -256,3 +261,25 @@ async def test_direct_mode_never_contacts_the_provider(
     file = f"https://cdn.{provider}.com/a.gif"
     await chat.post(f"{site.url}/redirect?to={file} {site.url}/p?image={file} {file}")
     assert ({request.path for request in site.requests}, lookups) == ({"/redirect", "/p"}, [])
+
+
+@pytest.mark.parametrize("limit", ["message_days", "file_days"])
+async def test_retention_removes_a_favorite_upload(app: AppHarness, limit: str) -> None:
+    await star_upload(app)
+    await set_rule(app, GUILD, **{limit: 2})
+    await run_for(app, 1.9)
+    (gif,) = await favorites(app)
+    await run_for(app, 0.2)
+    assert (await favorites(app), await served_type(app, gif["src"])) == ([], None)
+
+
+async def test_favorites_are_exported_and_end_with_the_account(
+    app: AppHarness, tmp_path: Path
+) -> None:
+    for leader in app.leaders:
+        leader.settings.data = tmp_path
+    await star_upload(app)
+    (gif,) = await favorites(app)
+    assert gif["key"] in str((await export(app, BOB))["settings"])
+    await operate(app, "delete_user", {"user": "bob"})
+    assert await app.leader.metadata.setting(BOB, GIF_LIBRARY) is None

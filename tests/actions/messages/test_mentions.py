@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -10,6 +11,7 @@ from hearth.actions.users import mentions
 from hearth.core.errors import UNKNOWN_MESSAGE, USERS_ONLY
 from hearth.core.guilds.members import Member
 from hearth.core.permissions import P
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.users.models import User
 from tests.support.actions.app import ANN, BOB, CAT, GUILD, HIDDEN, MODS, TEXT, AppHarness
 
@@ -341,3 +343,19 @@ async def test_muting_all_dms_clears_their_badges(app: AppHarness):
     for muted, count in ((False, 1), (True, 0)):
         await app.call("update_notification_settings", BOB, {"muted": muted}, guild_id="@me")
         assert (await app.call("get_unread_state", BOB, channel_id=dm))["mention_count"] == count
+
+
+async def test_edits_and_unread_marks_survive_a_database_outage(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sent = await app.call("create_message", ANN, {"content": f"<@{BOB}>"}, channel_id=TEXT)
+    outage = AsyncMock(side_effect=DatabaseUnavailableError("down", retry_s=1))
+    monkeypatch.setattr(app.leader.metadata, "message_mentions", outage)
+    calls = {
+        "update_message": {"content": "x"},
+        "ack_message": {"manual": True, "mention_count": 0},
+    }
+    for name, body in calls.items():
+        app.leader.mentions.is_dirty = True
+        await app.call(name, ANN, body, channel_id=TEXT, message_id=int(sent["id"]))
+    assert outage.await_count == 2
