@@ -4,6 +4,7 @@ A server can't tell downtime from a system clock that jumped ahead. So this cloc
 clock at a limited rate, which leaves the operator time to notice.
 """
 
+from hearth.core.ids import created_ms
 from hearth.core.moderation.retention.models import DAY_MS, MAX_CLOCK_RATE, MIN_WALL_MS
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.metadata import MetadataStore
@@ -47,6 +48,11 @@ class ExpiryClock:
     def wait_ms(self, deadline_ms: int) -> int:
         """Return the uptime until this clock reaches a time."""
         return max(deadline_ms - self._wall_ms(), (deadline_ms - self.now_ms()) // MAX_CLOCK_RATE)
+
+    async def start(self, newest_id: int) -> None:
+        """Continue from the stored time or, if an earlier version stored none, the newest ID."""
+        self._set(min(created_ms(newest_id), self._wall_ms()))
+        await self.sync()
 
     async def sync(self) -> None:
         """Adopt a newly stored time. Call this regularly, or uptime adds up to allow a jump."""

@@ -83,7 +83,7 @@ async def open_runtime(
             directory = await open_metadata(data, metadata, fence)
         stack.push_async_callback(directory.close)
         await asyncio.to_thread(addresses.record, "metadata")
-        has_users = bool(await directory.greatest_id())
+        greatest_id = await directory.greatest_id()
         # Closes after the tasks, because one of them writes to it.
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(index.close)
@@ -93,7 +93,7 @@ async def open_runtime(
             log = await open_messages(
                 data,
                 config.storage.messages,
-                new=not has_users,
+                new=not greatest_id,
                 alone=metadata is None,
                 holder=None if agent is None else agent.holder.id,
                 on_fenced=(lambda: None) if agent is None else agent.on_fenced,
@@ -147,7 +147,7 @@ async def open_runtime(
             search=index,
             backups=backups,
         )
-        await runtime.expiry_clock.sync()
+        await runtime.expiry_clock.start(max(greatest_id, ids.last))
         runtime.operator.settings = live = await LiveSettings.open(config, runtime)
         if agent is None and live.config.backups.place is not None:
             runtime.backups.schedule = BackupScheduler(live.config, runtime)

@@ -7,6 +7,7 @@ from hearth.actions.moderation.retention.pending import count_pending
 from hearth.actions.moderation.undo.expiry import PERIOD_CURSOR
 from hearth.actions.operator.alerts import clear_alert, raise_alert
 from hearth.actions.operator.operator_log import log_operator_action
+from hearth.actions.operator.retention import review_server_rule
 from hearth.core.ids import first_id
 from hearth.core.moderation.retention.models import DAY_MS, GRACE_MS, MAX_CLOCK_RATE
 from hearth.core.operations import operation
@@ -24,6 +25,7 @@ _NEXT_PERIOD_CURSOR, _DEADLINE_CURSOR = f"{PERIOD_CURSOR}-next", f"{PERIOD_CURSO
 async def update_expiry_alerts(runtime: Runtime) -> None:
     """Raise or clear each alert."""
     await _check_clock(runtime)
+    await review_server_rule(runtime)
     await _check_rules(runtime)
     await _check_undo_period(runtime)
 
@@ -42,8 +44,8 @@ async def _check_clock(runtime: Runtime) -> None:
         await clear_alert(runtime, "expiry-clock")
         return
     text = (
-        "The server was off for more than a day, or its clock jumped ahead. Retention and other"
-        f" deletions by age are behind, and catch up at {MAX_CLOCK_RATE} hours per hour."
+        "The server was off or unused for more than a day, or its clock jumped ahead. Retention"
+        f" and other deletions by age are behind, and catch up at {MAX_CLOCK_RATE} hours per hour."
         if skew_ms > 0
         else "The clock went back by more than a day, which delays retention and other deletions."
     )
@@ -54,7 +56,7 @@ async def _check_clock(runtime: Runtime) -> None:
 async def _check_rules(runtime: Runtime) -> None:
     """Cover the server's rule, restored rules and imports. Guilds get their own warning."""
     rules = await runtime.metadata.led_retention_rules(None)
-    waiting = [rule for rule in rules if rule.is_waiting and not rule.author_id]
+    waiting = [rule for rule in rules if rule.is_waiting and not (rule.guild_id and rule.author_id)]
     imports = await import_deadlines(runtime) if rules else {}
     # Counting reads the history, and a changed text would show the alert again.
     causes = (

@@ -52,7 +52,7 @@ async def cancel_waiting_rules(
     """Return the rows that drop these members' waiting limits, including audit entries."""
     rows: list[Entity] = []
     for rule in await runtime.metadata.guild_retention_rules(guild_id) if author_ids else ():
-        if rule.is_waiting and rule.author_id in author_ids:
+        if rule.guild_id and rule.is_waiting and rule.author_id in author_ids:
             after = rule.with_limits(rule.enforced.normalized(), runtime.make_id())
             entry = AuditEntry(
                 id=after.revision,

@@ -10,6 +10,7 @@ from hearth.actions.operator.expiry_alerts import update_expiry_alerts
 from hearth.actions.users.auth.revoked_sessions import REVOKED_LINK_KIND
 from hearth.actions.users.auth.tickets import SPENT_LINK_KIND
 from hearth.core.imports.models import ImportRun
+from hearth.core.moderation.retention.forms import ServerRetentionForm
 from hearth.core.operations import OPERATIONS, OPERATOR
 from hearth.core.serialization import timestamp
 from hearth.core.users.auth.models import OneTimeLink
@@ -17,6 +18,7 @@ from hearth.runtime.dispatch import dispatch
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
 from hearth.store.metadata.schema import TABLES
+from tests.support.actions.accounts import operate
 from tests.support.actions.app import ANN, BOB, GUILD, HIDDEN, TEXT, AppHarness
 from tests.support.actions.retention import DAY_S, post, run_for, set_rule, texts
 
@@ -55,7 +57,7 @@ async def restart(app: AppHarness, patch: pytest.MonkeyPatch, days: int) -> None
     patch.setattr(app.clock, "wall", lambda: wall() + days * DAY_S)
     for leader in app.leaders:
         leader.expiry_clock = ExpiryClock(app.clock, leader.metadata)
-        await leader.expiry_clock.sync()
+        await leader.expiry_clock.start(await leader.metadata.greatest_id())
 
 
 async def run_jobs(app: AppHarness) -> dict[str, Any]:
@@ -150,3 +152,35 @@ async def test_a_shorter_undo_period_waits_a_day(app: AppHarness) -> None:
         assert ("Actions: 1." in (await alerts(app)).get("undo-period", "")) == is_waiting
         await app.run_job(erase_expired)
         assert bool(await app.leader.metadata.list_deleted_channels(GUILD)) == is_waiting
+
+
+async def test_the_first_start_after_an_upgrade_doubts_the_clock(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await app.call("delete_channel", ANN, channel_id=HIDDEN)
+    await restart(app, monkeypatch, 400)
+    assert (await run_jobs(app))["deleted_channels"]
+    assert (await alerts(app)).keys() == {"expiry-clock"}
+
+
+@pytest.mark.parametrize("action", ["suspend_user", "remove_operator"])
+async def test_a_waiting_server_rule_ends_with_its_authors_access(
+    app: AppHarness, action: str
+) -> None:
+    for name in ("ann", "bob"):
+        await operate(app, "add_operator", {"user": name})
+    await post(app, "old")
+    await set_rule(app, 0, message_days=30)
+    await run_for(app, 2)
+    form = ServerRetentionForm(message_days=1, file_days=None)
+    await dispatch(
+        app.entry, OPERATIONS["set_server_retention"], OPERATOR, {"person_id": BOB}, form
+    )
+    await app.call("delete_guild_member", ANN, guild_id=GUILD, user_id=BOB)  # No guild has a say.
+    await run_for(app, 0)
+    assert "retention" in await alerts(app)
+    await operate(app, action, {"user": "bob"})
+    assert "retention" not in await alerts(app)
+    for days, left in ((2, ["old"]), (30, [])):
+        await run_for(app, days)
+        assert await texts(app) == left

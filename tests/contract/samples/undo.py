@@ -70,6 +70,7 @@ retention = RetentionRule(
     interim=RetentionLimits(message_days=90),
     wait_ms=5,
     clock_ms=1_760_000_000_000,
+    author_id=ANN,
 )
 
 UNDOS: list[Struct] = [

@@ -69,4 +69,4 @@ async def _load_waiting(scope: GuildScope) -> list[RetentionRule]:
 
 
 def _waiting(rules: Iterable[RetentionRule]) -> list[RetentionRule]:
-    return [rule for rule in rules if rule.is_waiting and rule.author_id]
+    return [rule for rule in rules if rule.guild_id and rule.is_waiting and rule.author_id]

@@ -113,7 +113,7 @@ class RetentionRule(Struct, frozen=True, kw_only=True):
     jumps past the expiry clock.
     """
     author_id: int | None = None
-    """The member who last edited the rule. None if the operator set or restored it."""
+    """The user who last edited the rule. None if a command set or restored it."""
 
     @property
     def enforced(self) -> RetentionLimits:
