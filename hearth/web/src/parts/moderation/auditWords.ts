@@ -49,7 +49,7 @@ export function deedOf<By extends Parameters<Deeds["community"]>[0]["by"]>(entry
   const deeds = text.deeds;
   const name = id ? (person?.(id) ?? nameIn(guildId, id)) : text.deleted;
   const role = (id && roles[guildId]?.[id]?.name) || target(entry);
-  const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}` };
+  const rules = { by, channel: channelOf(id), target: options.type === "1" ? nameIn(guildId, options.id ?? "") : `@${options.role_name ?? "everyone"}`.replace(/^@@/, "@") };
   const code = String(value(entry, "code", "old_value") ?? value(entry, "code", "new_value") ?? "");
   const where = channelOf(options.channel_id);
   if (entry.changes?.[0]?.key === "restored_messages") return deeds.restored({ by });
