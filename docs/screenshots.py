@@ -14,14 +14,16 @@ ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))
 
 from PIL import Image  # noqa: E402
-from playwright.async_api import Page, async_playwright  # noqa: E402
+from playwright.async_api import Browser, Page, async_playwright  # noqa: E402
 
 from tests.demo.community import Demo, create_demo  # noqa: E402
-from tests.demo.content import COMMUNITY, OWNER  # noqa: E402
+from tests.demo.content import COMMUNITY, MEMBER, OWNER  # noqa: E402
 from tests.support.e2e.browser import CHROMIUM, CHROMIUM_ARGS, WebUser  # noqa: E402
+from tests.support.e2e.phone import PHONE  # noqa: E402
 from tests.support.harness import Server  # noqa: E402
 from tests.support.samples.dce_export import write_export  # noqa: E402
 
+VOICE_STATE_UPDATE = 4
 SETTLE_MS = 1500
 """Time for images to load and for animations to end."""
 
@@ -29,9 +31,14 @@ SETTLE_MS = 1500
 async def save(page: Page, name: str, scheme: Literal["dark", "light"] = "dark") -> None:
     """Write a screenshot with a palette, which keeps the repository small."""
     await page.emulate_media(color_scheme=scheme)
+    await page.wait_for_load_state("networkidle")
     await page.wait_for_timeout(SETTLE_MS)
+    for offer in await page.get_by_role("button", name="Not now").all():
+        await offer.dispatch_event("click")
+        await page.wait_for_timeout(SETTLE_MS)
     image = Image.open(BytesIO(await page.screenshot())).convert("RGB")
-    file = ROOT / "docs" / "images" / f"{name}-{image.width}-{scheme}.png"
+    width = await page.evaluate("innerWidth")
+    file = ROOT / "docs" / "images" / f"{name}-{width}-{scheme}.png"
     image.quantize(256, Image.Quantize.MAXCOVERAGE, kmeans=1000).save(file, optimize=True)
 
 
@@ -39,6 +46,7 @@ async def take_tour(page: Page, server: Server, demo: Demo) -> None:
     """Visit each screen that the documentation shows."""
     await page.goto(server.url + demo.path("general"))
     await page.locator("article").first.wait_for()
+    await page.get_by_text("Playing Chess").wait_for()
     await save(page, "channel")
     await save(page, "channel", "light")
 
@@ -64,6 +72,28 @@ async def take_tour(page: Page, server: Server, demo: Demo) -> None:
     await save(page, "import")
 
 
+async def show_phone(browser: Browser, server: Server, demo: Demo) -> None:
+    """Open the main channel on a phone."""
+    page = (await WebUser.open(browser, server, OWNER, device_scale_factor=2, **PHONE)).page
+    await page.goto(server.url + demo.path("general"))
+    await page.locator("article").first.wait_for()
+    await save(page, "phone", "light")
+    await page.close()
+
+
+async def show_call(page: Page, server: Server, demo: Demo) -> None:
+    """Join a voice channel. The other members join without media, which saves a browser each."""
+    await page.goto(server.url + demo.path("general"))
+    await page.get_by_role("link", name="Lobby, voice").click()
+    await page.locator("[data-voice=connected]").wait_for()
+    lobby = {"guild_id": str(demo.guild), "channel_id": demo.channels["Lobby"], "self_deaf": False}
+    for name in (MEMBER, "mole", "elephant", "panda", "lobster"):
+        gateway = await demo.clients[name].connect(intents=0)
+        await gateway.send(VOICE_STATE_UPDATE, lobby | {"self_mute": name == "panda"})
+    await page.mouse.move(0, 0)
+    await save(page, "call")
+
+
 async def main(server: Server) -> None:
     """Create the demo community, and open it as its owner."""
     demo = await create_demo(server)
@@ -71,6 +101,8 @@ async def main(server: Server) -> None:
         browser = await playwright.chromium.launch(executable_path=CHROMIUM, args=CHROMIUM_ARGS)
         owner = await WebUser.open(browser, server, OWNER, viewport={"width": 1440, "height": 900})
         await take_tour(owner.page, server, demo)
+        await show_phone(browser, server, demo)
+        await show_call(owner.page, server, demo)
 
 
 if __name__ == "__main__":
