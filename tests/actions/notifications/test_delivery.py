@@ -387,6 +387,7 @@ async def test_damaged_preferences_do_not_stop_others(
     await app.leader.write([UserSetting(user_id=CAT, kind=PREFERENCES_SETTING_KIND, data=b"{")])
     await say(app, ANN, f"<@{BOB}>")
     await say(app, ANN, "hello", channel)
+    assert await app.leader.metadata.get_keywords(None) == {}
     assert sorted(await phones.new()) == [(BOB, "ann: @bob"), (BOB, "hello")]
 
 

@@ -1,6 +1,7 @@
 """Batched SQL queries for notification settings and decisions."""
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
 
 import msgspec
 
@@ -99,7 +100,13 @@ class NotificationQueries(BaseQueries):
             else:
                 condition, parameter = connection.in_condition("user_id", user_ids)
                 rows = SETTINGS.few(connection, f"{clause} AND {condition}", (parameter,))
-            return {r.user_id: words for r in rows if (words := parse_preferences(r.data).keywords)}
+            keywords: dict[int, tuple[str, ...]] = {}
+            for row in rows:
+                # One damaged row must not stop everyone's mention counts.
+                with suppress(msgspec.DecodeError):
+                    if words := parse_preferences(row.data).keywords:
+                        keywords[row.user_id] = words
+            return keywords
 
         return await self._database.read(read)
 

@@ -41,6 +41,8 @@ export const consoleServer = texts("consoleServer", {
     updates: "Open updates",
     imports: "Open imports",
     checks: "Open checks",
+    retention: "Open retention",
+    settings: "Open settings",
     mail: "Open email and push",
     voice: "Open voice",
     people: "Open people",

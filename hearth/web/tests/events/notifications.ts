@@ -26,13 +26,13 @@ function staleChannels(): () => string[] {
 }
 
 /** Start with a notification about M2, and compare the texts of the open ones. */
-const changesNotifications = (payload: object, expected: string[], ignored?: object): Row => async ({ eventuallySets, keeps }) => {
+const changesNotifications = (payload: object, expected: string[], ignored?: object, prepare?: () => void): Row => async ({ eventuallySets, keeps }) => {
   const open = new Map<string, string>();
   vi.stubGlobal("Notification", class {
     static permission = "granted";
     close: () => void;
-    constructor(_title: string, { tag = "", body = "" }: NotificationOptions) {
-      open.set(tag, body);
+    constructor(title: string, { tag = "", body = "" }: NotificationOptions) {
+      open.set(tag, tag.startsWith("call") ? title : body);
       this.close = () => open.delete(tag);
     }
   });
@@ -43,11 +43,17 @@ const changesNotifications = (payload: object, expected: string[], ignored?: obj
   setCallSound(false);
   startAlerts();
   receiveMentions(M2);
+  prepare?.();
   await vi.runOnlyPendingTimersAsync();
   const texts = () => [...open.values()];
   if (ignored) keeps(ignored, texts);
   await eventuallySets(payload, texts, expected);
 };
+
+function ring(): void {
+  receive("MESSAGE_CREATE", message(M3, { channel_id: GROUP, type: 3, content: "" }));
+  receive("CALL_CREATE", { channel_id: GROUP, message_id: M3, ringing: [ann.id], voice_states: [{ user_id: bob.id, channel_id: GROUP }] });
+}
 
 export const notificationRows: Table = {
   "store/notifications/reads.ts": {
@@ -111,6 +117,8 @@ export const notificationRows: Table = {
     MESSAGE_ACK: changesNotifications({ channel_id: TEXT, message_id: M2 }, [], { channel_id: TEXT, message_id: M1 }),
     MESSAGE_DELETE: changesNotifications({ channel_id: TEXT, id: M2 }, [], { channel_id: TEXT, id: M1 }),
     MESSAGE_DELETE_BULK: changesNotifications({ channel_id: TEXT, ids: [M1, M2] }, [], { channel_id: TEXT, ids: [M1, M3] }),
+    CALL_UPDATE: changesNotifications({ channel_id: GROUP, ringing: [], missed: [ann.id] }, ["bob: hello", "Missed call from bob"], undefined, ring),
+    CALL_DELETE: changesNotifications({ channel_id: GROUP }, ["bob: hello", "Missed call from bob"], undefined, ring),
     MESSAGE_REMINDER_DUE: changesNotifications(savedEntry(M1, "buy clay"), ["bob: hello", "buy clay"]),
     GUILD_SCHEDULED_EVENT_REMINDER: changesNotifications({ guild_id: GUILD, guild_scheduled_event_id: NEW, title: "Fair", body: "Starts soon" }, ["bob: hello", "Starts soon"]),
     NOTIFICATION_PREFERENCES_UPDATE({ sets }) {
@@ -121,6 +129,7 @@ export const notificationRows: Table = {
   "parts/shell/hints/hints.ts": {
     async MESSAGE_CREATE({ sets, keeps }) {
       // The module remembers the user's first message, so it must not see those of other rows.
+      vi.stubGlobal("isSecureContext", false);
       const { currentHint } = await import("../../src/parts/shell/hints/hints.ts");
       vi.spyOn(media, "touch").mockReturnValue(true);
       vi.spyOn(install, "canInstall").mockReturnValue(true);

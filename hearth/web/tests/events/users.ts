@@ -35,12 +35,28 @@ const forgetsStatus = (shared: object, payload: object): Row => ({ sets, keeps }
 };
 const dm = { id: NEW, type: 1, recipients: [bob], last_message_id: M1 };
 
+function closeDmAsStranger(): void {
+  receive("READY", ready({ guilds: [], private_channels: [dm] }));
+  vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));
+  receive("PRESENCE_UPDATE", { ...idle, status: "offline" });
+}
+
 export const userRows: Table = {
   "actions/users/strangers.ts": {
     async CHANNEL_CREATE({ eventuallySets }) {
       receive("READY", ready({ guilds: [] }));
       vi.stubGlobal("fetch", () => Promise.resolve({ ok: true, status: 200, headers: new Headers(), json: () => [idle] }));
       await eventuallySets(dm, () => statusOf(bob.id), "idle");
+    },
+    async MESSAGE_CREATE({ eventuallySets }) {
+      closeDmAsStranger();
+      await eventuallySets(message(M1, { channel_id: dm.id }), () => statusOf(bob.id), "idle");
+    },
+    PRESENCE_UPDATE({ sets }) {
+      closeDmAsStranger();
+      sets({ ...idle, status: "dnd" }, () => statusOf(bob.id), "dnd");
+      receive("MESSAGE_CREATE", message(M1, { channel_id: dm.id }));
+      expect(statusOf(bob.id)).toBe("dnd");
     },
     RELATIONSHIP_ADD: forgetsStatus({ private_channels: [dm] }, { id: bob.id, type: 2 }),
     RELATIONSHIP_REMOVE: forgetsStatus({ relationships: [friend] }, friend),

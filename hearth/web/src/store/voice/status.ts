@@ -1,4 +1,4 @@
-// What the screen says about the user's call: whether audio flows, what restricts it, and why it has ended.
+// The displayed status of the user's call: whether audio flows, what restricts it, and why it has ended.
 import { voice as text } from "../../i18n/voice.ts";
 import type { Failure } from "../../voice/machine.ts";
 import { isPrivate, isReadOnly, may } from "../guilds/channels.ts";

@@ -1,4 +1,4 @@
-// What a logged-in user has on every screen: shortcuts, the quick switcher, incoming calls and the call bar.
+// The parts on every screen after login: shortcuts, the quick switcher, incoming calls and the call bar.
 import { createEffect, type JSX, onCleanup, Show, Suspense } from "solid-js";
 import { lazy } from "../../ui/loading/lazy.ts";
 import { closeDialog, dialog } from "../../parts/shell/dialogs.ts";

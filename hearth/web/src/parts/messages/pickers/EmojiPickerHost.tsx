@@ -10,7 +10,7 @@ export interface Asked {
   at: Box;
   guildId?: Id;
   choose: (emoji: Emoji) => void;
-  /** What takes several emoji. Shift keeps the picker open for both, and a touch screen does for text. */
+  /** The target, if it takes several emoji. Shift keeps the picker open for both, and a touch screen does for text. */
   several?: "text" | "reactions";
 }
 
