@@ -1,7 +1,9 @@
 // @vitest-environment happy-dom
 // What the user is told about their call, after each change from outside the tab.
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { join, leave, setMuted } from "../src/actions/voice/voice.ts";
+import { join, leave, retry, setMuted } from "../src/actions/voice/voice.ts";
+import { printableTalkKey } from "../src/parts/shell/keyboard/focus.ts";
+import { startVideoCall } from "../src/parts/voice/showCall.ts";
 import "../src/parts/voice/notices.ts";
 import { began, connectionIs } from "../src/store/users/session.ts";
 import { callStatus, expectsAudio, restriction } from "../src/store/voice/status.ts";
@@ -28,9 +30,14 @@ import {
   VOICE,
 } from "./support/session.ts";
 
-const { command, listeners } = vi.hoisted(() => ({ command: vi.fn(), listeners: [] as TalkListener[] }));
+const { command, openCamera, listeners } = vi.hoisted(() => ({
+  command: vi.fn(),
+  openCamera: vi.fn(),
+  listeners: [] as TalkListener[],
+}));
 vi.mock("../src/actions/users/session.ts", () => ({ command, connection: null }));
 vi.mock("../src/actions/voice/remotes/receiver.ts", () => ({}));
+vi.mock("../src/voice/devices.ts", () => ({ openCamera }));
 vi.mock("../src/voice/talk.ts", () => ({
   Talk: function (...parameters: TalkListener[]) {
     listeners.push(parameters[4] as TalkListener);
@@ -191,4 +198,35 @@ test("others see a failed microphone as muted, and a lost unmute is repeated", (
   update();
   vi.advanceTimersByTime(60_000);
   expect(requests().map((d) => d.self_mute)).toEqual([true, false, false]);
+});
+
+test("a channel that requires push to talk keeps the key out of the message box", () => {
+  expect(printableTalkKey()).toBeUndefined();
+  deny(USE_VAD);
+  expect(printableTalkKey()).toBe("Backquote");
+});
+
+test.each([GROUP, VOICE])("a video call rings, and its camera never starts in a later call (%#)", async (channelId) => {
+  const [fetch, stop] = [vi.fn(() => Promise.resolve(Response.json({}))), vi.fn()];
+  const permission = Promise.withResolvers();
+  vi.stubGlobal("fetch", fetch);
+  openCamera.mockReturnValue(permission.promise);
+  startVideoCall(storedChannel(GROUP));
+  await vi.dynamicImportSettled();
+  join(storedChannel(channelId));
+  permission.resolve({ getTracks: () => [{ stop }], getVideoTracks: () => [] });
+  await vi.dynamicImportSettled();
+  expect(fetch).toHaveBeenCalledWith(expect.stringContaining(`${GROUP}/call/ring`), expect.anything());
+  expect([own.camera !== null, stop.mock.calls.length]).toEqual(channelId === GROUP ? [true, 0] : [false, 1]);
+});
+
+test("a call whose code fails to load says so, and can be retried", async () => {
+  vi.doMock("../src/actions/voice/remotes/receiver.ts", () => Promise.reject(new Error("offline")));
+  receive("VOICE_SERVER_UPDATE", { guild_id: GUILD, token: "token" });
+  await vi.dynamicImportSettled();
+  vi.doMock("../src/actions/voice/remotes/receiver.ts", () => ({}));
+  expect([own.phase, own.failure?.again]).toEqual(["failed", true]);
+  retry();
+  await connect();
+  expect(own.phase).toBe("connected");
 });

@@ -7,6 +7,7 @@ import { downloadChunk } from "../src/api/chunks.ts";
 import { Refusal } from "../src/core/api/refusal.ts";
 import { Placeholder } from "../src/parts/shell/LoadStatus.tsx";
 import { createLoadReporter, failures, unreportedFailures } from "../src/ui/loading/failures.ts";
+import { KeyBuffer } from "../src/ui/loading/KeyBuffer.ts";
 import { lazy } from "../src/ui/loading/lazy.ts";
 import { LoadError } from "../src/ui/loading/LoadError.tsx";
 import { createBackgroundResource, createResource } from "../src/ui/loading/resource.ts";
@@ -101,4 +102,28 @@ test("a reported load is repeated until it succeeds", async () => {
   });
   await vi.advanceTimersByTimeAsync(60_000);
   expect([attempts, failures()]).toEqual([3, []]);
+});
+
+test("keys typed during a load are replayed as text, and never hold the push-to-talk key", async () => {
+  const replayed: string[][] = [];
+  const record = (event: KeyboardEvent) => {
+    replayed.push([event.key, event.code]);
+    event.preventDefault();
+  };
+  const field = render(() => <input on:keydown={record} />).getByRole("textbox");
+  const buffer = render(() => <KeyBuffer target="input" onCancel={() => {}} />);
+  for (const init of [
+    { key: "`", code: "Backquote" },
+    { key: "@", ctrlKey: true, altKey: true },
+    { key: "r", ctrlKey: true },
+  ]) {
+    document.body.dispatchEvent(Object.assign(new KeyboardEvent("keydown", init), { getModifierState: () => init.key === "@" }));
+  }
+  field.focus();
+  buffer.unmount();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(replayed).toEqual([
+    ["`", ""],
+    ["@", ""],
+  ]);
 });

@@ -97,7 +97,7 @@ function awaitCause(expectsToken = !currentTalk()): void {
 export function join(channel: Channel): void {
   if (isAgeGated(channel.id)) return;
   if (store.own.channelId === channel.id && store.own.phase !== "failed") return;
-  void loadTalk();
+  loadTalk().catch(() => {});
   if (encryptionMode(channel) !== "off") preloadWorker();
   const guildId = channel.guild_id ?? null;
   const { phase, guildId: was } = store.own;
@@ -238,8 +238,9 @@ async function connect(server: store.Server): Promise<void> {
   if (sessionId && voice.channel_id !== channelId) room.setMoved({ from: channelId, to: voice.channel_id });
   sessionId = voice.session_id;
   store.ownIs({ phase: "connecting", reconnected: store.own.again, channelId: voice.channel_id, failure: null, quality: null });
-  const { Talk } = await loadTalk();
+  const Talk = (await loadTalk().catch(() => null))?.Talk;
   if (store.server() !== server || store.own.phase !== "connecting" || currentTalk()) return;
+  if (!Talk) return fail(NO_ANSWER);
   const mine = store.myVoice();
   if (mine && differs(mine)) ask(voice.channel_id, guildId);
   const identity = { server_id: server.home, channel_id: voice.channel_id, user_id: myId(), session_id: voice.session_id, token: server.token };

@@ -27,14 +27,16 @@ export function replaceTalk(next: Talk | null): Talk | null {
 
 export const encryptionMode = (channel?: Channel): string => (channel && isStage(channel) ? "off" : (channel?.voice_encryption ?? "preferred"));
 
+/** Return whether the user has chosen push to talk, or their channel requires it. */
+export const usesPushToTalk = (): boolean => device.mode() === "push" || (myChannel() !== undefined && !may(myChannel(), "USE_VAD"));
+
 /** Return how the person wants to speak and hear now. */
 export function wishes(): Wishes {
   const channel = myChannel();
-  const push = device.mode() === "push" || (channel !== undefined && !may(channel, "USE_VAD"));
   return {
     muted: isMuted() || silenced() || Boolean(myVoice()?.mute),
     deafened: own.selfDeaf,
-    push,
+    push: usesPushToTalk(),
     held,
     remoteUntil,
     thresholdDb: device.autoThreshold() ? null : device.threshold(),

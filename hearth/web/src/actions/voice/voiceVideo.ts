@@ -21,13 +21,15 @@ function isForbidden(): boolean {
 
 /** Turn the camera on or off. Throws `NoDevice`. */
 export async function setCameraOn(on: boolean): Promise<void> {
-  await show("camera", on ? await (await loadDevices()).openCamera(camera()) : null);
+  const { channelId } = own;
+  await show("camera", on ? await (await loadDevices()).openCamera(camera()) : null, channelId);
 }
 
 /** Share the screen, window or tab that the person chooses, or stop sharing. Throws `NoDevice`. */
 export async function setScreenOn(on: boolean): Promise<void> {
+  const { channelId } = own;
   const media = on ? await (await loadDevices()).openScreen(streamQuality()) : null;
-  if (media || !on) await show("screen", media);
+  if (media || !on) await show("screen", media, channelId);
 }
 
 /** Change the quality of screen sharing, also while it is live. */
@@ -56,8 +58,9 @@ async function switchCamera(): Promise<void> {
 }
 
 /** Show video, or stop. It outlives a lost connection, and the next one shows it again. */
-async function show(what: keyof Shows, media: MediaStream | null): Promise<void> {
-  if (["none", "failed"].includes(own.phase)) return stop(media);
+async function show(what: keyof Shows, media: MediaStream | null, channelId = own.channelId): Promise<void> {
+  // The user may have changed channels, or been moved, while the browser asked for permission.
+  if (["none", "failed"].includes(own.phase) || channelId !== own.channelId) return stop(media);
   stop(own[what]);
   ownIs({ [what]: media });
   const track = media?.getVideoTracks()[0];

@@ -10,7 +10,10 @@ function loadIcon(url: string): Promise<HTMLImageElement> {
   return new Promise((done, failed) => {
     const image = new Image(SIZE, SIZE);
     image.onload = () => done(image);
-    image.onerror = failed;
+    image.onerror = (error) => {
+      delete icons[url];
+      failed(error);
+    };
     image.src = url;
   });
 }

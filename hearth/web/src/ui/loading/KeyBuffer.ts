@@ -6,7 +6,9 @@ async function replay(events: KeyboardEvent[]): Promise<void> {
     // The previous key may move the focus.
     await Promise.resolve();
     const target = document.activeElement;
-    if (!target?.dispatchEvent(new KeyboardEvent("keydown", event))) continue;
+    // No `keyup` follows, so with its `code`, the push-to-talk key would leave the microphone open.
+    const init = { key: event.key, shiftKey: event.shiftKey, altKey: event.altKey, bubbles: true, cancelable: true };
+    if (!target?.dispatchEvent(new KeyboardEvent("keydown", init))) continue;
     if (event.key.length === 1) document.execCommand("insertText", false, event.key);
     else if (event.key === "Backspace") document.execCommand("delete");
     else if (event.key === "Enter" && target instanceof HTMLButtonElement) target.click();
@@ -18,7 +20,8 @@ export function KeyBuffer(props: { target: string; onCancel: () => void }): null
   const events: KeyboardEvent[] = [];
   const cancel = (event: Event) => (event.target as Element).closest("[role=status]") ?? props.onCancel();
   const hold = (event: KeyboardEvent) => {
-    if (event.ctrlKey || event.metaKey || /^F\d/.test(event.key)) return;
+    // Windows reports AltGr, which types "@" on many keyboards, as Ctrl and Alt.
+    if ((event.ctrlKey && !event.getModifierState("AltGraph")) || event.metaKey || /^F\d/.test(event.key)) return;
     event.preventDefault();
     event.stopPropagation();
     if (event.key === "Escape") props.onCancel();

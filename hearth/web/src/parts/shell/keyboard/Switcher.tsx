@@ -1,4 +1,4 @@
-// The quick switcher. It loads with the main window, so that it catches the first key after its shortcut.
+// The quick switcher. Until its code has loaded, `KeyBuffer` holds what the user types.
 import {
   batch,
   createEffect,

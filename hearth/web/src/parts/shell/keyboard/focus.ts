@@ -1,4 +1,5 @@
 // Puts the keyboard focus where the user continues, and keeps the open channel's row in view.
+import { usesPushToTalk } from "../../../actions/voice/voiceTalk.ts";
 import { isForum } from "../../../core/threads/threads.ts";
 import { common } from "../../../i18n/common.ts";
 import { channels } from "../../../store/guilds/channels.ts";
@@ -7,7 +8,7 @@ import { isAgeGated } from "../../../store/moderation/ageGate.ts";
 import { chatting, place } from "../../../store/shell/place.ts";
 import { touch } from "../../../ui/media.ts";
 import { own } from "../../../store/voice/voice.ts";
-import { mode, pushKey } from "../../../store/voice/voiceDevice.ts";
+import { pushKey } from "../../../store/voice/voiceDevice.ts";
 
 export const FIELDS = "input, textarea, select, [contenteditable]";
 const FORUM_FIELD = "[data-fills] input:not([type=file])";
@@ -26,7 +27,7 @@ const ENTRANCES = [
 
 /** Return the code of the push-to-talk key while it is in use, if a focused field would type it instead. */
 export function printableTalkKey(): string | undefined {
-  const isInUse = own.phase !== "none" && mode() === "push";
+  const isInUse = own.phase !== "none" && usesPushToTalk();
   return isInUse && !/^(F\d|Control|Shift|Alt|Meta|Caps)/.test(pushKey()) ? pushKey() : undefined;
 }
 
