@@ -119,6 +119,8 @@ async def test_a_new_server_becomes_a_community_with_a_bot(
         await reader.expect_messages(["welcome, gwen", "!ping", "pong"])
     image = {"name": "kiln.png", "mimeType": "image/png", "buffer": still()}
     await guest.page.get_by_label("Files to attach").set_input_files(files=[image])  # type: ignore[list-item]
+    if narrow:
+        await guest.page.get_by_role("button", name="Edit kiln.png").click()
     await guest.page.get_by_role("textbox", name="Description of kiln.png").fill("A kiln")
     await guest.say("my kiln")
     await expect(owner.page.get_by_role("img", name="A kiln")).to_have_js_property(

@@ -90,7 +90,7 @@ async def spread_news(ann: Speaker, eye: Inspector) -> None:
     await expect(page.get_by_role("article").last).to_contain_text("published")
     await choose(page, "The fair", "Forward")
     form = page.get_by_role("dialog", name="Forward message")
-    await form.get_by_role("button", name="general").click()
+    await form.get_by_role("button", name="general Den · Text Channels").click()
     await form.get_by_label("Comment").fill("Shall we go?")
     await eye.look(page, "forward")
     await button(form, "Forward").click()

@@ -134,7 +134,7 @@ async def test_other_apps_share_with_a_channel(
     await page.get_by_role("button", name="Share").tap()
     dialog = page.get_by_role("dialog", name="Share to")
     await expect(dialog).to_contain_text("2 files kiln.png, kiln.txt")
-    await dialog.get_by_role("button", name="general").tap()
+    await dialog.get_by_role("button", name="general Den · Text Channels").tap()
     composer = page.locator("[data-composer]")
     text = 'The kiln\nIt is "hot" & <b>ready</b>\nhttps://kiln.example/1'
     await expect(composer).to_have_value(text)
