@@ -178,7 +178,7 @@ async def test_users_in_firefox_and_chromium_hear_and_see_each_other(
     assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
     # Cameras work both ways. Each viewer gets the layer that fits.
     await bob.page.evaluate("videoSize = { width: 1280, height: 720 }")
-    await ann.click("button", "Turn on camera")
+    await ann.click("button", "Turn on camera", inside="[data-controls]")
     await bob.page.get_by_role("button", name="Turn on camera").click()
 
     async def of_ann() -> dict[str, int]:
@@ -341,8 +341,7 @@ async def test_a_direct_call_works_between_firefox_and_chromium(
     await bob.page.goto(f"{server.url}/channels/@me/{call}")
     await bob.connected()
     await bob.page.get_by_role("button", name="Call", exact=True).click()
-    await ann.until("() => document.querySelector('[role=alertdialog]') !== null")
-    await ann.click("button", "Answer")
+    await ann.click("button", "Answer", inside="[role=alertdialog]")
     heard = """players.filter((one) => !one.muted && one.srcObject).map((one) =>
       connections.findIndex((each) => each.getReceivers().some((receiver) =>
         receiver.track === one.srcObject.getAudioTracks()[0])))"""
@@ -351,7 +350,7 @@ async def test_a_direct_call_works_between_firefox_and_chromium(
     await bob.until(direct)
     await hears(ann, 880)
     await bob.hears(440)
-    await ann.click("button", "Turn on camera")
+    await ann.click("button", "Turn on camera", inside="[data-controls]")
     await bob.until("document.querySelector('section[aria-label^=\"Call in\"] video')?.videoWidth")
     assert await ann.run(PRIVACY_CODE) == await shared_code(bob)
     await choose(bob, on=False)
@@ -374,7 +373,7 @@ async def test_firefox_falls_back_to_a_websocket(
     await ann.click("link", "General, voice")
     await hears(ann, 880)
     await bob.hears(440)
-    await ann.click("button", "Turn on camera")
+    await ann.click("button", "Turn on camera", inside="[data-controls]")
     await bob.until(SHOWS_MOTION)
     await bob.page.get_by_role("button", name="Turn on camera").click()
     await ann.until(SHOWS_MOTION)

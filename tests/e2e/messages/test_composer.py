@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.async_api import Browser, expect
 
-from tests.support.e2e.browser import WebUser
+from tests.support.e2e.browser import SENT_MESSAGES, WebUser
 from tests.support.harness import Client, Server
 from tests.support.samples.images import data_uri, still
 
@@ -70,7 +70,7 @@ async def test_uploads_wait_with_their_message(
     await page.goto(f"{server.url}/channels/{guild}/{channel}")
     picker = page.get_by_label("Files to attach")
     line: Any = await page.context.new_cdp_session(page)
-    slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 200_000}
+    slow = {"offline": False, "latency": 0, "downloadThroughput": -1, "uploadThroughput": 5_000}
     await line.send("Network.emulateNetworkConditions", slow)
     large = {"name": "large.bin", "mimeType": "application/octet-stream", "buffer": bytes(900_000)}
     await picker.set_input_files(files=[large])  # type: ignore[list-item]
@@ -80,8 +80,9 @@ async def test_uploads_wait_with_their_message(
     await expect(page.locator("[data-composer]")).to_have_value("")
     # Text without files does not wait for it.
     await reader.say("meanwhile")
-    await expect(page.get_by_role("link", name="Download large.bin")).to_be_visible()
+    await expect(page.locator(SENT_MESSAGES)).to_have_text(["meanwhile"])
     await line.send("Network.emulateNetworkConditions", {**slow, "uploadThroughput": -1})
+    await expect(page.get_by_role("link", name="Download large.bin")).to_be_visible()
     posted = (await ann.get(f"/channels/{channel}/messages")).body
     assert [message["content"] for message in posted] == ["with a file", "meanwhile"]
     assert [attachment["filename"] for attachment in posted[0]["attachments"]] == ["large.bin"]

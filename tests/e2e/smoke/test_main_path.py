@@ -15,6 +15,7 @@ from tests.support.e2e.browser import (
     wait_for_history,
 )
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.e2e.keyboard import Walker
 from tests.support.e2e.messages import choose, guild_and_channel
 from tests.support.e2e.phone import Finger
 from tests.support.harness import Client, Server
@@ -98,10 +99,15 @@ async def test_two_users_chat(server: Server, browser: Browser) -> None:
     await ann.page.locator("[data-composer]").fill("")
     # A reload keeps the login and the place.
     await ann.page.reload()
+    walker = Walker(ann.page)
     await ann.connected()
     await ann.expect_messages(["hello bob", hostile, "and more"])
     # A log-out leads to the login form.
     await ann.page.get_by_role("button", name="Settings").click()
+    # A request that the logout overtakes gets a 401, so let the page finish loading.
+    await expect(ann.page.get_by_role("button", name="Log out")).to_be_visible()
+    await ann.page.evaluate("new Promise((done) => requestIdleCallback(() => done()))")
+    await walker.rest()
     async with ann.page.expect_response("**/auth/logout"):
         await ann.page.get_by_role("button", name="Log out").click()
     await expect(ann.page.get_by_label("Username", exact=True)).to_be_visible()

@@ -222,24 +222,29 @@ class Tab:
         except TimeoutError:
             raise AssertionError(f"{function} {words} says {reported!r}; {self.faults}") from None
 
-    async def named(self, role: str, name: str) -> str:
-        """Wait for an element with this accessible name, and return a reference to it."""
-        return await self._find({"type": "accessibility", "value": {"role": role, "name": name}})
+    async def named(self, role: str, name: str, inside: str = "body") -> str:
+        """Wait for an element with this accessible name, and return a reference to it.
 
-    async def _find(self, locator: dict[str, Any]) -> str:
+        Firefox is slow to check each element, so the selector `inside` narrows the search.
+        """
+        root = {"sharedId": await self._find({"type": "css", "value": inside})}
+        locator = {"type": "accessibility", "value": {"role": role, "name": name}}
+        return await self._find(locator, startNodes=[root])
+
+    async def _find(self, locator: dict[str, Any], **options: Any) -> str:
         async with asyncio.timeout(TIMEOUT_S):
             while True:
                 found = await self.firefox.call(
-                    "browsingContext.locateNodes", context=self.context, locator=locator
+                    "browsingContext.locateNodes", context=self.context, locator=locator, **options
                 )
                 if found["nodes"]:
                     return found["nodes"][0]["sharedId"]
                 await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def click(self, role: str, name: str) -> None:
+    async def click(self, role: str, name: str, inside: str = "body") -> None:
         """Click the middle of an element, once a click can reach it."""
         async with asyncio.timeout(TIMEOUT_S):
-            while not await self._rests(found := await self.named(role, name)):  # noqa: ASYNC110
+            while not await self._rests(found := await self.named(role, name, inside)):  # noqa: ASYNC110
                 await asyncio.sleep(POLL_INTERVAL_S)
         element = {"type": "element", "element": {"sharedId": found}}
         await self._act(
