@@ -207,7 +207,11 @@ async def test_a_preview_copies_only_permitted_videos(
         configure("settings.media", MediaLimits(denied=denied)),
         configure("images.store", AsyncMock(return_value=stored)),
     )
-    response = Mock(content_type=served, is_truncated=lambda: False)
+
+    async def chunks():
+        yield b"<html>" if served == "text/html" else bytes(16)
+
+    response = Mock(content_type=served, chunks=chunks(), is_truncated=lambda: False)
     fetcher = PreviewFetcher(scene.runtime, Mock(get=lambda *_: nullcontext(response)))
     with pytest.raises(InvalidImageError):
         await fetcher._fetch_video("http://localhost/a.mp4")

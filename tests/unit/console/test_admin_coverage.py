@@ -24,6 +24,7 @@ INSTEAD = {
 """The console's operations for commands whose own function names none of them."""
 
 TERMINAL = {
+    "confirm-clock": "vouches for the system time, which must be checked on the machine",
     "user token": "prints a token",
     "bot token": "prints a token",
     "user export": "writes private messages to a file",

@@ -60,7 +60,8 @@ def test_the_server_finds_the_mentions_that_the_client_displays() -> None:
         if (/^(user|role|everyone)$/.test(node.type)) return `${node.type} ${node.id ?? node.text}`;
         return (node.children ?? node.items?.flat() ?? []).flatMap(find);
     })"""
-    for text, expected in zip(texts, map_in_node(find, texts, "markdown.ts"), strict=True):
+    displayed = map_in_node(find, texts, "messages/markup/markdown.ts")
+    for text, expected in zip(texts, displayed, strict=True):
         assert [*map(" ".join, displayed_mentions(text))] == expected, repr(text)
 
 
