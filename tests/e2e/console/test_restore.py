@@ -4,14 +4,14 @@ import asyncio
 import re
 from pathlib import Path
 
-from playwright.async_api import Browser, expect
+from playwright.async_api import Browser, Route, expect
 
 from hearth import __version__
 from hearth.store.backups.age import generate_private_key
 from tests.support.e2e.browser import WebUser
 from tests.support.e2e.console import TASK_MS, console, prove
 from tests.support.e2e.restore import Owner
-from tests.support.harness import PASSWORD, Server
+from tests.support.harness import PASSWORD, Server, poll_until
 from tests.support.integration.console_restore import back_up
 from tests.support.integration.rollback import good
 from tests.support.integration.self_upgrade import MIGRATION, Machine
@@ -50,6 +50,18 @@ async def test_an_owner_restores_a_lost_server(
         await page.keyboard.press("Enter")
         await expect(page.get_by_label("Private key")).to_be_focused(timeout=TASK_MS)
         await page.get_by_label("Private key").fill(generate_private_key())
+
+        async def has_ended() -> bool:
+            state = await asyncio.to_thread(new.admin_call, "show_server")
+            return state["tasks"]["prepare"]["ended_at"] is not None
+
+        async def respond_after_task(route: Route) -> None:
+            response = await route.fetch()
+            await poll_until(has_ended)
+            await route.fulfill(response=response)
+
+        # The dialog waits only a few seconds for the result, which a slow machine could miss.
+        await page.route("**/calls/start_recovery", respond_after_task, times=1)
         await owner.press("Fetch and verify")
         await owner.sees("This key cannot decrypt")
         await expect(page.get_by_label("Private key")).to_be_focused()
