@@ -166,6 +166,11 @@ async def test_a_channel_and_its_panels_are_accessible(visit: Visit) -> None:
     await page.get_by_label("Files to attach").set_input_files(
         files=[{"name": "notes.txt", "mimeType": "text/plain", "buffer": b"notes"}]
     )
+    if visit.narrow:
+        edit = page.get_by_role("button", name="Edit notes.txt")
+        await expect(edit).to_be_visible()
+        await eye.look(page, "thumbnails")
+        await edit.click()
     await expect(page.get_by_role("textbox", name="Description of notes.txt")).to_be_visible()
     await eye.look(page, "files")
     for name, opened in (

@@ -66,7 +66,7 @@ async def test_the_user_menu_opens_wherever_a_user_appears(
     # The menu and the profile also work above a modal dialog.
     await message.click(button="right")
     await item(page, "View reactions").click()
-    reactor = page.locator("dialog").get_by_role("button", name="bob")
+    reactor = page.locator("dialog").get_by_role("button", name="bob", exact=True)
     await reactor.click(button="right")
     await item(page, "Add note").click()
     await expect(profile.get_by_role("textbox", name="Note")).to_be_focused()
