@@ -18,3 +18,10 @@ test("saved entries survive editing", () => {
   const entries = ["yes, sir", ";)", '"so"', "'tis", "dogs'", " cat", 'a "b"', "好，好"];
   for (const separator of ["\n", ", "]) expect(splitList(joinList(entries, separator))).toEqual(entries);
 });
+
+test("a pasted list loses its bullets and numbers", () => {
+  expect(splitList('- a\n * *b*\r\n•\tc\n1. "d, e"\n2) f\n-g')).toEqual(["a", "*b*", "c", "d, e", "f", "-g"]);
+  expect(splitList("9. November")).toEqual(["9. November"]);
+  const saved = ["- a", "1. b"];
+  expect(splitList(joinList(saved, "\n"))).toEqual(saved);
+});
