@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { linkedPlace } from "../../messages/links.ts";
 import { P } from "../permissions.ts";
 import type { Overwrite } from "../../api/types.ts";
+import { trimChannelName } from "./name.ts";
 import { applyPrivacy, type PrivacyEdit } from "./privacy.ts";
 import { parsePlace } from "./route.ts";
 
@@ -51,4 +52,8 @@ test.each([
 test("a copied split-view URL links to the thread", () => {
   const origin = "https://chat.example";
   expect(linkedPlace(`${origin}/channels/1/2/threads/4`, origin)).toEqual({ guild: "1", channel: "4", message: null });
+});
+
+test("a typed name loses its outer hyphens, unless it has nothing else", () => {
+  expect(["-game-night--", "---"].map(trimChannelName)).toEqual(["game-night", "---"]);
 });

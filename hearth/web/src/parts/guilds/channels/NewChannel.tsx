@@ -3,6 +3,7 @@ import { createSignal, type JSX, Show } from "solid-js";
 import { createWithOverwrites } from "../../../actions/guilds/channels/create.ts";
 import { changeChannel } from "../../../actions/guilds/guilds.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";
+import { trimChannelName } from "../../../core/guilds/channels/name.ts";
 import { channelSettings } from "../../../i18n/channelSettings.ts";
 import { dialogs } from "../../../i18n/dialogs.ts";
 import { shell } from "../../../i18n/shell.ts";
@@ -37,9 +38,11 @@ export default function NewChannel(props: Props): JSX.Element {
   const [parent, setParent] = createSignal(source?.parent_id ?? props.parentId ?? "");
   const privacy = createPrivacyDraft(guildId, () => (source ?? channels[parent()])?.permission_overwrites ?? []);
   const kind = () => CHANNEL_KINDS.find((option) => option.type === type())?.key ?? "category";
+  const allowsSpaces = () => ["category", "voice", "stage"].includes(kind());
   const categories = () => categoryOptions(guildId, source?.parent_id);
   const { busy, error, send } = sending(async () => {
-    const form = { name: name().trim(), type: type(), parent_id: parent() || undefined };
+    const trimmed = allowsSpaces() ? name().trim() : trimChannelName(name().trim());
+    const form = { name: trimmed, type: type(), parent_id: parent() || undefined };
     const made = await createWithOverwrites(guildId, { ...form, permission_overwrites: privacy.overwrites() }, source);
     // The API takes flags only in an update.
     if (source?.flags) await attempt(() => changeChannel(made.id, { flags: source.flags }));
@@ -72,7 +75,7 @@ export default function NewChannel(props: Props): JSX.Element {
         value={name()}
         onInput={(event) => {
           const value = event.currentTarget.value;
-          setName(["category", "voice", "stage"].includes(kind()) ? value : value.toLowerCase().replace(/\s/g, "-"));
+          setName(allowsSpaces() ? value : value.toLowerCase().replace(/\s/g, "-"));
         }}
       />
       <Show when={!isCategory && categories().length > 1}>
