@@ -50,3 +50,8 @@ test("nothing stays after a log-out, also if pictures were still on their way", 
   await keepPictures(numbered(200, 3), () => asked.length < 2);
   expect(kept).toBeNull();
 });
+
+test("an unsigned link to an attachment isn't requested", async () => {
+  await keepPictures(["/cdn/attachments/1/2/a.png", ...numbered(300, 1)], () => true);
+  expect(asked).toEqual(numbered(300, 1));
+});

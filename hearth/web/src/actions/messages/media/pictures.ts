@@ -27,6 +27,8 @@ export async function keepPictures(wanted: string[], still: () => boolean): Prom
   let away = (navigator as { connection?: { saveData?: boolean } }).connection?.saveData ?? false;
   for (const url of new Set(wanted)) {
     if (!still()) break;
+    // The embed of a pasted attachment link has no signature, so the server would reject it.
+    if (/^\/(media|cdn)\/attachments\/[^?]*$/.test(url)) continue;
     if (had.has(url)) sizes.set(url, sizes.get(url) ?? (Number((await cache.match(url))?.headers.get(SIZE)) || Infinity));
     else if (!away && (sizes.get(url) ?? 0) <= room) away = !(await add(cache, url));
     const size = sizes.get(url) ?? Infinity;
