@@ -222,6 +222,8 @@ async def test_typing_continues_in_every_kind_of_conversation(
     for shortcut, name in (("Control+p", "Pinned messages"), ("Control+i", "Inbox")):
         await keys.press(shortcut)
         await expect(page.get_by_role("complementary", name=name)).to_be_visible()
+        if name == "Inbox":
+            await expect(page.locator("aside :focus")).to_have_role("radio")
         await keys.press("Escape")
         await expect(present).to_be_visible()
     await keys.press("Escape")

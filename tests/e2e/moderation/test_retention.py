@@ -42,7 +42,7 @@ async def test_rules_are_previewed_and_shown_to_members(
     await expect(preview).to_be_disabled()
     await look("channel")
     await page.get_by_label("Keep messages").fill("1")
-    await preview.click()
+    await page.keyboard.press("Enter")
     await expect(page.get_by_text("0 files")).to_be_visible()
     await expect(page.get_by_text("0 messages")).to_have_count(0)
     await look("preview")

@@ -101,7 +101,7 @@ async def test_noise_suppression_keeps_the_voice(
     voice = await level(bob, lambda db: db > -22.5)
     before = await ann.page.evaluate("connections[0].getSenders()[0].track.id")
     await ann.page.get_by_role("button", name="Settings", exact=True).click()
-    await ann.page.get_by_role("link", name="Voice").click()
+    await ann.page.get_by_role("link", name="Voice and video").click()
     way = ann.page.get_by_role("group", name="Noise suppression")
     await way.get_by_role("radio", name="Strong").check()
     await level(bob, lambda db: abs(db - voice) < 4)

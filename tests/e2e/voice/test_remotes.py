@@ -31,7 +31,7 @@ navigator.wakeLock.request = async () => { wakeLocks += 1; return { release() {}
 async def start_pairing(user: Speaker) -> str:
     """Switch to push-to-talk, and return a pairing link."""
     await user.page.get_by_role("button", name="Settings", exact=True).click()
-    await user.page.get_by_role("link", name="Voice").click()
+    await user.page.get_by_role("link", name="Voice and video").click()
     await user.page.get_by_role("radio", name="Push to talk").check()
     await user.page.get_by_role("button", name="Pair a remote").click()
     return await user.page.get_by_label("Pairing link").input_value()

@@ -105,7 +105,7 @@ async def test_push_to_talk_and_volume_per_user(
     ann = await Speaker.come(browser, server, "ann", 440)
     bob = await Speaker.come(browser, server, "bob", 880)
     await ann.page.get_by_role("button", name="Settings", exact=True).click()
-    await ann.page.get_by_role("link", name="Voice").click()
+    await ann.page.get_by_role("link", name="Voice and video").click()
     await ann.page.get_by_role("radio", name="Push to talk").check()
     await ann.page.get_by_role("button", name="Change").click()
     await ann.page.keyboard.press("F8")
@@ -138,7 +138,7 @@ async def test_push_to_talk_and_volume_per_user(
     # In this channel, everyone but the owner must use push-to-talk.
     await bob.page.keyboard.press("Escape")
     await bob.page.get_by_role("button", name="Settings", exact=True).click()
-    await bob.page.get_by_role("link", name="Voice").click()
+    await bob.page.get_by_role("link", name="Voice and video").click()
     await bob.page.get_by_role("radio", name="Push to talk").check()
     await bob.page.get_by_role("button", name="Change").click()
     await bob.page.keyboard.press("F8")

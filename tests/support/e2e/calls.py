@@ -326,7 +326,7 @@ SOUNDING_SCREEN = """hertz => {
 async def choose(who: Speaker, on: bool) -> None:
     """Turn the setting for direct calls on or off."""
     await who.page.get_by_role("button", name="Settings", exact=True).click()
-    await who.page.get_by_role("link", name="Voice").click()
+    await who.page.get_by_role("link", name="Voice and video").click()
     await who.page.get_by_role("switch", name="Peer-to-peer calls").set_checked(on)
     await who.page.get_by_role("button", name="Close settings").click()
 

@@ -96,6 +96,7 @@ export const shell = texts("shell", {
     none: "No channels yet. Create the first one from the menu above.",
     hidden: "You can't see any channels here.",
     private: "{name}, private",
+    copyLink: "Copy link",
     duplicate: "Duplicate channel",
     ageMark: "18+",
     adults: "{name}, age-restricted",

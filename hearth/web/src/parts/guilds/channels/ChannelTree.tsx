@@ -24,6 +24,7 @@ import styles from "./ChannelTree.module.css";
 import { CategoryHead } from "./CategoryHead.tsx";
 import { canStep, dragged, dragging, moveKeys, moveStep, over, told } from "./channelMoves.ts";
 import { openDialog } from "../../shell/dialogs.ts";
+import { copy } from "../../../ui/clipboard.ts";
 import { copyIdItem } from "../../shell/copyId.ts";
 import { MoreButton } from "../../shell/MoreButton.tsx";
 import { muteItem } from "../../notifications/muting.ts";
@@ -155,6 +156,7 @@ function Entry(props: { channel: Channel }): JSX.Element {
     if (guildId && mayIn(guildId, "MANAGE_CHANNELS")) {
       list.push({ text: text.duplicate, fold: "phone", icon: "plus", run: () => openDialog({ kind: "channel", guildId, sourceId: id }) });
     }
+    list.push({ text: text.copyLink, fold: "phone", icon: "link", apart: true, run: () => void copy(`${location.origin}/channels/${guildId}/${id}`) });
     return [...list, copyIdItem("channel", id)];
   };
   /** The label for screen readers: the name, the type, and what is new. */

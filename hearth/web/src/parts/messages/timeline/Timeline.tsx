@@ -187,7 +187,8 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     }
     await followed();
     if (!anchor.hold(messageId)) return void say(texts.timeline.gone, true);
-    setStuck(false);
+    if (stretch()?.atEnd && anchor.atEnd()) anchor.toEnd();
+    setStuck(anchor.stuck);
     setMarked(messageId);
     setTimeout(() => setMarked((was) => (was === messageId ? null : was)), 2500);
     if (focus) rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });

@@ -56,6 +56,7 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
     const preview = await target.preview(next);
     confirm({ title: text.confirm, text: preview.partial ? text.deletesAtLeast : text.deletes, action: text.save, details: () => <Counts preview={preview} />, run });
   };
+  const canSubmit = () => !fields().some(isInvalid) && Boolean(own() || limits().exempt || fields().some(days));
   const submit = async () => {
     setBusy(true);
     await attempt(review);
@@ -81,16 +82,23 @@ function Fields(props: { target: RetentionTarget; rules: Rule[]; onSaved: () => 
             error={isInvalid(field) ? text.invalid({ min: String(MIN_DAYS[field]), max: String(MAX_DAYS) }) : undefined}
             value={input(field)}
             onInput={(event) => setDraft(field, event.currentTarget.value)}
+            onKeyDown={(event) => {
+              if (event.key !== "Enter") return;
+              event.preventDefault(); // In a channel's settings, Enter would submit the dialog instead.
+              if (canSubmit() && !busy()) void submit();
+            }}
           />
         )}
       </For>
       <Switch label={text.keepPins} hint={text.keepPinsHint} checked={limits().keep_pins} onChange={(on) => setDraft("keep_pins", on)} />
-<Show when={props.target.level === "channel"}><Switch label={text.exempt} hint={text.exemptHint} checked={limits().exempt ?? false} onChange={(on) => setDraft("exempt", on)} /></Show>
+      <Show when={props.target.level === "channel"}>
+        <Switch label={text.exempt} hint={text.exemptHint} checked={limits().exempt ?? false} onChange={(on) => setDraft("exempt", on)} />
+      </Show>
       <Show when={props.target.level === "server"}>
         <Switch label={text.includeDms} checked={limits().include_dms} onChange={(on) => setDraft("include_dms", on)} />
       </Show>
       <div>
-        <Button kind="primary" busy={busy()} disabled={fields().some(isInvalid) || !(own() || limits().exempt || fields().some(days))} onClick={() => void submit()}>
+        <Button kind="primary" busy={busy()} disabled={!canSubmit()} onClick={() => void submit()}>
           {keepsAll() && limits().exempt ? text.save : keepsAll() && own() ? text.remove : text.review}
         </Button>
       </div>

@@ -1,5 +1,5 @@
 // The inbox: mentions, channels with unread messages, and saved messages.
-import { createSignal, type JSX, Match, Suspense, Switch } from "solid-js";
+import { createSignal, type JSX, Match, onMount, Suspense, Switch } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { later } from "../../../i18n/later.ts";
 import { totalMentions } from "../../../store/notifications/reads.ts";
@@ -26,9 +26,12 @@ export default function Inbox(): JSX.Element {
     last = next;
     setTab(next);
   };
+  let tabs!: HTMLDivElement;
+  // The header's button keeps the focus, so that it can close the inbox again.
+  if (!document.activeElement?.closest("button")) onMount(() => tabs.querySelector<HTMLElement>(":checked")?.focus({ preventScroll: true }));
   return (
     <Panel title={text.title}>
-      <div class={styles.tabs}>
+      <div ref={tabs} class={styles.tabs}>
         <Choice
           plain
           label={text.tabs}
