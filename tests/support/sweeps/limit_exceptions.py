@@ -16,9 +16,7 @@ UNTRIED = {
     r"|DECISIONS|(MENTION_)?POSTS|(MISSED|COUNTED)_MESSAGES"
     r"|NAMED_RULES|COUNTED_ACTIONS"
     r"|(TEXT|FIELD|SUMMARY|ALERT|TITLE|NAME)_LENGTH)|.* get_guild_person MAX_ACTIONS"
-    r"|.* list_manual_changes MAX_ENTRIES": (
-        "It shortens a summary for display."
-    ),
+    r"|.* list_manual_changes MAX_ENTRIES": ("It shortens a summary for display."),
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
     r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",

@@ -37,7 +37,9 @@ export function EmojiRoles(props: { guildId: Id; emoji: Emoji }): JSX.Element {
               rolesOnly
               guildId={props.guildId}
               selected={ids()}
-              onChange={(id, _, checked) => setSelected(checked ? [...new Set([...ids(), id])] : ids().filter((other) => other !== id))}
+              onChange={(id, _, checked) =>
+                setSelected(checked ? [...new Set([...ids(), id])] : ids().filter((other) => other !== id))
+              }
             />
           </Dialog>
         )}

@@ -18,8 +18,7 @@ function isFrozen(context: AudioContext): boolean {
 }
 
 /** Safari has the additional state "interrupted". */
-const isStopped = (source: Source) =>
-  "paused" in source ? source.paused : source.state !== "running" || isFrozen(source);
+const isStopped = (source: Source) => ("paused" in source ? source.paused : source.state !== "running" || isFrozen(source));
 
 async function restart(source: Source): Promise<void> {
   if ("paused" in source) return source.play();

@@ -26,7 +26,10 @@ export function PrivacyFields(props: { draft: PrivacyDraft; isCategory: boolean 
       <Show when={draft.isPrivate()}>
         <AccessList
           guildId={guildId}
-          selected={draft.overwrites().map(({ id }) => id).filter(hasAccess)}
+          selected={draft
+            .overwrites()
+            .map(({ id }) => id)
+            .filter(hasAccess)}
           isLocked={(id) => !draft.canRemove(id)}
           onChange={draft.setAccess}
         />

@@ -61,7 +61,8 @@ export function RoleList(props: Props): JSX.Element {
         <For each={props.roles} fallback={<li class="soft">{community.roles.none}</li>}>
           {(role) => {
             const canMove = () => movable().includes(role.id);
-            const countLabel = () => (countOf(role.id) === undefined ? undefined : text.memberCount({ count: countOf(role.id) ?? 0 }));
+            const countLabel = () =>
+              countOf(role.id) === undefined ? undefined : text.memberCount({ count: countOf(role.id) ?? 0 });
             const openMenu = (x: number, y: number) => setMenu({ role, at: atPointer(x, y) });
             return (
               <li

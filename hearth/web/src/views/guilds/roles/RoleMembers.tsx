@@ -42,7 +42,12 @@ export function RoleMembers(props: { guildId: Id; roleId: Id }): JSX.Element {
   return (
     <>
       <Show when={canAssign()}>
-        <MemberField label={text.addMember} guildId={props.guildId} eligible={(id) => !memberOf(props.guildId, id)?.roles.includes(props.roleId)} onChoose={(id) => void assign(id, true)} />
+        <MemberField
+          label={text.addMember}
+          guildId={props.guildId}
+          eligible={(id) => !memberOf(props.guildId, id)?.roles.includes(props.roleId)}
+          onChoose={(id) => void assign(id, true)}
+        />
       </Show>
       <TextField
         type="search"
