@@ -21,7 +21,7 @@ export function showCall(channel: Channel): void {
 
 /** Answer an incoming call. An open dialog stays, with what was typed into it. */
 export function answerCall(channel: Channel): void {
-  if (!document.querySelector("dialog:modal")) showCall(channel);
+  if (!document.querySelector("dialog:modal, dialog[open][aria-modal]")) showCall(channel);
   void attempt(() => call(channel, false));
 }
 

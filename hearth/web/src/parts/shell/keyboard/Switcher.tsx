@@ -119,6 +119,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     const step = { ArrowDown: 1, ArrowUp: -1, Tab: event.shiftKey ? -1 : 1 }[event.key];
     const choice = results()[selected()];
     if (step) setSelectedKey(keyOf(results().at((selected() + step) % results().length)));
+    else if (event.key === "Escape") props.onClose();
     else if (event.key !== "Enter") return;
     else void submit(selectedKey() || search() !== "pending" || isClearMatch(choice, query()) ? choice : undefined);
     event.preventDefault();
@@ -130,7 +131,15 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
     return search() === "pending" ? common.loading : text.nothing;
   };
 
-  onMount(() => dialog.showModal());
+  // `showModal` would restyle the whole page to make it inert. The field keeps the focus by itself.
+  onMount(() => {
+    if (document.querySelector(":modal")) return dialog.showModal();
+    const opener = document.activeElement;
+    dialog.showPopover();
+    dialog.open = true;
+    field.focus();
+    onCleanup(() => opener instanceof HTMLElement && opener.focus({ preventScroll: true }));
+  });
   onCleanup(() => {
     clearTimeout(timer);
     dialog.close();
@@ -148,6 +157,9 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
         event.preventDefault();
         props.onClose();
       }}
+      aria-modal="true"
+      popover="manual"
+      onMouseDown={(event) => event.target !== field && event.preventDefault()}
       onPointerDown={(event) => event.target === dialog && props.onClose()}
     >
       <label class={styles.line}>
@@ -168,14 +180,7 @@ export function Switcher(props: { onClose: () => void }): JSX.Element {
           onKeyDown={onKeyDown}
         />
       </label>
-      <div
-        role="listbox"
-        id={id}
-        aria-label={text.places}
-        class={styles.list}
-        hidden={!results().length}
-        onMouseDown={(event) => event.preventDefault()}
-      >
+      <div role="listbox" id={id} aria-label={text.places} class={styles.list} hidden={!results().length}>
         <Index each={results()}>
           {(result, index) => (
             <div

@@ -45,7 +45,7 @@ const lastPath = () => places()[""] ?? "/channels/@me";
 const origin = () => (inMainWindow() ? place() : parsePlace(lastPath(), () => true));
 const openChannel = () => (inMainWindow() ? channels[place().channel ?? ""] : undefined);
 const activeChannelId = () => (isPanelActive() ? place().thread : place().channel) ?? "";
-const isModalOpen = () => document.querySelector("dialog:modal") !== null;
+const isModalOpen = () => document.querySelector("dialog:modal, dialog[open][aria-modal]") !== null;
 const focusedField = () => document.activeElement?.closest<HTMLInputElement>(FIELDS);
 const regions = () => (inMainWindow() ? "[data-region]" : "[data-region], nav, main");
 
