@@ -149,6 +149,8 @@ async def test_an_iphone_is_not_scrolled_under_the_finger(
         await api.post(path, {"content": "line\n" * 30})
     page = (await WebUser.open(browser, server, "ann", user_agent=IPHONE, **PHONE)).page
     await _open_general(page)
+    # This hint loads late, and moves the timeline.
+    await expect(page.get_by_role("region", name="Install")).to_be_visible()
     timeline, last = page.locator("[data-timeline]"), page.get_by_role("article").last
     await poll_until(lambda: timeline.evaluate("element => element.scrollTop > 1500"))
     await timeline.dispatch_event("touchstart")
@@ -208,6 +210,8 @@ async def test_drawers_messages_and_photos_follow_the_finger(
     text = page.get_by_role("article").get_by_text("quack")
     tree = page.get_by_role("navigation", name="Channels")
 
+    await finger.wait_for_gestures()
+    await text.tap(trial=True)
     await finger.drag(text, right=80)
     await expect(tree).to_be_visible()
     assert await _edge(tree, "right") == 80

@@ -350,6 +350,7 @@ async def test_back_and_swipes_move_panes(server: Server, browser: Browser) -> N
     there = page.url
     finger = Finger(await page.context.new_cdp_session(page))
     members = page.get_by_role("complementary", name="Members")
+    await finger.wait_for_gestures()
     await finger.sideways(60, 400, 200)
     await expect(tree).to_be_visible()
     await wait_for_history(page)

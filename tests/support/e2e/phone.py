@@ -40,6 +40,18 @@ class Finger:
         event = {"type": kind, "touchPoints": points, "timestamp": time_s or time.time()}
         await self._devtools.send("Input.dispatchTouchEvent", event)
 
+    async def wait_for_gestures(self) -> None:
+        """Wait for the main window's swipe handlers, which load after the first paint."""
+        script = """(async () => {
+          const pause = () => new Promise((done) => setTimeout(done, 20));
+          const chunk = () =>
+            performance.getEntriesByType("resource").find(({ name }) => name.includes("/swipes-"));
+          while (!chunk()) await pause();
+          await import(chunk().name);
+          await pause();
+        })()"""
+        await self._devtools.send("Runtime.evaluate", {"expression": script, "awaitPromise": True})
+
     async def down(self, on: Locator) -> None:
         """Touch the middle of an element."""
         await self._tell("touchStart", *await _middle(on))
