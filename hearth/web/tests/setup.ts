@@ -4,3 +4,8 @@ import { vi } from "vitest";
 vi.useRealTimers();
 vi.unstubAllGlobals();
 vi.resetModules();
+if (typeof document !== "undefined") {
+  history.replaceState(null, "", "/");
+  localStorage.clear();
+  sessionStorage.clear();
+}

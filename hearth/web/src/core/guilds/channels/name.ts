@@ -2,5 +2,5 @@
 
 /** Remove the hyphens that leading and trailing spaces became while typing. Phone keyboards add such spaces. */
 export function trimChannelName(name: string): string {
-  return name.replace(/^-+|-+$/g, "") || name;
+  return name.replace(/^-+|(?<!-)-+$/g, "") || name;
 }
