@@ -37,7 +37,7 @@ help:
 	@echo "make docs    build the documentation site into site/"
 	@echo "make dist    build what this machine can into dist/; fewer: ARCH=amd64 FORM=executable"
 	@echo "make wheel   build only the wheel and the source archive"
-	@echo "make bench   measure speed and memory, and write perf/RESULTS.md"
+	@echo "make bench   measure speed and memory; only the README's figures: ARGS=headline"
 	@echo "make soak    run the hour-long tests and fuzzing"
 	@echo "make mutate  check that the tests catch weakened guards; options: ARGS='--seed 1'"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
@@ -122,6 +122,7 @@ tables: $(DEV)
 	@$(BIN)/python -m hearth.config >config.example.toml
 	@$(BIN)/python -m hearth.config page >docs/reference/configuration.md
 	@$(BIN)/python -m tests.compatibility.inventory
+	@$(BIN)/python perf/run.py --render
 
 docs: $(DOCS)
 	@$(BIN)/zensical build --clean --strict

@@ -79,7 +79,7 @@ def compare(tree: Path, name: str, scale: Scale) -> list[Result]:
             if side == tree.name:
                 theirs.append(_run(tree, name, one_round))
             else:
-                for result in SCENARIOS[name](one_round):
+                for result in SCENARIOS[name].run(one_round):
                     ours.setdefault(result.key, []).append(result)
     return [merge_rounds(rounds, theirs, tree.name, busy) for rounds in ours.values()]
 

@@ -15,6 +15,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
@@ -55,6 +56,12 @@ def module_command(module: str, *args: object) -> list[str]:
     return ["env", f"PYTHONPATH={ROOT}", sys.executable, "-P", "-m", module, *map(str, args)]
 
 
+def cache_dir() -> Path:
+    """Return the directory for generated data that checkouts share."""
+    given = os.environ.get("HEARTH_PERF_CACHE")
+    return Path(given) if given else Path.home() / ".cache" / "hearth-perf"
+
+
 def free_port() -> int:
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -71,6 +78,22 @@ def descendants(pid: int) -> list[int]:
             except OSError:
                 continue
     return found
+
+
+def run_isolated(command: list[str], timeout_s: float) -> bool:
+    """Return whether a command succeeds in time. Kill what is left of its process group."""
+    with subprocess.Popen(command, start_new_session=True) as child:
+        try:
+            return child.wait(timeout_s) == 0
+        except subprocess.TimeoutExpired:
+            progress(f"  timed out after {timeout_s:.0f} s")
+            return False
+        finally:
+            child.send_signal(signal.SIGINT)  # If it still runs, let it stop its servers.
+            with suppress(subprocess.TimeoutExpired):
+                child.wait(20)
+            with suppress(ProcessLookupError):
+                os.killpg(child.pid, signal.SIGKILL)
 
 
 def cpu_ns(pid: int) -> int:
@@ -294,9 +317,9 @@ def load_results() -> dict[str, Any]:
 
 
 def record(name: str, **fields: object) -> None:
-    """Store one result, keeping its existing note."""
+    """Store one result, keeping its note unless it now meets its goal."""
     rows = load_results()
-    old = rows.get(name, {})
+    old: dict[str, Any] = {} if fields["met"] else rows.get(name, {})
     rows[name] = {"note": old.get("note", ""), **fields}
     RESULTS.write_text(json.dumps(rows, indent=1, ensure_ascii=False) + "\n")
 

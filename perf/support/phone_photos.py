@@ -7,8 +7,7 @@ from pathlib import Path
 
 from PIL import Image
 
-from perf.support.harness import progress
-from perf.support.large_dataset import cache_dir
+from perf.support.harness import cache_dir, progress
 from tests.support.samples.photos import camera_exif, encode, heic
 
 SIZES = {12: (4032, 3024), 24: (5712, 4284), 48: (8064, 6048)}

@@ -9,14 +9,14 @@ from typing import Any
 
 from perf.support import harness, seed
 from perf.support.harness import LoadGenerator, Server, progress
-from perf.support.metrics import METRICS
+from perf.support.metrics import HEADLINES, METRICS
 
 Values = list[float]
 
 
 @dataclass
 class Result:
-    """One line of RESULTS.md. `met` is None without a goal."""
+    """One figure, which is published if its key has a label. `met` is None without a goal."""
 
     key: str
     result: str
@@ -37,39 +37,49 @@ class Scale:
 
 
 Scenario = Callable[[Scale], list[Result]]
-SCENARIOS: dict[str, Scenario] = {}
+
+
+@dataclass(frozen=True)
+class Benchmark:
+    """A scenario, with the keys that it publishes and its default number of rounds."""
+
+    run: Scenario
+    keys: tuple[str, ...]
+    rounds: int
+
+
+SCENARIOS: dict[str, Benchmark] = {}
 
 ALIASES = {
-    "back": "call_recovery",
-    "beside": "chat_during_call",
-    "city": "cluster_500k_users",
     "crowd": "connections_100k",
-    "gap": "voice_failover",
-    "hundred": "cluster_100_workers",
     "jobs": "scaleout",
-    "owngap": "browser_voice_failover",
-    "ownpause": "browser_failover",
-    "ring": "speaking_indicator",
-    "settling": "gossip_convergence",
     "successor": "worker_failover",
-    "taken": "mute_delay",
-    "town": "cluster_100k_users",
-    "townworkers": "workers_100k_users",
-    "use": "resource_usage",
 }
 """Other names that the command line accepts."""
 
 
-def scenario(*keys: str) -> Callable[[Scenario], Scenario]:
+def scenario(*keys: str, rounds: int = 5) -> Callable[[Scenario], Scenario]:
     """Register a scenario under its function's name. Each key needs a label in `metrics.py`."""
     for key in keys:
         assert key in METRICS, key
 
     def add(function: Scenario) -> Scenario:
-        SCENARIOS[function.__name__] = function
+        SCENARIOS[function.__name__] = Benchmark(function, keys, rounds)
         return function
 
     return add
+
+
+def select_scenarios(names: list[str]) -> list[str]:
+    """Expand aliases and groups, without duplicates. No names select everything."""
+    groups = {"headline": {*HEADLINES}, "missing": METRICS.keys() - harness.load_results().keys()}
+    selected: list[str] = []
+    for name in names or SCENARIOS:
+        if name in groups:
+            selected += (key for key, entry in SCENARIOS.items() if groups[name] & {*entry.keys})
+        else:
+            selected.append(ALIASES.get(name, name))
+    return [*dict.fromkeys(selected)]
 
 
 def seed_guild(members: int, channels: int = 1, private: bool = False) -> seed.SeededGuild:

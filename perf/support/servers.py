@@ -1,12 +1,10 @@
-"""Starts the servers to compare: Hearth, the minimal programs, inspircd and ejabberd."""
+"""Starts the servers to compare: Hearth, a minimal C program and InspIRCd."""
 
 from __future__ import annotations
 
 import os
 import shutil
-import sqlite3
 import sys
-from contextlib import closing
 from pathlib import Path
 
 from perf.support.harness import (
@@ -73,23 +71,6 @@ def c_baseline(frame: Path | None = None) -> Server:
     )
 
 
-def plain(frame: Path) -> Server:
-    port = free_port()
-    return Server("plain", module_command("perf.peers.plain_protocol", port, frame), port)
-
-
-def durable(frame: Path, sessions_per_channel: int) -> Server:
-    port, log = free_port(), BUILD / "durable"
-    shutil.rmtree(log, ignore_errors=True)
-    command = module_command("perf.peers.durable_protocol", port, frame, log, sessions_per_channel)
-    return Server("durable", command, port)
-
-
-def empty() -> Server:
-    port = free_port()
-    return Server("empty", module_command("perf.peers.empty_server", port), port)
-
-
 INSPIRCD_CONFIG = """
 <server name="irc.local" description="perf" network="perf" id="97K">
 <admin name="perf" nick="perf" email="perf@localhost">
@@ -119,74 +100,3 @@ def inspircd() -> Server:
     config.write_text(INSPIRCD_CONFIG.format(port=port, motd=place / "motd", pid=place / "pid"))
     command = [program, "--nofork", "--nolog", "--runasroot", f"--config={config}"]
     return Server("inspircd", command, port, speaks=False)
-
-
-EJABBERD_CONFIG = """
-hosts: [localhost]
-loglevel: warning
-default_db: {store}
-sql_type: sqlite
-sql_database: "{place}/archive.db"
-auth_method: [anonymous]
-anonymous_protocol: sasl_anon
-allow_multiple_connections: true
-listen:
-  - port: {port}
-    ip: 127.0.0.1
-    module: ejabberd_c2s
-    max_stanza_size: 65536
-    shaper: none
-    starttls: false
-    zlib: false
-modules:
-  mod_disco: {{}}
-  mod_mam:
-    db_type: {store}
-    default: never
-  mod_muc:
-    db_type: mnesia
-    host: conference.localhost
-    access: all
-    access_create: all
-    access_persistent: all
-    history_size: 0
-    max_users: 100000
-    max_users_admin_threshold: 100000
-    max_user_conferences: 100
-    min_message_interval: 0
-    min_presence_interval: 0
-    default_room_options:
-      mam: true
-      max_users: 100000
-      presence_broadcast: [moderator]
-"""
-
-
-def ejabberd(store: str = "sql") -> Server:
-    """Start ejabberd with one archived room. `store` is `mnesia`, or `sql` for SQLite.
-
-    Only moderators are told about arrivals: otherwise 1,000 users cause half a million presences
-    before the measurement.
-    """
-    erl = shutil.which("erl")
-    code = sorted(Path("/usr/lib").glob("*/ejabberd-*/ebin"))
-    if erl is None or not code:
-        raise BenchmarkError("ejabberd is needed: apt-get install ejabberd erlang-p1-sqlite3")
-    port, place = free_port(), BUILD / "ejabberd"
-    shutil.rmtree(place, ignore_errors=True)
-    place.mkdir(parents=True)
-    (place / "ejabberd.yml").write_text(EJABBERD_CONFIG.format(port=port, place=place, store=store))
-    with closing(sqlite3.connect(place / "archive.db")) as tables:
-        tables.executescript((code[-1].parent / "priv/sql/lite.sql").read_text())
-    command = [erl, "-noinput", "-pa", str(code[-1]), "-mnesia", "dir", f'"{place}/mnesia"']
-    command += ["+P", "250000", "+Q", "65536", "-s", "ejabberd"]
-    environment = {
-        **os.environ,
-        "EJABBERD_CONFIG_PATH": str(place / "ejabberd.yml"),
-        "EJABBERD_LOG_PATH": str(place / "ejabberd.log"),
-        "HOME": str(place),
-    }
-    with (place / "said").open("wb") as reported:
-        return Server(
-            "ejabberd", command, port, speaks=False, stderr=reported, env=environment, cwd=place
-        )

@@ -1,6 +1,6 @@
 """Creates a year of data: 200 users, a million messages and 10,000 files of 2 GB.
 
-This takes three minutes, so the data is kept beside that of `large_dataset.py`. Messages, edits,
+This takes several minutes, so the data is kept in the cache directory. Messages, edits,
 deletions, reactions and pins go through the message log, and files through the blob store. The
 server's own consumers derive mentions, file references and the search index.
 """
@@ -16,7 +16,7 @@ import os
 import random
 import shutil
 import time
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field
 from itertools import accumulate, islice
 from pathlib import Path
@@ -54,8 +54,7 @@ from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.store import SqlMetadataStore
 from hearth.store.secret_key import load_secret_key
 from perf.support import seed
-from perf.support.harness import BenchmarkError, progress
-from perf.support.large_dataset import BatchWriter, cache_dir
+from perf.support.harness import BenchmarkError, cache_dir, progress
 
 CACHE_VERSION = 4
 """Raise this number when the data changes."""
@@ -111,6 +110,30 @@ class ActiveChannel:
     people: list[int]
     weight: float
     last: list[int] = field(default_factory=list[int])
+
+
+class BatchWriter:
+    """Adds entries to a log that was opened with `committed`, and reports when they are stored."""
+
+    def __init__(self) -> None:
+        self._left = 0
+        self._done: asyncio.Future[None]
+
+    def put(self, log: LmdbLog, entries: Sequence[LogEntry]) -> asyncio.Future[None]:
+        """Queue the entries. The future is done when all of them are stored."""
+        self._left, self._done = len(entries), asyncio.get_running_loop().create_future()
+        for entry in entries:
+            log.put(entry)
+        return self._done
+
+    def committed(self, results: Sequence[tuple[LogEntry, Exception | None]]) -> None:
+        """Receive the results from the log."""
+        self._left -= len(results)
+        failed = [error for _, error in results if error is not None]
+        if failed and not self._done.done():
+            self._done.set_exception(failed[0])
+        elif not self._left and not self._done.done():
+            self._done.set_result(None)
 
 
 def load_or_create(quick: bool) -> YearDataset:

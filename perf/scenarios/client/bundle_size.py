@@ -22,7 +22,7 @@ LOADED_SCRIPTS_JS = """() => document.querySelector("[data-timeline] [data-key]"
 """Returns the scripts that have arrived in the first frame with messages and the composer."""
 
 
-@scenario("load.js")
+@scenario("load.js", rounds=1)
 def load(scale: Scale) -> list[Result]:
     """Open a channel in a new browser, and add up the gzip sizes of the scripts."""
     seeded = seed_guild(1)

@@ -73,7 +73,7 @@ SLICE_S = 3
 """The two pages alternate, so that background load affects both equally."""
 
 
-@scenario("scroll", "scroll.task")
+@scenario("scroll.task", rounds=1)
 def scroll(scale: Scale) -> list[Result]:
     """Scroll up through a channel, alternately with a blank page that counts its frames too."""
     seeded = seed_guild(1)

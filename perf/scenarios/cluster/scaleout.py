@@ -24,6 +24,7 @@ from hearth.core.permissions import DEFAULT_PERMISSIONS
 from hearth.core.users.models import User
 from perf.scenarios.cluster.presence import presence_results
 from perf.support.harness import cpu_ns, format_spread, median, progress
+from perf.support.metrics import METRICS
 from perf.support.population import Population, SeededUser, create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import create_token
@@ -236,7 +237,7 @@ def _measure(cluster: GrowingCluster, scale: Scale) -> Generator[Result]:
     yield _result("resumed", resumed, str(sessions), resumed == sessions)
 
 
-@scenario("scaleout.share3")
+@scenario(*(key for key in METRICS if key.startswith("scaleout.")))
 def scaleout(scale: Scale) -> list[Result]:
     with create_cluster(6, workers=1) as (nodes, database):
         engines = cassandra.pid(), database.pid(), shared_valkey().process.pid

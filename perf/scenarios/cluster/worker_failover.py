@@ -40,7 +40,7 @@ async def _pause_s(guild_env: GuildEnv) -> float:
     return pause_s
 
 
-@scenario("successor")
+@scenario("successor", rounds=3)
 def worker_failover(scale: Scale) -> list[Result]:
     """Kill the leader of three workers, on a new server in each round."""
     times: list[float] = []

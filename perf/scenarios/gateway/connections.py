@@ -40,7 +40,7 @@ def pss_bytes(pid: int) -> int:
     return total
 
 
-@scenario(*KEYS)
+@scenario(*KEYS, rounds=1)
 def connections_100k(scale: Scale) -> list[Result]:
     users = scale.of(USERS, 600)
     created = seed.create_guild(harness.BUILD / "guild" / "crowd", users)

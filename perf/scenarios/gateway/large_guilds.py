@@ -8,7 +8,6 @@ import socket
 import struct
 from collections.abc import Callable
 from functools import partial
-from typing import Any
 
 from perf.support import seed, servers
 from perf.support.harness import (
@@ -102,7 +101,7 @@ def max_loop_stall_ms(server: Server, what: Callable[[], object]) -> float:
     return late[-1]
 
 
-@scenario("ready.bot", "ready.user", "ready.pause")
+@scenario("ready.bot")
 def ready(scale: Scale) -> list[Result]:
     """Log in a bot with all intents, and a user, to a guild in memory."""
     members = scale.of(10_000, 1000)
@@ -157,17 +156,14 @@ def wait_idle(load: LoadGenerator, server: Server) -> None:
     raise BenchmarkError("the server does not come to rest")
 
 
-def measure_role_changes(scale: Scale, made: seed.SeededGuild, private: bool) -> list[float]:
+def measure_role_changes(scale: Scale, made: seed.SeededGuild) -> list[float]:
     """Return the pause that each change of one role causes, with everyone online."""
-    # The role alternately shows its own channel or all channels, or all channels or none.
+    # The role alternately hides and shows all channels.
     role, times = made.guild, len(made.channels)
     changes = [
         ("DELETE", seed.DEFAULT_PERMISSIONS & ~seed.P.VIEW_CHANNEL),
         ("CREATE", seed.DEFAULT_PERMISSIONS),
     ]
-    if private:
-        role, times = made.roles[0], len(made.channels) - 1
-        changes = [("CREATE", seed.P.ADMINISTRATOR), ("DELETE", 0)]
     pause: list[float] = []
     with server_with_load(servers.instrumented, made.data) as (server, load):
         load.open(len(made.users), made.tokens)
@@ -190,14 +186,9 @@ def measure_role_changes(scale: Scale, made: seed.SeededGuild, private: bool) ->
     return pause
 
 
-@scenario("roles.some", "roles.all")
+@scenario("roles.all")
 def roles(scale: Scale) -> list[Result]:
-    """Change a role that few members have, then the role that everyone has."""
-    members, channels = scale.of(3000, 300), scale.of(200, 20)
-    results: list[Result] = []
-    for key, private in (("some", True), ("all", False)):
-        pause = measure_role_changes(scale, seed_guild(members, channels, private), private)
-        worst = max(pause)
-        detail: dict[str, Any] = {"pause": pause}
-        results.append(Result(f"roles.{key}", f"{worst:.1f}", "≤ 20", worst <= 20, detail))
-    return results
+    """Change the role that everyone has."""
+    pause = measure_role_changes(scale, seed_guild(scale.of(3000, 300), scale.of(200, 20)))
+    worst = max(pause)
+    return [Result("roles.all", f"{worst:.1f}", "≤ 20", worst <= 20, {"pause": pause})]

@@ -46,7 +46,7 @@ def ready_seconds(program: Path) -> float:
         return server.ready_seconds
 
 
-@scenario("package.size", "package.unpacked", "package.first", "package.start")
+@scenario("package.size", "package.unpacked", rounds=1)
 def package(scale: Scale) -> list[Result]:
     """The first start unpacks the program and creates the data. Later starts do neither."""
     programs = {"file": build(scale), "checkout": Path(sys.executable).with_name("hearth")}

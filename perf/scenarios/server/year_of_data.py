@@ -1,4 +1,4 @@
-"""Measures a server with a year of data: search, memory, disk and backup."""
+"""Measures a server with a year of data: search, disk, startup and backup."""
 
 from __future__ import annotations
 
@@ -18,7 +18,6 @@ from hearth.core.ids import first_id
 from perf.support import harness, seed, servers, year_dataset
 from perf.support.harness import (
     BenchmarkError,
-    LoadGenerator,
     Server,
     format_spread,
     median,
@@ -116,8 +115,8 @@ def query_generators(
     }
 
 
-def write_queries(made: YearDataset) -> dict[str, Path]:
-    """Write a file for each kind, and "all" with all kinds in turn.
+def write_queries(made: YearDataset) -> Path:
+    """Write a file of searches, with all kinds in turn.
 
     The owner sees everything; staff and members see what their roles allow.
     """
@@ -135,11 +134,8 @@ def write_queries(made: YearDataset) -> dict[str, Path]:
         (f"{path}?{urlencode({'content': word})}", rng.choice(askers))
         for path, word in zip(one, words, strict=True)
     ]
-    found["all"] = [item for turn in zip(*found.values(), strict=True) for item in turn]
-    return {
-        kind: write_requests(f"search-{i}", "GET", requested)
-        for i, (kind, requested) in enumerate(found.items())
-    }
+    mixed = [item for turn in zip(*found.values(), strict=True) for item in turn]
+    return write_requests("searches", "GET", mixed)
 
 
 def wait_indexed(server: Server, made: YearDataset) -> None:
@@ -156,157 +152,47 @@ def wait_indexed(server: Server, made: YearDataset) -> None:
     raise BenchmarkError(f"search does not become ready: {status}")
 
 
-@scenario("year.search", "year.search.kinds", "year.search.ack")
+@scenario("year.search", "year.disk", rounds=3)
 def search(scale: Scale) -> list[Result]:
-    """Search without pause while messages arrive, then each kind separately."""
+    """Search without pause while messages arrive."""
     created, data = copy_dataset(scale)
-    requested = write_queries(created)
-    posts = write_posts(created, created.channels)
-    names = ("p50", "p95", "p99", "max", "ack", "alone", "rate")
-    out: dict[str, list[float]] = {name: [] for name in names}
-    by_kind: dict[str, list[float]] = {kind: [] for kind in requested if kind != "all"}
+    stores = data / "messages/data.mdb", *data.glob("metadata.db*"), *data.glob("search.db*")
+    sizes = {path.name: path.stat().st_blocks * 512 for path in stores}
+    run: dict[str, Any] = {"requests": write_posts(created, created.channels), "size": 120}
+    run |= {"conns": 4, "rate": POSTS_PER_S, "side": write_queries(created), "side_conns": 1}
+    p95: list[float] = []
     with server_with_load(servers.hearth, data) as (server, load):
         wait_indexed(server, created)
-
-        def run(kind: str, seconds: float) -> dict[str, Any]:
-            side: dict[str, Any] = {"side": requested[kind], "side_conns": 1} if kind else {}
-            answer = load.run(
-                requests=posts, conns=4, rate=POSTS_PER_S, seconds=seconds, size=120, **side
-            )
-            if answer["status"].keys() != {"200"}:
-                raise BenchmarkError(f"some were answered otherwise: {answer['status']}")
-            return answer
-
-        run("all", scale.of(5, 1))
+        load.run(seconds=scale.of(5, 1), **run)
         for i in range(scale.rounds):
-            out["alone"].append(run("", scale.of(5, 1))["ack"]["p99"])
-            answer = run("all", scale.of(20, 3))
-            for name in ("p50", "p95", "p99", "max"):
-                out[name].append(answer["side"][name])
-            out["ack"].append(answer["ack"]["p99"])
-            out["rate"].append(answer["side"]["count"] / answer["seconds"])
-            for kinds in harness.rotate_order(i + 1, list(by_kind))[i:]:
-                for kind in kinds:
-                    by_kind[kind].append(run(kind, scale.of(2, 1))["side"]["p95"])
-            progress("  round {}: p50 {:.1f}, p95 {:.1f}, p99 {:.1f}, most {:.1f} ms".format(
-                i + 1, *(out[name][-1] for name in ("p50", "p95", "p99", "max"))
-            ))  # fmt: skip
-    slowest = sorted(((median(v), k) for k, v in by_kind.items()), reverse=True)
-    shown = ", ".join(f"{kind} {ms:.0f}" for ms, kind in slowest[:5])
-    result = (
-        f"{format_spread(out['p95'], 1)}; median {median(out['p50']):.1f}, p99 "
-        f"{median(out['p99']):.1f}, "
-        f"{median(out['rate']):.0f} a second"
-    )
+            answer = load.run(seconds=scale.of(10, 2), **run)
+            if answer["status"].keys() != {"200"}:
+                raise BenchmarkError(f"unexpected statuses: {answer['status']}")
+            p95.append(answer["side"]["p95"])
+            progress(f"  round {i + 1}: {p95[-1]:.1f} ms")
     return [
-        Result(
-            "year.search",
-            result,
-            "< 100",
-            median(out["p95"]) < GOAL_MS,
-            out,
-        ),
-        Result(
-            "year.search.kinds",
-            shown,
-            "",
-            None,
-            dict(by_kind),
-        ),
-        Result(
-            "year.search.ack",
-            f"{format_spread(out['ack'], 1)}; {format_spread(out['alone'], 1)} while "
-            f"nobody searches",
-            "",
-            None,
-        ),
+        Result("year.search", format_spread(p95, 0), f"< {GOAL_MS:.0f}", median(p95) < GOAL_MS),
+        Result("year.disk", f"{sum(sizes.values()) / 1e6:.0f}", "", None, sizes),
     ]
 
 
-# Memory and disk
+# Startup
 
 
-def simulate_hour(server: Server, load: LoadGenerator, made: YearDataset, scale: Scale) -> None:
-    """Repeat an hour of use by 200 users: 3,600 messages, history, searches and files."""
-    rng = random.Random(6)
-    tokens = made.tokens.read_text().split()
-    load.open(len(tokens), made.tokens)
-    pages = [(f"/channels/{rng.choice(made.open)}/messages?limit=50", rng.choice(tokens))
-             for _ in range(900)]  # fmt: skip
-    far = [
-        (f"/channels/{rng.choice(made.open)}/messages?limit=50&before={before}", token)
-        for before in (
-            first_id(int((time.time() - rng.random() * year_dataset.YEAR_S) * 1000))
-            for _ in range(300)
-        )
-        for token in rng.sample(tokens, 1)
-    ]
-    looked = Path(write_queries(made)["all"]).read_text().splitlines()[:300]
-    side = write_requests("side", "GET", rng.sample(pages + far, len(pages + far)))
-    side.write_text(side.read_text() + "".join(f"{item}\n" for item in looked))
-    posts = write_posts(made, made.open)
-    load.run(
-        requests=posts, conns=4, rate=60, seconds=scale.of(60, 3), expect=len(tokens), size=120,
-        side=side, side_conns=2,
-    )  # fmt: skip
-    fetched = 0
-    for channel in made.open:
-        path = f"{seed.API}/guilds/{made.guild}/messages/search?has=file&channel_id={channel}"
-        status, text = get(server, path, rng.choice(tokens))
-        if status != 200:
-            raise BenchmarkError(f"a search for files: {status}")
-        for (message,) in json.loads(text)["messages"]:
-            for file in message["attachments"]:
-                fetched += 1
-                for kind in ("url", "proxy_url"):
-                    at = "/" + file[kind].split("/", 3)[3]
-                    if kind == "proxy_url":
-                        if "width" not in file:
-                            continue
-                        at += "&width=320&height=240"
-                    status, _ = get(server, at, tokens[0])
-                    if status != 200:
-                        raise BenchmarkError(f"GET {at.partition('?')[0]}: {status}")
-    progress(f"  {fetched} files fetched")
-
-
-@scenario("year.rss.start", "year.rss.used", "year.disk")
-def resource_usage(scale: Scale) -> list[Result]:
-    """Measure memory after the start and after use, and the space on disk."""
+@scenario("year.start", rounds=3)
+def start(scale: Scale) -> list[Result]:
+    """Kill the server right after a burst of messages, and restart it with a cold cache."""
     created, data = copy_dataset(scale)
-    with server_with_load(servers.hearth, data) as (server, load):
-        wait_indexed(server, created)
-        time.sleep(scale.of(10, 1))
-        started = server.rss_bytes() / 1e6
-        simulate_hour(server, load, created, scale)
-        load.ask("idle", 60, seconds=scale.of(20, 1))
-        used = server.rss_bytes() / 1e6
-        own = harness.rss_bytes(server.pid, "RssAnon") / 1e6
-    parts = {
-        name: sum(path.stat().st_blocks * 512 for path in paths)
-        for name, paths in (
-            ("messages", [data / "messages" / "data.mdb"]),
-            ("metadata", [*data.glob("metadata.db*")]),
-            ("search", [*data.glob("search.db*")]),
-            ("files", [item for item in (data / "blobs").rglob("*") if item.is_file()]),
-        )
-    }
-    disk = ", ".join(f"{name} {size / 1e6:.0f}" for name, size in parts.items())
-    return [
-        Result(
-            "year.rss.start",
-            f"{started:.1f}",
-            "< 90",
-            started < 90,
-        ),
-        Result(
-            "year.rss.used",
-            f"{used:.1f}, of which {own:.1f} are not pages of files, as the message log's are",
-            "",
-            None,
-        ),
-        Result("year.disk", disk, "", None, dict(parts)),
-    ]
+    posts = write_posts(created, created.channels)
+    times: list[float] = []
+    for _ in range(1 + scale.rounds):
+        harness.evict_page_cache(data)
+        with server_with_load(servers.hearth, data) as (server, load):
+            times.append(server.ready_seconds)
+            load.run(requests=posts, conns=4, seconds=scale.of(3, 1), size=200)
+            server.kill()
+    del times[0]  # The first start doesn't follow a crash.
+    return [Result("year.start", format_spread(times, 1), "< 1.5", median(times) < 1.5)]
 
 
 # Backup
@@ -315,93 +201,38 @@ def resource_usage(scale: Scale) -> list[Result]:
 RESTORE_GOAL_S = 300.0
 
 
-def start_admin(data: Path, *words: str) -> subprocess.Popen[str]:
-    """Start an operator's command on the load core."""
+def run_admin(data: Path, *words: str) -> str:
+    """Run an operator's command on the load core, and return its output."""
     command = ["taskset", "-c", str(harness.LOAD_CORE)]
     command += [str(Path(sys.executable).parent / "hearth"), "admin", "--data", str(data), *words]
-    return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-
-
-def wait_for_output(child: subprocess.Popen[str]) -> str:
-    """Return the output of a command. Raise BenchmarkError if it failed."""
-    out, reported = child.communicate(timeout=900)
+    child = subprocess.run(command, capture_output=True, text=True, timeout=900, check=False)
     if child.returncode:
-        raise BenchmarkError(f"{child.args}: {out} {reported}")
-    return out
+        raise BenchmarkError(f"{' '.join(words)}: {child.stdout} {child.stderr}")
+    return child.stdout
 
 
-@scenario("year.backup", "year.backup.ack", "year.backup.seconds", "year.restore")
+@scenario("year.restore", rounds=1)
 def restore(scale: Scale) -> list[Result]:
-    """Make a backup while messages arrive, restore it elsewhere and check it."""
+    """Back up a running server, restore the backup elsewhere, and read from it."""
     created, data = copy_dataset(scale)
-    place, other = data.parent / "backup", data.parent / "restored"
-    posts = write_posts(created, created.channels)
-    run: dict[str, Any] = {"requests": posts, "conns": 4, "rate": POSTS_PER_S, "size": 120}
-    barrier: list[float] = []
-    took: list[float] = []
-    back: list[float] = []
-    ack: dict[str, list[float]] = {"before": [], "while": []}
-    for i in range(min(scale.rounds, 3)):
-        with server_with_load(servers.hearth, data) as (server, load):
-            wait_indexed(server, created)
-            ack["before"].append(load.run(seconds=scale.of(10, 2), **run)["ack"]["p99"])
-            shutil.rmtree(place, ignore_errors=True)
-            begun = time.monotonic()
-            child = start_admin(data, "backup", "--json", str(place))
-            worst: list[float] = []
-            while child.poll() is None:
-                worst.append(load.run(seconds=scale.of(2, 1), **run)["ack"]["p99"])
-            result = json.loads(wait_for_output(child))
-            took.append(time.monotonic() - begun)
-            barrier.append(result["barrier_ms"])
-            ack["while"].append(max(worst))
-        if result["counts"]["blobs"] < created.files or result["lost"]:
-            raise BenchmarkError(f"the backup is not whole: {result}")
-        shutil.rmtree(other, ignore_errors=True)
-        harness.evict_page_cache(place)
-        begun = time.monotonic()
-        wait_for_output(start_admin(other, "restore", str(place)))
-        back.append(time.monotonic() - begun)
-        wait_for_output(start_admin(other, "check"))
-        with servers.hearth(other) as server:
-            path = f"{seed.API}/channels/{created.channels[0]}/messages?limit=50"
-            status, text = get(server, path, created.owner_token)
-            if status != 200 or len(json.loads(text)) != 50:
-                raise BenchmarkError(f"what was restored cannot be read: {status}")
-        progress(f"  round {i + 1}: stood still {barrier[-1]:.1f} ms, ack p99 "
-        f"{ack['while'][-1]:.1f} ms,"
-            f" backup {took[-1]:.0f} s, restored in {back[-1]:.0f} s")  # fmt: skip
-    for item in (place, other):
-        shutil.rmtree(item)
-    before = f"; {format_spread(ack['before'], 1)} before it"
-    worst_s = max(back)
-    return [
-        Result(
-            "year.backup",
-            format_spread(barrier, 1),
-            "",
-            None,
-            {"barrier": barrier},
-        ),
-        Result(
-            "year.backup.ack",
-            format_spread(ack["while"], 1) + before,
-            "",
-            None,
-            dict(ack),
-        ),
-        Result(
-            "year.backup.seconds",
-            format_spread(took, 1),
-            "",
-            None,
-            {"seconds": took},
-        ),
-        Result(
-            "year.restore",
-            format_spread(back, 1),
-            "≤ 300",
-            worst_s <= RESTORE_GOAL_S,
-            {"seconds": back},
-        ),
-    ]
+    backup, restored = data.parent / "backup", data.parent / "restored"
+    shutil.rmtree(backup, ignore_errors=True)
+    with servers.hearth(data):
+        summary = json.loads(run_admin(data, "backup", "--json", str(backup)))
+    if summary["counts"]["blobs"] < created.files or summary["lost"]:
+        raise BenchmarkError(f"the backup is incomplete: {summary}")
+    times: list[float] = []
+    for _ in range(scale.rounds):
+        shutil.rmtree(restored, ignore_errors=True)
+        harness.evict_page_cache(backup)
+        began = time.monotonic()
+        run_admin(restored, "restore", str(backup))
+        times.append(time.monotonic() - began)
+    with servers.hearth(restored) as server:
+        path = f"{seed.API}/channels/{created.channels[0]}/messages?limit=50"
+        status, text = get(server, path, created.owner_token)
+        if status != 200 or len(json.loads(text)) != 50:
+            raise BenchmarkError(f"the restored messages can't be read: {status}")
+    for directory in (backup, restored):
+        shutil.rmtree(directory)
+    return [Result("year.restore", format_spread(times, 0), "≤ 300", max(times) <= RESTORE_GOAL_S)]

@@ -214,6 +214,6 @@ async def compare_transports(scale: Scale) -> list[Result]:
     return results
 
 
-@scenario(*SETUPS)
+@scenario("echo.speaker", rounds=1)
 def echo(scale: Scale) -> list[Result]:
     return asyncio.run(compare_transports(scale))

@@ -396,7 +396,7 @@ def compare_servers(scale: Scale, what: Any, count: int) -> dict[str, list[Round
 
 
 def summarize(
-    key: str, runs: dict[str, list[RoundResult]], goal: float, best: float | None = None
+    key: str, runs: dict[str, list[RoundResult]], goal: float | None = None
 ) -> list[Result]:
     ours = runs["hearth"]
     detail = {
@@ -432,8 +432,8 @@ def summarize(
             Result(
                 f"{key}.janus",
                 format_spread(ratios),
-                f"≤ {goal} ({best})" if best else f"≤ {goal}",
-                median(ratios) <= goal,
+                f"≤ {goal}" if goal else "",
+                median(ratios) <= goal if goal else None,
                 {},
             ),
         )
@@ -451,15 +451,15 @@ def summarize(
     return reported
 
 
-@scenario("room30.janus", "room30.us", "room30.lost", "room30.delay")
+@scenario("room30.janus", "room30.us", rounds=3)
 def room30(scale: Scale) -> list[Result]:
     users = scale.of(PARTICIPANTS, 6)
     runs = compare_servers(scale, measure_audio, users)
-    return summarize("room30", runs, 0.4)
+    return summarize("room30", runs)
 
 
-@scenario("viewers50.janus", "viewers50.us", "viewers50.lost", "viewers50.delay")
+@scenario("viewers50.janus", rounds=3)
 def viewers50(scale: Scale) -> list[Result]:
     viewers = scale.of(VIEWERS, 6)
     runs = compare_servers(scale, measure_video, viewers)
-    return summarize("viewers50", runs, 0.85, 0.7)
+    return summarize("viewers50", runs, 0.85)

@@ -79,16 +79,6 @@ def summarize(figures: Figures) -> list[Result]:
     ]
 
 
-@scenario(
-    "tunnel.join",
-    "tunnel.delay",
-    "tunnel.extra",
-    "tunnel.intact",
-    "tunnel.stall",
-    "tunnel.loss.intact",
-    "tunnel.loss.delay",
-    "tunnel.narrow.intact",
-    "tunnel.narrow.delay",
-)
+@scenario("tunnel.join", "tunnel.delay", rounds=1)
 def tunnel(scale: Scale) -> list[Result]:
     return summarize(run_calls(scale))

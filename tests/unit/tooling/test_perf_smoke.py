@@ -18,16 +18,14 @@ pytestmark = [
 ]
 
 
-@pytest.mark.parametrize("peer", ["floor", "plain"])
-def test_every_delivery_is_counted(tmp_path: Path, peer: str) -> None:
+def test_every_delivery_is_counted(tmp_path: Path) -> None:
     tokens, posts, frame = tmp_path / "tokens", tmp_path / "posts", tmp_path / "frame"
     tokens.write_text("token\n")
     posts.write_text("POST /api/v10/channels/1/messages token\n")
     with servers.c_baseline() as server, harness.LoadGenerator(server) as load:
         load.open(50, tokens)
         load.run(requests=posts, count=1, expect=50, capture=frame)
-    start = {"floor": servers.c_baseline, "plain": servers.plain}[peer]
-    with start(frame) as server, harness.LoadGenerator(server) as load:
+    with servers.c_baseline(frame) as server, harness.LoadGenerator(server) as load:
         assert load.open(50, tokens)["live"] == 50
         closed = load.run(requests=posts, conns=4, seconds=1, expect=50)
         opened = load.run(requests=posts, conns=4, rate=100, seconds=1, expect=50)
