@@ -15,6 +15,7 @@ from typing import Any
 from hearth.net.proxies import normalize_ip, rate_limit_key
 from hearth.net.rest.http_server import HttpServer, is_media
 from hearth.net.tls.certificate import ServerCertificate
+from hearth.net.tls.transport import accept_tls
 
 logger = logging.getLogger(__name__)
 
@@ -328,12 +329,9 @@ class Listener:
                 # Media has its own encryption.
                 await self._loop.connect_accepted_socket(self._http.accept, sock)
                 return
-            await self._loop.connect_accepted_socket(
-                self._http.accept,
-                sock,
-                ssl=await self._context_for(sock),
-                ssl_handshake_timeout=self._http.head_timeout_s,
-            )
+            context = await self._context_for(sock)
+            async with asyncio.timeout(self._http.head_timeout_s):
+                await accept_tls(sock, context, self._http.accept())
         except OSError:  # Includes errors of TLS and timeouts.
             self.failed_handshakes += 1
             sock.close()
