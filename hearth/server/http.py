@@ -91,12 +91,15 @@ def create_http_server(
     return rest, server
 
 
-def load_certificate(config: Config, tasks: BackgroundTasks) -> ServerCertificate | None:
+def load_certificate(
+    config: Config, tasks: BackgroundTasks, worker: Worker | None = None
+) -> ServerCertificate | None:
     """Load the configured certificate and keep it current. Raises `CertificateError`."""
     if config.tls.certificate is None or config.tls.key is None:
         return None
     challenges = ChallengeResponder(config.server.data) if config.tls.names else None
-    certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges)
+    context = None if worker is None else worker.tls_context
+    certificate = ServerCertificate(config.tls.certificate, config.tls.key, challenges, context)
     certificate.warn_if_expiring(datetime.now(UTC))
     tasks.start(run_periodically(1.0, certificate.refresh), name="certificate")
     tasks.start(

@@ -5,8 +5,12 @@ import os
 import ssl
 from datetime import UTC, datetime
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from hearth.net.tls.challenges import ChallengeResponder
+
+if TYPE_CHECKING:
+    from cryptography.x509 import Certificate
 
 logger = logging.getLogger(__name__)
 
@@ -39,12 +43,17 @@ class ServerCertificate:
     """
 
     def __init__(
-        self, certificate: Path, key: Path, challenges: ChallengeResponder | None = None
+        self,
+        certificate: Path,
+        key: Path,
+        challenges: ChallengeResponder | None = None,
+        context: ssl.SSLContext | None = None,
     ) -> None:
         self.certificate = certificate
         self.key = key
         self.challenges = challenges
-        self.context = _create_context()
+        self.context = context or create_context()
+        self._key_algorithm: object = None
         self.not_after: datetime | None = None
         """When the served certificate expires."""
         self._loaded_versions = self._file_versions()
@@ -58,7 +67,13 @@ class ServerCertificate:
         # A context keeps a new certificate even if the key doesn't match, so validate the pair in a
         # scratch context first.
         self._validate()
-        self.context.load_cert_chain(self.certificate, self.key, _no_password)
+        parsed = self._parse()
+        algorithm = parsed and parsed.public_key_algorithm_oid
+        # Keeping the context keeps session tickets valid. But it has one certificate per algorithm,
+        # so after a change from ECDSA to RSA, it would go on serving the old one.
+        context = self.context if self._key_algorithm in (None, algorithm) else create_context()
+        context.load_cert_chain(self.certificate, self.key, _no_password)
+        self.context, self._key_algorithm = context, algorithm
         self.not_after = self.expires_at()
 
     def refresh(self) -> None:
@@ -97,10 +112,14 @@ class ServerCertificate:
 
     def expires_at(self) -> datetime | None:
         """Return when the server's certificate expires, or None if its file is unreadable now."""
+        parsed = self._parse()
+        return None if parsed is None else parsed.not_valid_after_utc
+
+    def _parse(self) -> "Certificate | None":
         from cryptography import x509  # Only servers with a certificate need this module.
 
         try:
-            return x509.load_pem_x509_certificate(self.certificate.read_bytes()).not_valid_after_utc
+            return x509.load_pem_x509_certificate(self.certificate.read_bytes())
         except (OSError, ValueError):
             return None
 
@@ -121,7 +140,7 @@ class ServerCertificate:
                 f" `openssl pkey -in {self.key} -out NEW`."
             )
         try:
-            _create_context().load_cert_chain(self.certificate, self.key, _no_password)
+            create_context().load_cert_chain(self.certificate, self.key, _no_password)
         except ssl.SSLError as error:
             raise CertificateError(self._describe_error(error)) from None
         except OSError as error:
@@ -136,7 +155,7 @@ class ServerCertificate:
             return f"The key {self.key} cannot be used: it does not match {self.certificate}."
         reason = (error.reason or "not valid PEM").replace("_", " ").lower()
         try:
-            _create_context().load_verify_locations(self.certificate)
+            create_context().load_verify_locations(self.certificate)
         except ssl.SSLError:
             return f"The certificate {self.certificate} cannot be used: {reason}."
         return f"The key {self.key} cannot be used: {reason}."
@@ -154,7 +173,8 @@ def _file_version(file: Path) -> tuple[int, int, int] | None:
     return stat.st_ino, stat.st_mtime_ns, stat.st_size
 
 
-def _create_context() -> ssl.SSLContext:
+def create_context() -> ssl.SSLContext:
+    """Return a server context with new session ticket keys, and no certificate yet."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.options |= ssl.OP_NO_RENEGOTIATION | ssl.OP_NO_COMPRESSION

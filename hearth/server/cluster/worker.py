@@ -73,7 +73,7 @@ async def serve_node_worker(
         # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker, worker_only=True)
         listeners = await create_listeners(
-            config, services.http, load_certificate(config, runtime.tasks), worker
+            config, services.http, load_certificate(config, runtime.tasks, worker), worker
         )
         if worker.slot == 1 and "voice" in config.cluster.roles:
             voice.host_rooms([listener.address for listener in listeners if listener.address])

@@ -23,11 +23,13 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import count
+from ssl import SSLContext
 from typing import NoReturn
 
 from msgspec import Struct
 
 from hearth.net.listeners import bind_worker_sockets, inherited_sockets, unlink_unix_sockets
+from hearth.net.tls.certificate import create_context
 from hearth.server.upgrades import restart
 from hearth.server.workers import reexec
 from hearth.server.workers.reexec import SupervisorHandover, WorkerProcess
@@ -87,6 +89,8 @@ class Worker(Struct):
     """Whether a predecessor serves the same sockets until this worker is ready."""
     pool_size: int = 1
     """How many workers serve clients, which is also the highest slot."""
+    tls_context: SSLContext | None = None
+    """Created before the fork, so that every worker accepts the others' session tickets."""
 
     def report_status(self, line: str) -> None:
         """Send a line to the supervisor. Call this only before `signal_ready`."""
@@ -143,6 +147,7 @@ class Supervisor:
         max_children = 2 * len(self._slot_sockets)
         self._requests = create_shared_counters(max_children)
         self._sessions = create_shared_counters(max_children)
+        self._tls_context = create_context()
         self._crashes = create_shared_int()
         self._failures = 0
 
@@ -228,6 +233,7 @@ class Supervisor:
             status_fd=status_fd,
             replaces=bool(self._pids_in(slot)),
             pool_size=len(self._worker_sockets),
+            tls_context=self._tls_context,
         )
 
     def _run_child(

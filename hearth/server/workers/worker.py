@@ -98,7 +98,7 @@ async def serve_worker(config: Config, worker: Worker) -> None:
         # Up to here, signals kill the process immediately: it has no clients yet.
         stop = StopSignal(worker)
         listeners = await create_listeners(
-            config, services.http, load_certificate(config, runtime.tasks), worker
+            config, services.http, load_certificate(config, runtime.tasks, worker), worker
         )
         worker.signal_ready()
         logger.info("ready worker=%d listeners=%d pid=%d", number, len(listeners), os.getpid())

@@ -136,6 +136,22 @@ async def test_new_certificate_files_are_loaded(
     assert secure.log.read_text().count("certificate not taken") == 2
 
 
+def test_every_worker_resumes_a_tls_session(tmp_path: Path) -> None:
+    created = cert(tmp_path)
+    files = {"HEARTH_TLS_CERTIFICATE": created["certificate"], "HEARTH_TLS_KEY": created["key"]}
+    server = Server(tmp_path, HEARTH_SERVER_WORKERS="2", **files).start()
+    trust, session, resumed = trusting(tmp_path), None, 0
+    for _ in range(21):
+        with (
+            socket.create_connection(("127.0.0.1", server.port), 10) as plain,
+            trust.wrap_socket(plain, server_hostname="localhost", session=session) as sock,
+        ):
+            sock.sendall(b"GET /healthz HTTP/1.0\r\n\r\n")
+            assert b" 200 " in sock.recv(1000)
+            session, resumed = sock.session, resumed + sock.session_reused
+    assert (server.stop(), resumed) == (0, 20)
+
+
 def test_an_invalid_certificate_stops_the_start(tmp_path: Path) -> None:
     created = cert(tmp_path / "data")
     Path(created["ca"]).chmod(0o600)  # A readable key would add a warning.

@@ -21,9 +21,9 @@ def careless() -> ssl.SSLContext:
     return context
 
 
-def ending_in(days: float, issuer: str = "") -> bytes:
+def ending_in(days: float, issuer: str = "", key: Any = None) -> bytes:
     """Return the file of a 90-day certificate, as the server would have stored it long ago."""
-    key, end = x509_util.generate_key(), datetime.now(UTC) + timedelta(days=days)
+    key, end = key or x509_util.generate_key(), datetime.now(UTC) + timedelta(days=days)
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, NAME)])
     created = x509.CertificateBuilder(name, name, key.public_key(), 7, end - timedelta(90), end)
     signed = created.add_extension(x509_util.alternative_names([NAME]), False).sign(

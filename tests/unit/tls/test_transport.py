@@ -13,6 +13,7 @@ from contextvars import ContextVar
 
 import pytest
 from aiohttp import web
+from cryptography.hazmat.primitives.asymmetric import rsa
 
 from hearth.net.listeners import Listener
 from hearth.net.rest.http_server import ConnectionLimiter, HttpServer
@@ -289,6 +290,14 @@ async def test_sessions_resume_after_a_lost_connection_and_a_new_certificate(rig
         await server.wait_lost()
         rig.pem.write_bytes(ending_in(60))
         rig.listener.certificate.refresh()
+
+
+@with_rig
+async def test_a_new_certificate_may_have_another_key_algorithm(rig):
+    rig.pem.write_bytes(ending_in(60, key=rsa.generate_private_key(65537, 2048)))
+    rig.listener.certificate.refresh()
+    client, _ = await rig.connect()
+    assert ssl.DER_cert_to_PEM_cert(client.tls.getpeercert(True)) in rig.pem.read_text()
 
 
 @with_rig
