@@ -21,6 +21,7 @@ import zstandard
 
 from hearth.net.admin_client import send_admin_request
 from tests.support import fork_server
+from tests.support.gateway_frames import FrameDecoder
 
 PASSWORD = "correct horse"
 ALL_INTENTS = 0x3FFFFFF & ~(1 << 17 | 1 << 18 | 1 << 19 | 1 << 22 | 1 << 23)
@@ -292,7 +293,7 @@ class Gateway:
         self,
         http: aiohttp.ClientSession,
         socket: aiohttp.ClientWebSocketResponse,
-        decompress: Callable[[bytes], bytes] = zlib.decompress,
+        decompress: Callable[[bytes], bytes | str | None] = zlib.decompress,
     ) -> None:
         self.http = http
         self.socket = socket
@@ -307,9 +308,11 @@ class Gateway:
     @classmethod
     async def open(cls, server: Server, query: str = "?v=10&encoding=json") -> "Gateway":
         """Connect without sending anything."""
-        decompress: Callable[[bytes], bytes] = zlib.decompress
+        decompress: Callable[[bytes], bytes | str | None] = zlib.decompress
         if "compress=zlib-stream" in query:
             decompress = zlib.decompressobj().decompress
+        elif "compress=deflate-dictionary" in query:
+            decompress = FrameDecoder().decode
         elif "compress=zstd-stream" in query:
             decompress = zstandard.ZstdDecompressor().decompressobj().decompress
         http = aiohttp.ClientSession()
@@ -325,6 +328,8 @@ class Gateway:
             data = message.data
             if message.type is aiohttp.WSMsgType.BINARY:
                 data = self._decompress(data)
+                if data is None:
+                    continue
             payload = json.loads(data)
             if payload["op"] == 0:
                 self.dispatches.append((payload["s"], payload["t"], payload["d"]))

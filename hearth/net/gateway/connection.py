@@ -38,6 +38,7 @@ from hearth.net.gateway.protocol import (
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
 from hearth.net.gateway.websocket.codec import (
+    PACKED,
     PLAIN,
     ZLIB,
     ZLIB_STREAM,
@@ -649,4 +650,6 @@ def parse_compression(query: Mapping[str, str]) -> Compression:
     compress = query.get("compress")
     if compress == "zstd-stream":
         return ZstdStream()
+    if compress == "deflate-dictionary":
+        return PACKED
     return ZLIB_STREAM if compress == "zlib-stream" else PLAIN

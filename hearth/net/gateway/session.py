@@ -67,6 +67,10 @@ class LazyPayload:
         """Create head and tail of a deflated frame."""
         return self.payload.deflate()
 
+    def pack(self) -> tuple[bytes, bytes]:
+        """Return head and tail for `deflate-dictionary`."""
+        return self.payload.pack()
+
     @property
     def size(self) -> int:
         """The size of a plain frame in bytes, or 0 before the event is encoded."""

@@ -8,6 +8,7 @@ Routes come from the `@operation` decorators in `hearth/actions`, so a new endpo
 here. Permissions and per-route rate limits are checked in `hearth/runtime/dispatch.py`.
 """
 
+import asyncio
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
 from typing import Any, get_args
@@ -32,9 +33,12 @@ from hearth.core.operations import (
     Principal,
 )
 from hearth.core.serialization import decode, encode
+from hearth.net.compression.deflate import gzip_json
+from hearth.net.compression.policy import COMPRESSED_OPERATIONS
 from hearth.net.proxies import rate_limit_key
 from hearth.net.rest import oauth, versions
 from hearth.net.rest.bodies import Request, read_body, read_json, read_query
+from hearth.net.rest.cached_documents import accepted_encodings
 from hearth.net.rest.fast_parser import FastRequest
 from hearth.net.rest.reference import DOCUMENT_PATHS
 from hearth.net.rest.responses import ApiResponse, rate_limit_headers
@@ -47,6 +51,10 @@ from hearth.runtime.scopes import PublicScope
 ROUTE_CACHE_SIZE = 512
 MAX_CACHED_PATH_LENGTH = 108
 """Longer paths bypass the route cache, which bounds its memory."""
+
+MIN_GZIP_BYTES = 512
+MAX_INLINE_GZIP_BYTES = 64 * 1024
+"""Larger responses are compressed in a thread. Smaller ones take about a millisecond at most."""
 
 
 _HEADER_PARAMS = {
@@ -139,10 +147,13 @@ class RestApi:
         result.value = versions.channel_threads(json.decode(encode(result.value)), channel["id"])
         return result
 
-    def build_response(self, route: Route, result: OperationResult) -> ApiResponse:
+    async def build_response(
+        self, request: Request, route: Route, result: OperationResult
+    ) -> ApiResponse:
         """Encode a JSON or empty result, with its rate limit headers."""
         operation = route.operation
-        headers = rate_limit_headers(result.limit, self._runtime.clock.wall())
+        limit = None if "X-Hearth-Lean" in request.headers else result.limit
+        headers = rate_limit_headers(limit, self._runtime.clock.wall())
         if operation.status == 204 or result.value is None:
             return ApiResponse(204, b"", headers)
         body = encode(result.value)
@@ -150,6 +161,10 @@ class RestApi:
             body = versions.downgrade_response(route.version, body)
         if operation.name in oauth.TOKEN_ROUTES:
             return ApiResponse(200, body, oauth.NO_STORE + headers)
+        if len(body) >= MIN_GZIP_BYTES and _may_compress(request, operation):
+            headers += "Vary: Accept-Encoding\r\n"
+            if compressed := await _gzip_if_accepted(request, body):
+                body, headers = compressed, headers + "Content-Encoding: gzip\r\n"
         return ApiResponse(201 if result.created else operation.status, body, headers)
 
     def _resolve(self, method: str, full_path: str) -> Route:
@@ -227,6 +242,19 @@ class RestApi:
             if await runtime.tokens.authenticate(token) is None:
                 raise ApiError(UNAUTHORIZED)
         return content
+
+
+def _may_compress(request: Request, operation: Operation) -> bool:
+    is_bot = request.headers.get("Authorization", "").startswith("Bot ")
+    return operation.name in COMPRESSED_OPERATIONS and not is_bot
+
+
+async def _gzip_if_accepted(request: Request, body: bytes) -> bytes | None:
+    if "gzip" not in accepted_encodings(request.headers.get("Accept-Encoding", "")):
+        return None
+    if len(body) > MAX_INLINE_GZIP_BYTES:
+        return await asyncio.to_thread(gzip_json, body)
+    return gzip_json(body)
 
 
 def header_text(request: Request, name: str) -> str:

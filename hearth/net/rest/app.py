@@ -315,7 +315,7 @@ class HttpApp:
         api, now = self._api, self.runtime.clock.now
         start = now()
         try:
-            response = api.build_response(route, await api.call(request, route))
+            response = await api.build_response(request, route, await api.call(request, route))
         except Exception as error:  # noqa: BLE001 - it is logged
             response = await self._handle_error(request, error)
         if route.allows_cors:
@@ -343,7 +343,7 @@ class HttpApp:
         """Render a result of any type: JSON, file, image or text."""
         value = result.value
         if route.is_json or not isinstance(value, FileDownload | PngImage | str):
-            return self._api.build_response(route, result)
+            return await self._api.build_response(request, route, result)
         headers = parse_headers(rate_limit_headers(result.limit, self.runtime.clock.wall()))
         if isinstance(value, FileDownload):
             return await self._files.download(request, value, headers)

@@ -10,6 +10,7 @@ from playwright.async_api import Browser, expect
 from hearth.net.rest.static import CSP, csp_for
 from tests.support.e2e.browser import TIMEOUT_MS, WebUser, ann_and_bob
 from tests.support.e2e.crop_dialog import apply_crop
+from tests.support.gateway_frames import FrameDecoder
 from tests.support.harness import PASSWORD, Client, Server, poll_until
 from tests.support.samples.images import still
 from tests.support.sizes import size
@@ -60,10 +61,13 @@ async def test_sessions_resume_after_a_normal_restart(server: Server, browser: B
     """Sessions resume after a restart, with the missed messages and none of them twice."""
     ann, bob = await ann_and_bob(browser, server)
     frames: list[str] = []
-    bob.page.on(
-        "websocket",
-        lambda socket: socket.on("framereceived", lambda data: frames.append(str(data))),
-    )
+
+    def record(socket) -> None:
+        assert "compress=deflate-dictionary" in socket.url  # The page has not fallen back.
+        decoder = FrameDecoder()
+        socket.on("framereceived", lambda data: frames.append(decoder.decode(data) or ""))
+
+    bob.page.on("websocket", record)
     await ann.say("before")
     await bob.expect_messages(["before"])
     assert await asyncio.to_thread(server.stop) == 0

@@ -69,7 +69,7 @@ async def test_users_chat_and_send_files(
     server: Server, browser: Browser, firefox: Firefox, tmp_path: Path
 ) -> None:
     """Log in, find a channel, chat, reply and send a file, mostly by keyboard."""
-    ann = await log_in(firefox, server, "ann")
+    ann = await log_in(firefox, server, "ann", OWN_MICROPHONE)
     bob = await WebUser.open(browser, server, "bob")
     await bob.go("Den")
     await ann.press("Control+k")
@@ -86,6 +86,7 @@ async def test_users_chat_and_send_files(
     await bob.expect_messages(["hello from Firefox"])
     await bob.say("hello from Chromium")
     await reads(ann, ["hello from Firefox", "hello from Chromium"])
+    assert "compress=deflate-dictionary" in await ann.run("() => sockets.at(-1).url")
     for _ in range(8):
         await ann.press("F6")
         if await ann.run("() => document.activeElement.matches('article')"):

@@ -31,8 +31,8 @@ GATEWAYS = "sockets.filter(({ url }) => url.includes('/gateway'))"
 COUNT_STARTS = """() => {
   const starts = window.starts = [];
   window.WebSocket = class extends WebSocket {
-    constructor(...words) {
-      super(...words);
+    constructor(url) {
+      super(url.replace(/&compress=.*/, ''));
       this.addEventListener('message', ({ data }) => {
         const { t } = JSON.parse(data);
         if (t === 'READY' || t === 'RESUMED') starts.push(t);

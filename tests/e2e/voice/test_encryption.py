@@ -48,6 +48,7 @@ BAD_NETWORK = """() => {
   window.WebSocket = class extends WebSocket {
     set onmessage(handler) {
       super.onmessage = ({ data }) => {
+        if (typeof data !== 'string') return handler({ data });
         const message = JSON.parse(data);
         if ([29, 30].includes(message.op) && !window.corrupted) {
           window.corrupted = true;

@@ -153,7 +153,9 @@ async def test_a_session_can_resume_with_another_compression(guild_env: GuildEnv
     await gateway.send(2, wish)
     ready = await gateway.event("READY")
     await gateway.event("GUILD_CREATE")
-    for number, query in enumerate(("&compress=zlib-stream", "", "&compress=zstd-stream")):
+    for number, query in enumerate(
+        ("&compress=zlib-stream", "", "&compress=deflate-dictionary", "&compress=zstd-stream")
+    ):
         seq = gateway.seq
         gateway.cut()
         await guild_env.say(guild_env.ann, str(number))

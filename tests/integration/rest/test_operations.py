@@ -17,6 +17,7 @@ import pytest
 from hearth.actions.all import MODULES
 from hearth.core.operations import OPERATIONS
 from hearth.net.cluster.admin import COORDINATOR_DISK_OPERATIONS
+from hearth.net.compression.policy import COMPRESSED_OPERATIONS
 from hearth.net.rest.oauth import TOKEN_ROUTES
 from hearth.runtime.scopes import PublicScope
 from tests.conformance.facts import response_errors
@@ -33,6 +34,7 @@ from tests.support.integration.role_matrix import (
     an_appeal,
     an_emoji,
 )
+from tests.support.sweeps.compression import exposed_fields
 
 assert MODULES
 
@@ -372,6 +374,10 @@ async def test_http_requests_of_each_role(app: RoleMatrixEnv, name: str) -> None
             assert role == "anonymous" or operation.scope.token_in_path or name in TOKEN_ROUTES
         if response.status in (200, 201) and response.headers["Content-Type"] != "image/png":
             assert response_errors(name, response.body) == [], role
+            if name in COMPRESSED_OPERATIONS:
+                assert exposed_fields(response.body) == set(), "add it to SECRET_FIELDS"
+            else:
+                assert "Content-Encoding" not in response.headers
     assert got == row.codes
 
 

@@ -14,6 +14,7 @@ from playwright.async_api import Browser, Request, Response, WebSocket, expect
 
 from tests.support.conformance.discord_js import NodeProcess
 from tests.support.e2e.browser import WebUser
+from tests.support.gateway_frames import FrameDecoder
 from tests.support.integration.guilds import GuildEnv
 from tests.support.samples.images import still
 from tests.support.services.proxies import Proxy
@@ -198,7 +199,13 @@ class WebClient(ScriptedClient):
         await self._reader.connected()
 
     def _opened(self, socket: WebSocket) -> None:
-        socket.on("framereceived", lambda text: self.hear(json.loads(text)))
+        decoder = FrameDecoder()
+
+        def receive(frame: str | bytes) -> None:
+            if text := decoder.decode(frame):
+                self.hear(json.loads(text))
+
+        socket.on("framereceived", receive)
 
     def _answered(self, answer: Response) -> None:
         self.answered(answer.request.method, answer.url, answer.status)

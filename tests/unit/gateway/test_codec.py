@@ -23,6 +23,7 @@ from hearth.net.gateway.websocket.codec import (
     Payload,
     ZstdStream,
 )
+from tests.support.gateway_frames import FrameDecoder
 
 FLUSHED = b"\x00\x00\xff\xff"
 
@@ -49,6 +50,7 @@ def websocket_messages(stream: bytes) -> list[Frame]:
 def read(stream: bytes, encoding: Encoding) -> list[dict[str, object]]:
     """Return the payloads that a client decodes, message by message."""
     inflate = zlib.decompressobj()
+    decoder = FrameDecoder()
     read: list[dict[str, object]] = []
     for message in websocket_messages(stream):
         assert message.fin
@@ -59,6 +61,9 @@ def read(stream: bytes, encoding: Encoding) -> list[dict[str, object]]:
             data = inflate.decompress(data)
             assert not inflate.unconsumed_tail
             assert not inflate.eof
+        elif encoding is Encoding.PACKED and message.opcode is Opcode.BINARY:
+            if (data := decoder.decode(data)) is None:
+                continue
         elif encoding is ZLIB and message.opcode is Opcode.BINARY:
             # Each message is a complete zlib stream: header, blocks and checksum, and nothing
             # after.
@@ -66,7 +71,7 @@ def read(stream: bytes, encoding: Encoding) -> list[dict[str, object]]:
             assert msgspec.json.decode(data)["op"] == 0
         else:
             assert message.opcode is Opcode.TEXT
-            assert encoding is PLAIN or msgspec.json.decode(data)["op"] != 0
+            assert encoding in (PLAIN, Encoding.PACKED) or msgspec.json.decode(data)["op"] != 0
         read.append(msgspec.json.decode(data))
     return read
 

@@ -1,4 +1,4 @@
-"""Encodes gateway payloads for a connection: plain, or compressed in one of three ways.
+"""Encodes gateway payloads for a connection: plain, or compressed in one of four ways.
 
 An event goes to many sessions, and only its sequence number `s` differs between them. A `Payload`
 therefore has the bytes that all sessions share, and a session's frame is `head + s + tail`. `s` is
@@ -14,6 +14,9 @@ the connection without an error. A stream never ends, so it needs no checksum (R
 Payload compression (`compress` in IDENTIFY) uses the same blocks. Each event is a zlib stream of
 its own, with an empty last block and a checksum. With `zstd-stream`, nothing is shared: the
 connection has a compressor (`ZstdStream`), and each message depends on the earlier ones.
+
+`deflate-dictionary` is Hearth's own encoding, for the web client. A frame is `s` and a deflate
+stream that refers only to a fixed dictionary, so it is shared too.
 """
 
 import zlib
@@ -23,24 +26,29 @@ from typing import Final, Protocol, TypeAlias
 
 from msgspec import Struct
 
+from hearth.net.compression.deflate import deflate_json, stored_header
+from hearth.net.compression.dictionary import DICTIONARY
+from hearth.net.compression.policy import COMPRESSED_EVENTS
 from hearth.net.gateway.websocket.frames import BINARY, TEXT, binary_frame, frame_header, text_frame
 
 
 class Encoding(Enum):
     """An encoding whose bytes several connections share.
 
-    The `compress` parameter of the URL chooses ZLIB_STREAM. `compress` in IDENTIFY chooses ZLIB,
-    which compresses events only.
+    The `compress` parameter of the URL chooses ZLIB_STREAM or PACKED. `compress` in IDENTIFY
+    chooses ZLIB, which compresses events only.
     """
 
     PLAIN = "plain"
     ZLIB_STREAM = "zlib-stream"
     ZLIB = "zlib"
+    PACKED = "deflate-dictionary"
 
 
 PLAIN: Final = Encoding.PLAIN
 ZLIB_STREAM: Final = Encoding.ZLIB_STREAM
 ZLIB: Final = Encoding.ZLIB
+PACKED: Final = Encoding.PACKED
 
 _S_BYTES: Final = 10
 _BEFORE_S: Final = b'{"s":'
@@ -62,23 +70,18 @@ _STORED_BELOW_BYTES: Final = 128
 """Shorter data is not compressed: that saves no space and takes 7 µs."""
 
 
-def _stored_header(length: int) -> bytes:
-    """Return the header of a stored block that is not the last one (RFC 1951 3.2.4).
-
-    The block must begin at a byte boundary. `length` is at most 65,535 bytes.
-    """
-    return b"\x00" + length.to_bytes(2, "little") + (length ^ 0xFFFF).to_bytes(2, "little")
+_STORED_S: Final = stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
 
 
-_STORED_S: Final = _stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
-
-
-def _deflate(data: bytes) -> bytes:
+def _deflate(data: bytes, level: int = zlib.Z_BEST_SPEED) -> bytes:
     """Return blocks with `data` that refer to nothing before them and end with `_FLUSH`."""
     if len(data) < _STORED_BELOW_BYTES:
-        return _stored_header(len(data)) + data + _FLUSH
-    compressor = zlib.compressobj(zlib.Z_BEST_SPEED, zlib.DEFLATED, -zlib.MAX_WBITS)
+        return stored_header(len(data)) + data + _FLUSH
+    compressor = zlib.compressobj(level, zlib.DEFLATED, -zlib.MAX_WBITS)
     return compressor.compress(data) + compressor.flush(zlib.Z_FULL_FLUSH)
+
+
+_DICTIONARY_FRAME: Final = binary_frame(_deflate(DICTIONARY, zlib.Z_BEST_COMPRESSION))
 
 
 class Payload(Struct, gc=False, eq=False):
@@ -93,7 +96,9 @@ class Payload(Struct, gc=False, eq=False):
     size: int
     """The size of a plain frame in bytes."""
     deflated: tuple[bytes, bytes] | None = None
-    """Head and tail for compressed connections, after `deflate`."""
+    """Head and tail for zlib connections, after `deflate`."""
+    packed: tuple[bytes, bytes] | None = None
+    """The cached result of `pack`."""
 
     @staticmethod
     def from_json(t: str, *d: bytes) -> "Payload":
@@ -124,6 +129,15 @@ class Payload(Struct, gc=False, eq=False):
         self.deflated = head, tail
         return self.deflated
 
+    def pack(self) -> tuple[bytes, bytes]:
+        """Return head and tail for `deflate-dictionary`. They may be the plain ones."""
+        if self.packed is None:
+            if self.t in COMPRESSED_EVENTS and (tail := deflate_json(self.tail, DICTIONARY)):
+                self.packed = frame_header(BINARY, _S_BYTES + len(tail)), tail
+            else:
+                self.packed = self.plain
+        return self.packed
+
 
 class Encodable(Protocol):
     """The interface shared by `Payload` and `LazyPayload`."""
@@ -140,6 +154,10 @@ class Encodable(Protocol):
 
     def deflate(self) -> tuple[bytes, bytes]:
         """Create head and tail of a deflated frame."""
+        ...
+
+    def pack(self) -> tuple[bytes, bytes]:
+        """Return head and tail for `deflate-dictionary`."""
         ...
 
 
@@ -181,6 +199,8 @@ Compression: TypeAlias = Encoding | ZstdStream
 
 def _head_and_tail(payload: Encodable, encoding: Encoding) -> tuple[bytes, bytes]:
     """Return the parts of a frame before and after `s`."""
+    if encoding is PACKED:
+        return payload.pack()
     return payload.plain if encoding is PLAIN else payload.deflated or payload.deflate()
 
 
@@ -274,7 +294,7 @@ def build_template(
     Return None if there are no payloads, the encoding shares no bytes, a payload is lazy, or the
     frames exceed `limit_bytes`.
     """
-    if not payloads or (coding is not PLAIN and coding is not ZLIB_STREAM):
+    if not payloads or coding is ZLIB or isinstance(coding, ZstdStream):
         return None
     pieces = [b""]
     for payload in payloads:
@@ -300,11 +320,14 @@ def format_sequences(sent: int, last: int) -> list[bytes]:
 def encode_control(op: int, d: bytes, coding: Compression, *, first: bool = False) -> bytes:
     """Encode a non-dispatch frame from an opcode and the JSON of `d`.
 
-    Pass `first` for HELLO, which opens the zlib stream. `s` and `t` are null, as on Discord.
+    Pass `first` for HELLO, which opens the zlib stream or precedes the dictionary. `s` and `t` are
+    null, as on Discord.
     """
     payload = b'{"s":null,"op":%d,"t":null,"d":%b}' % (op, d)
     if isinstance(coding, ZstdStream):
         return coding.message(payload)
+    if first and coding is PACKED:
+        return text_frame(payload) + _DICTIONARY_FRAME
     if coding is not ZLIB_STREAM:
         return text_frame(payload)
     opening = _ZLIB_HEADER if first else b""

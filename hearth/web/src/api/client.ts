@@ -62,7 +62,7 @@ export async function request<T = unknown>(method: string, path: string, options
     else if (value !== null && value !== undefined) query.set(key, String(value));
   }
   const url = `${BASE}${path}${query.size ? `?${query}` : ""}`;
-  const headers = { ...options.headers };
+  const headers: Record<string, string> = { "X-Hearth-Lean": "1", ...options.headers };
   if (token) headers.Authorization = token;
   // Without a choice, the browser names its own languages.
   const language = chosenLanguage();

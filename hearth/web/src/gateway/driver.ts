@@ -1,5 +1,6 @@
 // Connects a gateway's state machine with a WebSocket and the clock.
-import type { Opened } from "../core/api/early.ts";
+import { disableCompression, type Opened } from "../core/api/early.ts";
+import { inflate } from "./inflate.ts";
 
 /** Commands of a machine for its socket. */
 export type Wire = { do: "connect"; url: string } | { do: "send"; op: number; d: unknown } | { do: "close"; code: number };
@@ -22,6 +23,7 @@ export class Driver<Payload, Output extends { do: string }> {
   early: Opened | null;
   /** Sees each message before the machine does. */
   onPayload?: (payload: Payload) => void;
+  /** Without this, binary frames are compressed messages. */
   onBinary?: (data: ArrayBuffer) => void;
 
   /** `other` receives all outputs that are not for the socket. The first connection uses `early`, if there is one. */
@@ -66,10 +68,28 @@ export class Driver<Payload, Output extends { do: string }> {
     mine.binaryType = "arraybuffer";
     const now = () => performance.now();
     mine.onopen = () => mine === this.socket && this.run(this.machine.opened(now()));
-    mine.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) =>
-      mine === this.socket && (typeof data === "string" ? this.receive(JSON.parse(data) as Payload) : this.onBinary?.(data));
-    mine.onclose = (event) => mine === this.socket && this.run(this.machine.closed(event.code, now()));
-    if (mine.readyState === WebSocket.OPEN) queueMicrotask(() => this.catchUp(mine, (early?.frames ?? []) as Payload[]));
+    // Inflating is asynchronous, so later frames and the close code wait for their turn.
+    const queue: (string | ArrayBuffer | number)[] = [];
+    let dictionary: ArrayBuffer | undefined;
+    const drain = async () => {
+      for (const item of queue) {
+        try {
+          if (mine !== this.socket) break;
+          if (typeof item === "number") this.run(this.machine.closed(item, now()));
+          else if (typeof item === "string") this.receive(JSON.parse(item) as Payload);
+          else if (this.onBinary) this.onBinary(item);
+          else if (dictionary) await this.receiveCompressed(mine, dictionary, item);
+          else dictionary = item;
+        } catch (error) {
+          reportError(error);
+        }
+      }
+      queue.length = 0;
+    };
+    const enqueue = (item: string | ArrayBuffer | number) => queue.push(item) === 1 && void drain();
+    mine.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => enqueue(data);
+    mine.onclose = ({ code }) => enqueue(code);
+    if (mine.readyState === WebSocket.OPEN) queueMicrotask(() => this.catchUp(mine, early?.frames ?? [], enqueue));
   }
 
   private receive(payload: Payload): void {
@@ -77,16 +97,23 @@ export class Driver<Payload, Output extends { do: string }> {
     this.run(this.machine.receive(payload, performance.now()));
   }
 
+  /** Handle a compressed message. If this browser can't read it, resume without compression. */
+  private async receiveCompressed(mine: WebSocket, dictionary: ArrayBuffer, frame: ArrayBuffer): Promise<void> {
+    const payload = await inflate(dictionary, frame).then<Payload>(JSON.parse).catch(disableCompression);
+    if (mine !== this.socket) return;
+    if (payload) return this.receive(payload);
+    this.drop(4000);
+    this.run(this.machine.closed(4000, performance.now()));
+  }
+
   /** Handle what happened on a socket before this driver had it. */
-  private catchUp(mine: WebSocket, frames: Payload[]): void {
+  private catchUp(mine: WebSocket, [hello, ...frames]: Opened["frames"], enqueue: (frame: string | ArrayBuffer) => void): void {
     const now = performance.now();
-    if (mine === this.socket) this.run(this.machine.opened(now));
-    for (const [index, frame] of frames.entries()) {
-      if (mine !== this.socket) return;
-      const outputs = this.machine.receive(frame, now);
-      // The first frame has been answered.
-      this.run(index ? outputs : outputs.filter((output) => output.do !== "send"));
-    }
+    if (mine !== this.socket) return;
+    this.run(this.machine.opened(now));
+    // The first frame has been answered.
+    if (hello) this.run(this.machine.receive(JSON.parse(hello as string) as Payload, now).filter((output) => output.do !== "send"));
+    frames.forEach(enqueue);
   }
 
   private drop(code: number): void {

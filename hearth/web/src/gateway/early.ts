@@ -11,10 +11,10 @@ const kept = (name: string) => JSON.parse(localStorage.getItem(`hearth.${name}`)
 
 function start(token: string): Early {
   const socket = new WebSocket(gatewayUrl() + GATEWAY_FORM);
-  const frames: unknown[] = [];
-  socket.onmessage = ({ data }: MessageEvent<string>) => {
-    const frame = JSON.parse(data) as { op: number };
-    if (frames.push(frame) === 1) socket.send(JSON.stringify({ op: 2, d: introduction(token) }));
+  const frames: (string | ArrayBuffer)[] = [];
+  socket.binaryType = "arraybuffer";
+  socket.onmessage = ({ data }: MessageEvent<string | ArrayBuffer>) => {
+    if (frames.push(data) === 1) socket.send(JSON.stringify({ op: 2, d: introduction(token) }));
   };
   const path: string = location.pathname === "/" ? kept("places")?.[""] : location.pathname;
   const [, channelId] = /^\/channels\/[^/]+\/(\d+)\/?$/.exec(path) ?? [];

@@ -8,7 +8,7 @@ function started(): Machine {
   const machine = new Machine("ws://x/gateway", { token: "t" }, () => 0.5);
   expect(machine.start(0)).toEqual([
     { do: "state", state: "connecting" },
-    { do: "connect", url: "ws://x/gateway?v=10&encoding=json" },
+    { do: "connect", url: "ws://x/gateway?v=10&encoding=json&compress=deflate-dictionary" },
   ]);
   machine.opened(10);
   return machine;

@@ -11,7 +11,7 @@ export interface Early {
 /** A socket with the frames that have arrived. The first one is HELLO, and was answered with IDENTIFY. */
 export interface Opened {
   socket: WebSocket;
-  frames: unknown[];
+  frames: (string | ArrayBuffer)[];
 }
 
 interface Page {
@@ -33,7 +33,12 @@ export const PAGE = 50;
 export const gatewayUrl = (): string => `${location.origin.replace(/^http/, "ws")}/gateway`;
 
 /** The version of the gateway and the form of its frames, behind its address. */
-export const GATEWAY_FORM = "?v=10&encoding=json";
+export let GATEWAY_FORM = "?v=10&encoding=json&compress=deflate-dictionary";
+
+/** Make this page's later connections uncompressed. */
+export function disableCompression(): void {
+  GATEWAY_FORM = "?v=10&encoding=json";
+}
 
 /** Return the content of IDENTIFY. */
 export function introduction(token: string): Record<string, unknown> {

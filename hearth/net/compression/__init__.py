@@ -1,0 +1,1 @@
+"""Compression of the events and responses that users get, without exposing their secrets."""
