@@ -1,9 +1,10 @@
-/* The load: gateway sessions, members of IRC and XMPP rooms and HTTP clients in one thread, told
+/* The load: gateway sessions, members of IRC channels and HTTP clients in one thread, told
  * what to do by lines.
  *
  * load HOST PORT          HOST is an IPv4 address. Each line of standard input is one command,
  * "name key=value …"; each is answered by one line of JSON with "ok". Between commands sessions
  * go on reading and sending heartbeats. At the end of standard input it exits.
+ * Compiled with -DTLS=1, all connections use TLS, and IRC uses WebSockets.
  *
  * open n= tokens= [offset=0 guilds=0 window=64 compress=0 intents=… wait=120]
  *     opens n gateway sessions with the tokens (one a line) from line `offset` on; a session is
@@ -12,8 +13,6 @@
  *     be used for deliveries.
  * irc n= [posters=4 window=64 wait=120]
  *     opens n members of #room and posters that stay outside (so #room must not be +n).
- * xmpp n= [posters=4 window=64 wait=120]
- *     opens n occupants of the room "room" of conference.localhost, of whom so many post.
  * run requests= [conns=1 expect=0 count= | seconds= | rate= seconds=] [size=400 wait=30]
  *     [side= side_conns=0] [capture=] [times=] [sleeps=0] [seed=0] [shared=0]
  *     sends messages over `conns` keep-alive HTTP connections. `requests` is a file of lines
@@ -27,7 +26,7 @@
  *     shared=1 ignores deliveries, because other load generators post too.
  *     `times` is a file that gets the time of each answer in ns, one a line.
  *     `capture` stores one frame as delivered. "gaps" counts deliveries whose `s` did not follow
- *     the last one of their session (all of them with a floor, which never counts). With irc and xmpp
+ *     the last one of their session (all of them with a floor, which never counts). With irc
  *     sessions `requests` is not given and `size` is the text of a message; `conns` of those that
  *     post do.
  * hear count= [wait=30]   reads `count` messages that others send; "at" is the time of the last one
@@ -65,7 +64,6 @@
 #include "load/messages.h"
 #include "load/gateway.h"
 #include "load/irc.h"
-#include "load/xmpp.h"
 #include "load/http.h"
 
 /* ---- the end, and what is read ---- */
@@ -79,7 +77,7 @@ static void end(conn *c) {
         live_count--;
     c->state = GONE;
     gone_count++;
-    close(c->fd);
+    stream_close(c);
     c->fd = -1;
     free(c->stash);
     c->stash = NULL;
@@ -91,7 +89,7 @@ static void on_readable(conn *c) {
         return;
     size_t had = c->stash_bytes;
     memcpy(input, c->stash ? c->stash : "", had);
-    ssize_t got = read(c->fd, input + had, READ_BYTES - had);
+    ssize_t got = stream_read(c, input + had, READ_BYTES - had);
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (got <= 0) {
@@ -99,12 +97,10 @@ static void on_readable(conn *c) {
         return;
     }
     size_t count = had + (size_t)got, used;
-    if (c->kind == GATEWAY)
-        used = on_gateway(c, input, count);
-    else if (c->kind == MAIN || c->kind == SIDE)
+    if (c->kind == MAIN || c->kind == SIDE)
         used = on_answer(c, input, count);
-    else if (c->kind == OCCUPANT)
-        used = on_xmpp(c, input, count);
+    else if (c->kind == GATEWAY || TLS)
+        used = on_websocket(c, input, count);
     else
         used = on_irc(c, input, count);
     if (c->state == GONE)
@@ -167,22 +163,15 @@ static void open_more(void) {
     while (job.opened < job.n && job.opened - (live_count - job.first) < job.window) {
         char text[512];
         int late = job.opened >= job.n - job.posters;
-        conn *c = dial(job.speaks == DISCORD ? GATEWAY
-                       : job.speaks == XMPP  ? OCCUPANT
-                       : late                ? SPEAKER
-                                             : MEMBER);
+        conn *c = dial(job.speaks == DISCORD ? GATEWAY : late ? SPEAKER : MEMBER);
         c->posts = (unsigned char)late;
-        if (job.speaks == XMPP) {
-            c->token = session_count;
-            put(c, STREAM, sizeof STREAM - 1);
-        } else if (job.speaks == IRC) {
-            c->state = WAIT_HELLO;
-            int bytes = sprintf(text, "NICK u%d\r\nUSER u 0 * :u\r\n", session_count);
-            put(c, text, (size_t)bytes);
+        c->token = job.speaks == IRC ? session_count : job.offset + job.opened;
+        if (job.speaks == IRC && !TLS) {
+            register_irc(c);
         } else {
             c->compress = (unsigned char)job.compress;
-            c->token = job.offset + job.opened;
             int bytes = sprintf(text, "GET /gateway/?v=10&encoding=json%s HTTP/1.1\r\nHost: %s\r\n"
+                                      "Origin: https://localhost\r\n"
                                       "Upgrade: websocket\r\nConnection: Upgrade\r\n"
                                       "Sec-WebSocket-Key: AAECAwQFBgcICQoLDA0ODw==\r\n"
                                       "Sec-WebSocket-Version: 13\r\n\r\n",
@@ -280,7 +269,7 @@ static int64_t next_due(void) {
 }
 
 static void hang_up(conn *c) {
-    close(c->fd);
+    stream_close(c);
     free(c->stash);
     free(c);
 }
@@ -364,8 +353,6 @@ static void begin(void) {
         begin_open(DISCORD);
     } else if (!strncmp(command, "irc ", 4)) {
         begin_open(IRC);
-    } else if (!strncmp(command, "xmpp ", 5)) {
-        begin_open(XMPP);
     } else if (!strncmp(command, "run ", 4)) {
         begin_run();
     } else if (!strncmp(command, "hear ", 5)) {

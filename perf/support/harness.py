@@ -37,9 +37,9 @@ class BenchmarkError(Exception):
 # ---- processes ----
 
 
-def compile_program(name: str) -> Path:
+def compile_program(name: str, *, tls: bool = False) -> Path:
     """Compile perf/c/NAME.c and NAME/ if needed, and return the binary."""
-    source, program = PERF / "c" / f"{name}.c", BUILD / name
+    source, program = PERF / "c" / f"{name}.c", BUILD / (f"{name}-tls" if tls else name)
     newest = max(item.stat().st_mtime for item in (source, *source.with_suffix("").glob("*.h")))
     if not program.exists() or program.stat().st_mtime < newest:
         compiler = shutil.which("gcc") or shutil.which("cc")
@@ -47,7 +47,8 @@ def compile_program(name: str) -> Path:
             raise BenchmarkError("a C compiler is needed: apt-get install gcc")
         BUILD.mkdir(exist_ok=True)
         command = [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-o", str(program)]
-        subprocess.run([*command, str(source), "-lm"], check=True)
+        openssl = ["-DTLS=1", "-lssl", "-lcrypto"] if tls else []
+        subprocess.run([*command, str(source), "-lm", *openssl], check=True)
     return program
 
 
@@ -176,6 +177,8 @@ class Server(PinnedProcess):
     `ready_seconds` counts from `begun`.
     """
 
+    uses_tls = False
+
     def __init__(
         self,
         name: str,
@@ -189,7 +192,7 @@ class Server(PinnedProcess):
         super().__init__(command, *cores, **options)
         self.name, self.host, self.port = name, "127.0.0.1", port
         try:
-            while speaks and not self.line(60).startswith("ready http://"):
+            while speaks and not self.line(60).startswith("ready http"):
                 pass
             if not speaks:
                 self.reach(self.begun + 60)
@@ -223,7 +226,7 @@ class LoadGenerator(PinnedProcess):
     """A load generator for one server. c/load.c describes its commands."""
 
     def __init__(self, server: Server, *cores: int) -> None:
-        command = [str(compile_program("load")), server.host, str(server.port)]
+        command = [str(compile_program("load", tls=server.uses_tls)), server.host, str(server.port)]
         super().__init__(command, *(cores or (LOAD_CORE,)))
         self.server = server
 

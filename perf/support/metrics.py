@@ -29,6 +29,7 @@ HEADLINES = {
 }
 """The figures in the README, which `make bench ARGS=headline` measures."""
 
+_WSS = "4 users posting to 1,000 sessions, with TLS and WebSockets"
 _YEAR = "1 million messages, 10,000 files"
 _PACED = "600 guilds on {}, 20 messages/s per node"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
@@ -45,6 +46,11 @@ METRICS = {
     "year.small.audio": MetricLabel(EVENING, "the same load", "audio lost", "packets"),
     "year.small.delay": MetricLabel(EVENING, "the same load", "audio delay p99", "ms"),
     "year.small.ack": MetricLabel(EVENING, "the same load", "ack p99", "ms"),
+    "wss": MetricLabel(DELIVERY, _WSS, "deliveries per second / InspIRCd", "×"),
+    "wss.cpu": MetricLabel(DELIVERY, _WSS, "CPU per delivery / InspIRCd", "×"),
+    "tls": MetricLabel(
+        DELIVERY, "one message to 1,000 sessions with TLS", "CPU per delivery / plain TCP", "×"
+    ),
     "fanout1000": MetricLabel(
         DELIVERY, "one message to 1,000 sessions", "CPU per delivery / C program", "×"
     ),
@@ -60,6 +66,10 @@ METRICS = {
         DELIVERY, "a role change for 3,000 users in 200 channels", "longest event loop stall", "ms"
     ),
     "rss": MetricLabel(MEMORY, "idle server", "resident memory", "MB"),
+    "tls.memory": MetricLabel(MEMORY, "1,000 sessions with TLS", "memory per session", "KiB"),
+    "tls.keepalive": MetricLabel(
+        MEMORY, "idle HTTPS connections, up to six per browser", "memory per connection", "KiB"
+    ),
     "idle.plain": MetricLabel(MEMORY, "10,000 sessions without TLS", "memory per session", "KiB"),
     "package.size": MetricLabel(MEMORY, "executable with cluster drivers", "download", "MB"),
     "package.unpacked": MetricLabel(MEMORY, "executable with cluster drivers", "unpacked", "MB"),

@@ -16,6 +16,7 @@ from perf.support.harness import (
     free_port,
     module_command,
 )
+from tests.support.integration.tls import ending_in
 from tests.support.paths import ROOT
 
 
@@ -41,6 +42,21 @@ def hearth(data: Path, **more: str) -> Server:
     BUILD.mkdir(exist_ok=True)
     with (BUILD / "hearth.log").open("ab") as log:
         return Server("hearth", command, port, stderr=log, env=_environment() | more)
+
+
+def _create_certificate() -> Path:
+    """Return a file with a self-signed certificate and its P-256 key."""
+    file = BUILD / "server.pem"
+    file.write_bytes(ending_in(60))
+    file.chmod(0o600)
+    return file
+
+
+def hearth_with_tls(data: Path) -> Server:
+    pem = str(_create_certificate())
+    server = hearth(data, HEARTH_TLS_CERTIFICATE=pem, HEARTH_TLS_KEY=pem)
+    server.uses_tls = True
+    return server
 
 
 def hearth_with_workers(data: Path, hosts: list[str], workers: int) -> Server:
@@ -74,7 +90,7 @@ def c_baseline(frame: Path | None = None) -> Server:
 INSPIRCD_CONFIG = """
 <server name="irc.local" description="perf" network="perf" id="97K">
 <admin name="perf" nick="perf" email="perf@localhost">
-<bind address="127.0.0.1" port="{port}" type="clients">
+<bind address="127.0.0.1" port="{port}" type="clients" {hooks}>
 <connect allow="*" timeout="60" pingfreq="3600" threshold="100000" commandrate="1000000"
   fakelag="no" resolvehostnames="no" useident="no" hardsendq="64M" softsendq="64M" recvq="1M"
   localmax="100000" globalmax="100000" limit="100000" maxchans="10">
@@ -87,9 +103,19 @@ INSPIRCD_CONFIG = """
 <limits maxline="512">
 """
 
+INSPIRCD_WSS_CONFIG = """
+<module name="sha1">
+<module name="ssl_gnutls">
+<module name="websocket">
+<sslprofile name="perf" provider="gnutls" certfile="{pem}" keyfile="{pem}" dhfile=""
+  requestclientcert="no" outrecsize="16384">
+<websocket defaultmode="text">
+<wsorigin allow="https://localhost">
+"""
 
-def inspircd() -> Server:
-    """Start inspircd without flood limits, address limits and modules."""
+
+def inspircd(wss: bool = False) -> Server:
+    """Start inspircd without flood and address limits. `wss` adds its TLS and WebSocket modules."""
     program = shutil.which("inspircd") or shutil.which("inspircd", path="/usr/sbin:/usr/bin")
     if program is None:
         raise BenchmarkError("inspircd is needed: apt-get install inspircd")
@@ -97,6 +123,10 @@ def inspircd() -> Server:
     place.mkdir(parents=True, exist_ok=True)
     (place / "motd").write_text("perf\n")
     config = place / "inspircd.conf"
-    config.write_text(INSPIRCD_CONFIG.format(port=port, motd=place / "motd", pid=place / "pid"))
+    hooks = 'hook="websocket" sslprofile="perf"' if wss else ""
+    text = INSPIRCD_CONFIG.format(port=port, hooks=hooks, motd=place / "motd", pid=place / "pid")
+    config.write_text(text + (INSPIRCD_WSS_CONFIG.format(pem=_create_certificate()) if wss else ""))
     command = [program, "--nofork", "--nolog", "--runasroot", f"--config={config}"]
-    return Server("inspircd", command, port, speaks=False)
+    server = Server("inspircd", command, port, speaks=False)
+    server.uses_tls = wss
+    return server

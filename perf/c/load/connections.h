@@ -1,11 +1,12 @@
 /* Connections, and what is being done with them. */
 
-enum kind { CONTROL, GATEWAY, MEMBER, SPEAKER, OCCUPANT, MAIN, SIDE };
+enum kind { CONTROL, GATEWAY, MEMBER, SPEAKER, MAIN, SIDE };
 enum state { WAIT_101, WAIT_HELLO, WAIT_READY, LIVE, GONE };
 
 typedef struct conn {
     int fd;
-    unsigned char kind, state, compress, stalled, posts, step; /* step: OCCUPANT, of its log-in */
+    struct ssl_st *tls;
+    unsigned char kind, state, compress, stalled, posts;
     int token, guilds, frames;   /* GATEWAY: line of its token; GUILD_CREATEs and frames seen */
     int64_t s, next_beat;
     char *stash;                 /* the beginning of what has not arrived whole */
@@ -47,8 +48,10 @@ static void fail(const char *why) {
     exit(1);
 }
 
+#include "stream.h"
+
 static void put(conn *c, const void *bytes, size_t count) {
-    if (c->state == GONE || write(c->fd, bytes, count) == (ssize_t)count)
+    if (c->state == GONE || stream_write(c, bytes, count) == (ssize_t)count)
         return;
     if (errno == EPIPE || errno == ECONNRESET)
         return; /* the read that follows sees the end */
@@ -81,8 +84,9 @@ static conn *dial(enum kind kind) {
     choose_source(c->fd);
     if (c->fd < 0 || connect(c->fd, (struct sockaddr *)&server, sizeof server))
         fail("connect");
-    fcntl(c->fd, F_SETFL, O_NONBLOCK);
     setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    stream_open(c);
+    fcntl(c->fd, F_SETFL, O_NONBLOCK);
     watch(c);
     return c;
 }
@@ -102,7 +106,7 @@ static struct {
     /* opening */
     int n, posters, opened, window, first, offset, guilds, compress, calm, wanted;
     int64_t heard;
-    enum { DISCORD, IRC, XMPP } speaks;
+    enum { DISCORD, IRC } speaks;
     long intents;
     char **tokens;
     int token_count;

@@ -96,7 +96,10 @@ static void on_text(conn *c, const char *text, size_t bytes, const char *frame, 
     }
 }
 
-static size_t on_gateway(conn *c, char *in, size_t count) {
+static void register_irc(conn *c);
+static void on_irc_line(conn *c, char *line, size_t bytes);
+
+static size_t on_websocket(conn *c, char *in, size_t count) {
     size_t used = 0;
     if (c->state == WAIT_101) {
         char *stop = memmem(in, count, "\r\n\r\n", 4);
@@ -108,6 +111,8 @@ static size_t on_gateway(conn *c, char *in, size_t count) {
             return count;
         }
         c->state = WAIT_HELLO;
+        if (c->kind != GATEWAY)
+            register_irc(c);
         used = (size_t)(stop - in) + 4;
     }
     while (count - used >= 2 && c->state != GONE) {
@@ -135,7 +140,10 @@ static size_t on_gateway(conn *c, char *in, size_t count) {
         switch (at[0] & 15) {
         case 1:
         case 2:
-            on_text(c, text, bytes, (char *)at, head + bytes);
+            if (c->kind == GATEWAY)
+                on_text(c, text, bytes, (char *)at, head + bytes);
+            else
+                on_irc_line(c, text, bytes);
             break;
         case 9:
             put_pong(c, text, bytes < 125 ? bytes : 125);

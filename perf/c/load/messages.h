@@ -1,6 +1,6 @@
 /* Messages: made, sent, and counted as they arrive. */
 
-#define ROOM "room@conference.localhost" /* for XMPP */
+static void put_irc(conn *c, const char *text, size_t bytes);
 
 static void fill(char *to, int bytes, uint32_t mark) {
     sprintf(to, "~%010u~", mark);
@@ -38,22 +38,13 @@ static void send_message(conn *c, int64_t since) {
     job.messages[i] = (message){.since = since, .left = job.expect, .from = c};
     c->message = i;
     uint32_t mark = mark_base + (uint32_t)i;
-    if (c->kind == OCCUPANT) {
-        int used = sprintf(out, "<message to='" ROOM "' type='groupchat' id='m%u'><body>", mark);
-        fill(out + used, job.size, mark);
-        used += job.size;
-        used += sprintf(out + used, "</body></message>");
-        put(c, out, (size_t)used);
-        return;
-    }
     if (c->kind == SPEAKER) {
         int used = sprintf(out, "PRIVMSG #room :");
         fill(out + used, job.size, mark);
         used += job.size;
-        used += sprintf(out + used, "\r\n");
         job.messages[i].acked = 1; /* IRC acknowledges nothing */
         job.acked++;
-        put(c, out, (size_t)used);
+        put_irc(c, out, (size_t)used);
         return;
     }
     put(c, out, (size_t)request(out, job.lines[i % job.line_count], job.size, mark));

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import time
-from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -49,39 +48,30 @@ def check_no_gaps(name: str, answer: dict[str, Any]) -> None:
 # ---- fan-out ----
 
 
-def _fan_out(scale: Scale, n: int, count: int, names: list[str]) -> dict[str, Values]:
+def measure_fan_out(scale: Scale, loads: dict[str, LoadGenerator], **run: Any) -> dict[str, Values]:
     """Return the CPU time per delivery in µs by server and round, with one message at a time."""
-    seeded = seed_guild(n)
-    frame = harness.BUILD / "frame"
-    with ExitStack() as stack:
-        servers: dict[str, LoadGenerator] = {}
-        _, servers["hearth"] = stack.enter_context(
-            server_with_load(support_servers.hearth, seeded.data)
-        )
-        servers["hearth"].open(n, seeded.tokens)
-        size = calibrate_frame(servers["hearth"], seeded.posts, n, frame)
-        for name in names[1:]:
-            _, servers[name] = stack.enter_context(
-                server_with_load(support_servers.c_baseline, frame)
-            )
-            servers[name].open(n, seeded.tokens)
-        out: dict[str, Values] = {name: [] for name in names}
-        for i, order in enumerate(harness.rotate_order(scale.rounds, names)):
-            for name in order:
-                run: dict[str, Any] = {"requests": seeded.posts, "expect": n, "size": size}
-                servers[name].run(count=5, **run)
-                answer = servers[name].run(count=count, **run)
-                check_no_gaps(name, answer)
-                out[name].append(answer["cpu_us"] / answer["deliveries"])
-            progress(
-                f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.2f} µs" for k, v in out.items())
-            )
+    out: dict[str, Values] = {name: [] for name in loads}
+    for i, order in enumerate(harness.rotate_order(scale.rounds, list(loads))):
+        for name in order:
+            loads[name].run(count=5, **run)
+            answer = loads[name].run(count=scale.of(400, 50), **run)
+            check_no_gaps(loads[name].server.name, answer)
+            out[name].append(answer["cpu_us"] / answer["deliveries"])
+        progress(f"  round {i + 1}: " + ", ".join(f"{k} {v[-1]:.2f} µs" for k, v in out.items()))
     return out
 
 
 @scenario("fanout1000", rounds=3)
 def fanout1000(scale: Scale) -> list[Result]:
-    out = _fan_out(scale, scale.of(1000, 200), scale.of(400, 50), ["hearth", "c"])
+    n, frame = scale.of(1000, 200), harness.BUILD / "frame"
+    seeded = seed_guild(n)
+    with server_with_load(support_servers.hearth, seeded.data) as (_, hearth):
+        hearth.open(n, seeded.tokens)
+        size = calibrate_frame(hearth, seeded.posts, n, frame)
+        with server_with_load(support_servers.c_baseline, frame) as (_, c):
+            c.open(n, seeded.tokens)
+            loads = {"hearth": hearth, "c": c}
+            out = measure_fan_out(scale, loads, requests=seeded.posts, expect=n, size=size)
     against = ratios(out["hearth"], out["c"])
     return [
         Result("fanout1000", format_spread(against), "≤ 1.75 (1.5)", median(against) <= 1.75, out)
@@ -90,12 +80,22 @@ def fanout1000(scale: Scale) -> list[Result]:
 
 @scenario("throughput")
 def throughput(scale: Scale) -> list[Result]:
+    return _compare_with_inspircd(scale, "throughput", 1.1, tls=False)
+
+
+@scenario("wss", "wss.cpu")
+def wss(scale: Scale) -> list[Result]:
+    return _compare_with_inspircd(scale, "wss", 1.5, tls=True)
+
+
+def _compare_with_inspircd(scale: Scale, key: str, goal: float, *, tls: bool) -> list[Result]:
     """Let four connections post 400 bytes each, after their last message reached everyone."""
     n, count = scale.of(1000, 200), scale.of(1200, 100)
     seeded = seed_guild(n)
+    start = support_servers.hearth_with_tls if tls else support_servers.hearth
     with (
-        server_with_load(support_servers.hearth, seeded.data) as (_, hearth),
-        server_with_load(support_servers.inspircd) as (_, irc),
+        server_with_load(start, seeded.data) as (_, hearth),
+        server_with_load(support_servers.inspircd, tls) as (_, irc),
     ):
         hearth.open(n, seeded.tokens)
         irc.ask("irc", 120, n=n, posters=4)
@@ -119,14 +119,8 @@ def throughput(scale: Scale) -> list[Result]:
     dearer = ratios(cpu["hearth"], cpu["inspircd"])
     result = f"{format_spread(faster)}; {median(rate['hearth']):.0f} a second"
     return [
-        Result("throughput", result, "≥ 1.1 (1.3)", median(faster) >= 1.1, rate),
-        Result(
-            "throughput.cpu",
-            format_spread(dearer),
-            "",
-            None,
-            cpu,
-        ),
+        Result(key, result, f"≥ {goal}", median(faster) >= goal, rate),
+        Result(f"{key}.cpu", format_spread(dearer), "", None, cpu),
     ]
 
 
