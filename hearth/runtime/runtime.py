@@ -739,7 +739,9 @@ class Runtime:
 
         Call it in the channel's leader, which orders and buffers that channel's read states.
         """
-        self.read_states.set(ack.user, ack.channel, ack.message_id, rewind=ack.manual)
+        self.read_states.set(
+            ack.user, ack.channel, ack.message_id, rewind=ack.manual, at_ms=ack.version
+        )
         self.notify_user(ack)
 
     async def delete_read_state(self, user_id: int, channel_id: int) -> None:

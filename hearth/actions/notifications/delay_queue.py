@@ -8,7 +8,7 @@ from itertools import count
 from msgspec import Struct, field
 
 from hearth.core.cluster.partitions import partition_of
-from hearth.core.notifications.rules import NotifiablePost
+from hearth.core.notifications.rules import READ_GRACE_MS, NotifiablePost
 
 MAX_MENTION_POSTS = 50
 """Maximum number of older messages with mentions that a channel queue keeps in full."""
@@ -125,9 +125,14 @@ class DelayQueue:
         queue.number += 1
         queue.posts[post.id] = queue.number, post
         if len(queue.posts) > keep:
-            # Mentions must not get lost among many other messages.
+            # Mentions and new keyword matches must not get lost among many other messages.
             old = list(queue.posts.values())[:-keep]
-            plain = [batch.id for _, batch in old if not batch.has_mentions]
+            recent_ms = post.at_ms - 2 * READ_GRACE_MS
+            plain = [
+                other.id
+                for _, other in old
+                if not other.has_mentions and not (other.keyword_users and other.at_ms > recent_ms)
+            ]
             for id in plain or [batch.id for _, batch in old[:-MAX_MENTION_POSTS]]:
                 queue.move_to_overflow(id)
         return queue.number

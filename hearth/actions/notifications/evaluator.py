@@ -82,6 +82,8 @@ class NotificationEvaluator:
             channel_ids.append(channel.parent_id)
             channel = snapshot.channels.get(channel.parent_id)
         guild = snapshot.guild
+        keywords = await self._runtime.mentions.keywords.load(self._runtime.metadata)
+        text = keyword_text(message) if keywords else ""
         return NotifiablePost(
             id=message.id,
             channel_id=message.channel_id,
@@ -95,7 +97,8 @@ class NotificationEvaluator:
             roles=frozenset(message.mention_roles),
             everyone=message.mention_everyone,
             replied_to=await self._replied_to(message),
-            text=keyword_text(message),
+            text=text,
+            keyword_users=frozenset(id for id in keywords.match(text) if id in snapshot.members),
             silent=bool(message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS),
         )
 

@@ -245,16 +245,17 @@ class NotificationFanout:
             await self._evaluate_users(aggregate, item, item.post.users & user_ids)
         for item in items:
             post = item.post
+            matched = user_ids.intersection(post.keyword_users or ())
             if post.opens_thread:
                 others = user_ids.copy()
             elif (thread := snapshot.thread(post.channel_id)) is not None and not post.roles:
-                others = user_ids & (thread.members.keys() | self._recipients.keyword_users)
+                others = user_ids.intersection(thread.members) | matched
             elif is_large and not post.roles and not post.everyone and not decided:
                 candidates = self._get_candidates(aggregate, post.channel_id, user_ids, now_ms)
                 # This message settles nothing for its author or the users it mentions.
                 undecided = user_ids & {post.author_id, *post.users}
                 others, candidates.user_ids = candidates.user_ids & user_ids, undecided
-                others |= self._recipients.keyword_users & user_ids
+                others |= matched
             else:
                 others = user_ids.copy()
             others.difference_update(post.users)

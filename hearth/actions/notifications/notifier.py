@@ -56,7 +56,12 @@ from hearth.core.notifications.formatting import (
 )
 from hearth.core.notifications.models import Decision
 from hearth.core.notifications.push.ports import Notification
-from hearth.core.notifications.rules import URGENT_RULES, NotifiablePost, NotificationVerdict
+from hearth.core.notifications.rules import (
+    READ_GRACE_MS,
+    URGENT_RULES,
+    NotifiablePost,
+    NotificationVerdict,
+)
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import Token
@@ -411,7 +416,8 @@ class Notifier:
         due = self.delay_queue.collect(channel_id, user_id, read_id)
         if due is None:
             return False
-        if due.is_plain and user_id not in self.recipients.keyword_users:
+        has_keyword = any(post.may_have_keyword(user_id) for post in due.posts)
+        if due.is_plain and not has_keyword:
             # Most users in a busy channel were notified very recently.
             location = due.posts[0].guild_id, channel_id
             wait_ms = (
@@ -435,7 +441,7 @@ class Notifier:
             verdict = verdicts.get(post.author_id) if is_plain else None
             if verdict is None:
                 verdict = self.evaluator.evaluate(aggregate, user_id, post, read_id)
-            if is_plain and user_id not in self.recipients.keyword_users:
+            if is_plain and not has_keyword:
                 verdicts[post.author_id] = verdict
             if verdict.when in ("now", "later") and post.at_ms < oldest_ms:
                 # Mentions and direct messages go into the next email.
@@ -458,6 +464,11 @@ class Notifier:
             kinds: list[NotificationKind] = [KIND_BY_RULE[verdict.rule] for _, verdict in to_notify]
             location = to_notify[0][0].guild_id, channel_id
             at_ms = self.grouper.next_allowed_ms(user_id, location, kinds)
+        if self.recipients.may_be_reading(user_id):
+            first_ms = to_notify[0][0].at_ms
+            if due.earlier_id:
+                first_ms = min(first_ms, created_ms(due.earlier_id))
+            at_ms = max(at_ms, first_ms + READ_GRACE_MS)
         return_ms = int(self.runtime.presence.remaining_grace_s(user_id) * 1000)
         wait_ms = max(at_ms - now_ms, return_ms)
         if wait_ms > 0:

@@ -44,8 +44,6 @@ class RecipientCache:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self._settings: dict[int, RecipientSettings] = {}
-        self.keyword_users: set[int] = set()
-        """Users with keywords, who must be evaluated for every message."""
         self._changed: set[int] = set()
         """Users whose settings changed during a load."""
         self._loading = 0
@@ -85,10 +83,6 @@ class RecipientCache:
             )
             if has_peers:
                 self._loaded_at.update(dict.fromkeys(batch, now))
-            self.keyword_users.difference_update(batch)
-            self.keyword_users.update(
-                i for i, settings in loaded.items() if settings.preferences.keywords
-            )
             stale = self._changed.intersection(batch)
             for user_id in stale:
                 del self._settings[user_id]
@@ -102,7 +96,6 @@ class RecipientCache:
         for user_id in [id for id, loaded_at in self._loaded_at.items() if loaded_at < oldest]:
             del self._loaded_at[user_id]
             self._settings.pop(user_id, None)
-            self.keyword_users.discard(user_id)
 
     def get_settings(self, user_id: int) -> RecipientSettings:
         """Return a user's settings. Call `load` first."""
@@ -115,6 +108,10 @@ class RecipientCache:
     def is_offline(self, user_id: int) -> bool:
         """Return whether a user has no connected client. This check is cheap."""
         return not self._runtime.presence.sessions(user_id)
+
+    def may_be_reading(self, user_id: int) -> bool:
+        """Return whether a user has a client that has not reported them as away."""
+        return any(not presence.put.afk for presence in self._runtime.presence.sessions(user_id))
 
     def is_active(self, user_id: int) -> bool:
         """Return whether a user is using a client."""

@@ -3,8 +3,9 @@
 from collections.abc import Iterable
 
 from hearth.actions.messages.consumers.unread import catch_up
+from hearth.actions.users.read_marks import ACK_RATE, ReadMark, save_read_marks
 from hearth.actions.users.settings import DM_GUILD_ID
-from hearth.core.errors import USERS_ONLY, ApiError
+from hearth.core.errors import USERS_ONLY, ApiError, rate_limited
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageAck
 from hearth.core.operations import OPERATIONS, Principal, operation
@@ -28,7 +29,7 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope, MessageScope
 
 
-@operation("POST", "/channels/{channel_id}/messages/{message_id}/ack", rate=Rate(60, per=10))
+@operation("POST", "/channels/{channel_id}/messages/{message_id}/ack", rate=ACK_RATE)
 async def ack_message(scope: MessageScope, message_id: int, body: AckPut) -> AckObject:
     """Mark a channel as read up to a message.
 
@@ -42,14 +43,16 @@ async def ack_message(scope: MessageScope, message_id: int, body: AckPut) -> Ack
         await catch_up(scope.runtime)  # Otherwise the caller's newest message would undo the mark.
         ack.manual, ack.mention_count = True, body.mention_count
         if ack.mention_count is None:
-            ack.mention_count = await _mentions_after(scope, message_id)
+            ack.mention_count = await _mentions_after(scope, ack)
     scope.runtime.acknowledge(ack)
     return AckObject()
 
 
-async def _mentions_after(scope: MessageScope, message_id: int) -> int:
+async def _mentions_after(scope: MessageScope, ack: MessageAck) -> int:
     """Mark a channel as read up to a message; return the mentions of the caller after it."""
-    scope.runtime.read_states.set(scope.caller.user_id, scope.channel.id, message_id, rewind=True)
+    scope.runtime.read_states.set(
+        ack.user, ack.channel, ack.message_id, rewind=True, at_ms=ack.version
+    )
     return (await _unread_states(scope, [scope.channel.id]))[0].mention_count
 
 
@@ -137,15 +140,21 @@ async def ack_guild(scope: GuildScope) -> None:
 @operation("POST", "/read-states/ack-bulk", rate=Rate(20, per=10), status=204)
 async def ack_bulk(scope: HumanScope, body: BulkAckPut) -> None:
     """Mark several channels as read. Channels that the caller cannot see are skipped."""
+    user_id, delayed = scope.caller.user_id, list[ReadMark]()
     for state in body.read_states:
         if state.read_state_type:
             continue  # Other types are for features that Hearth does not have.
+        if state.read_at is not None:
+            delayed.append(ReadMark(user_id, state.channel_id, state.message_id, state.read_at))
+            continue
         params = {"channel_id": state.channel_id, "message_id": state.message_id}
         try:
             await dispatch(scope.runtime, OPERATIONS["ack_message"], scope.caller, params, AckPut())
         except ApiError as exc:
             if exc.error.status in (429, 503):
                 raise
+    if await save_read_marks(scope.runtime, delayed):
+        raise rate_limited(1.0)
 
 
 def _require_human(who: Principal) -> None:

@@ -173,6 +173,8 @@ class MessageAck(Event):
     mention_count: int | None = None
     last_viewed: int | None = None
     flags: int | None = None
+    session_id: str = ""
+    """The gateway session that sent the mark, and needs no event."""
 
     @property
     def user_id(self) -> int:

@@ -15,6 +15,10 @@ class ReadStateStore(Protocol):
         """Return how far a user has read in each channel, by channel ID."""
         ...
 
+    async def find_read_states(self, keys: Collection[tuple[int, int]]) -> list[ReadState]:
+        """Return the read states for these pairs of user and channel."""
+        ...
+
     async def mark_read(self, forward: Sequence[ReadState], back: Sequence[ReadState]) -> None:
         """Store how far users have read. Only those in `back` can move back."""
         ...

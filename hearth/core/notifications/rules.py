@@ -31,6 +31,9 @@ from hearth.core.users.settings import INHERIT, ChannelOverride, NotificationSet
 ACTIVE_WINDOW_MS: Final = 5 * 60_000
 """Idle time after which a user no longer counts as active."""
 
+READ_GRACE_MS: Final = 5000
+"""How long a notification waits for the read mark of a client that may show the message."""
+
 ALL_MESSAGES, ONLY_MENTIONS, NOTHING = 0, 1, 2
 """Notification levels for a channel or guild."""
 
@@ -67,6 +70,8 @@ class NotifiablePost(Struct, frozen=True, gc=False, kw_only=True):
     everyone: bool = False
     replied_to: int = 0
     text: str = ""
+    keyword_users: frozenset[int] | None = None
+    """The members with a keyword in the text, if an index has been asked."""
     silent: bool = False
     """Whether the author asked for no notifications."""
     call: bool = False
@@ -80,6 +85,10 @@ class NotifiablePost(Struct, frozen=True, gc=False, kw_only=True):
     def has_mentions(self) -> bool:
         """Whether the message mentions anyone."""
         return bool(self.users or self.roles or self.everyone)
+
+    def may_have_keyword(self, user_id: int) -> bool:
+        """Return whether to search the text for a user's keywords."""
+        return self.keyword_users is None or user_id in self.keyword_users
 
     @property
     def opens_thread(self) -> bool:
@@ -184,7 +193,7 @@ def _strongest_reason(
         if settings is None or not settings.suppress_roles:
             return _ROLE_MENTION
         suppressed = _ROLES_SUPPRESSED
-    keywords = recipient.preferences.keywords
+    keywords = recipient.preferences.keywords if post.may_have_keyword(recipient.user_id) else ()
     if keywords and any(has_keyword(post.text, keyword) for keyword in keywords):
         return _KEYWORD
     if not recipient.follows:

@@ -75,6 +75,10 @@ class RpcClient(Protocol):
 class Placement(Protocol):
     """Knows which process owns which aggregate."""
 
+    def leader_key(self, aggregate_id: int) -> object:
+        """Return a value that the aggregates of one leader currently share."""
+        ...
+
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         """Return the connection to the leader of `aggregate_id`, or None if this process owns
         it.
@@ -88,6 +92,10 @@ class Placement(Protocol):
 
 class LocalPlacement:
     """The placement of a single process, which owns every aggregate."""
+
+    def leader_key(self, aggregate_id: int) -> object:
+        """Return None, because there is only one leader."""
+        return None
 
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         """Return None, because every aggregate is local."""

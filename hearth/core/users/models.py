@@ -121,6 +121,8 @@ class ReadState(Struct, frozen=True, gc=False, kw_only=True):
     user_id: int
     channel_id: int
     last_message_id: int
+    unread_at_ms: int = 0
+    """When the user marked the later messages as unread, or 0."""
 
 
 class UserObject(Struct, gc=False, kw_only=True):

@@ -42,6 +42,10 @@ class UserStore(Protocol):
         """Return the DMs in a user's list, by ID."""
         ...
 
+    async def aggregate_ids(self, user_id: int) -> tuple[list[int], list[int]]:
+        """Return the IDs of a user's guilds, and of their DMs."""
+        ...
+
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
         """Return the guilds of these users, or their `private` channels, as (user, aggregate)."""
         ...

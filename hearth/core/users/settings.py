@@ -317,11 +317,15 @@ class AckPut(Struct, kw_only=True):
 
 
 class BulkAck(Struct, kw_only=True):
-    """One channel of ack_bulk, and its last read message."""
+    """One channel of ack_bulk, and its last read message.
+
+    With `read_at`, in Unix milliseconds, it is ignored if the channel was marked as unread later.
+    """
 
     channel_id: Snowflake
     message_id: Snowflake
     read_state_type: Annotated[int, Meta(ge=0, le=5)] = 0
+    read_at: Annotated[int, Meta(ge=0, le=2**53 - 1)] | None = None
 
 
 class BulkAckPut(Struct, kw_only=True):

@@ -96,6 +96,10 @@ class Router:
         self._update_links()
         discovery.hooks.append(self._on_view_changed)
 
+    def leader_key(self, aggregate_id: int) -> object:
+        """Return the link to an aggregate's leader, or this router if it is local."""
+        return self if self.leader_for(aggregate_id) is None else self.link_for(aggregate_id)
+
     def leader_for(self, aggregate_id: int) -> "RemoteLeader | None":
         """Return a client for whoever leads an aggregate, or None if this process does."""
         if self.local is not None and self.local.partitions.leads(aggregate_id):

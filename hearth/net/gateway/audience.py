@@ -6,7 +6,7 @@ import msgspec
 
 from hearth.core.events.base import CONTENT_INTENT, USER_INTENTS, Event
 from hearth.core.guilds.models import Snapshot
-from hearth.core.messages.events import MessageCreate
+from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.permissions import resolve_permissions
 from hearth.core.users.events import FriendPresence, TypingStart
 from hearth.net.gateway.cohorts import GuildSessions
@@ -82,6 +82,8 @@ class EventRouter:
                     pending.is_stale = True
         if sessions is None:
             sessions = self._by_user.get(event.user_id)
+        if sessions and type(event) is MessageAck:
+            sessions = [session for session in sessions if session.id != event.session_id]
         if sessions:
             payload = _encode_event(event, event.data(aggregate or self._runtime.null_aggregate))
             for session in sessions:

@@ -33,8 +33,10 @@ from hearth.net.gateway.protocol import (
     GatewayProtocol,
     Heartbeat,
     Identify,
+    ReadMarks,
     Resume,
 )
+from hearth.net.gateway.read_marks import ReadMarkQueue
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
 from hearth.net.gateway.websocket.codec import (
@@ -84,6 +86,7 @@ class Gateway:
         """Maximum connections of one user."""
         self.rescale(scale)
         self.login_queue = LoginQueue()
+        self.read_marks = ReadMarkQueue(runtime)
         self.connections: dict[GatewayConnection, None] = {}
         self.by_session: dict[str, GatewayConnection] = {}
         self.on_close: Callable[[str], None] = lambda key: None
@@ -417,6 +420,9 @@ class GatewayConnection(WebSocketConnection):
                 self.send_control(HEARTBEAT_ACK, b"null")
             else:
                 self.close(protocol.INVALID_SEQ)
+        elif isinstance(output, ReadMarks):
+            if self.session is not None and self.session.is_user:
+                self.gateway.read_marks.add(self.session, output, self.send_control)
         elif isinstance(output, CloseGateway):
             self.close(output.code)
         else:

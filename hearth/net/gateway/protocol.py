@@ -12,6 +12,7 @@ from msgspec.structs import fields
 
 from hearth.core.events.base import KNOWN_INTENTS
 from hearth.core.users.presence import PresencePut, parse_presence
+from hearth.core.users.settings import BulkAckPut
 
 HEARTBEAT_INTERVAL_S = 41.25
 """The heartbeat interval in HELLO."""
@@ -31,6 +32,8 @@ RESUME, RECONNECT, REQUEST_GUILD_MEMBERS, INVALID_SESSION, HELLO, HEARTBEAT_ACK 
 CALL_CONNECT, SUBSCRIBE_GUILD, SUBSCRIBE_GUILDS = 13, 14, 37
 REQUEST_SOUNDBOARD_SOUNDS, LAST_MESSAGES, CHANNEL_STATUSES, CHANNEL_INFO = 31, 34, 36, 43
 QOS_HEARTBEAT = 40
+READ_MARKS = 100
+"""Hearth's own opcode, for both the request and its confirmation."""
 
 COMMANDS = frozenset(
     {
@@ -112,6 +115,12 @@ class Heartbeat(Struct, frozen=True):
     seq: int | None
 
 
+class ReadMarks(BulkAckPut, kw_only=True):
+    """Opcode 100: all unconfirmed read marks of a client. The confirmation repeats `nonce`."""
+
+    nonce: int
+
+
 class GatewayCommand(Struct, frozen=True):
     """An opcode that calls an operation with the JSON `d`."""
 
@@ -130,7 +139,7 @@ class CloseGateway(Struct, frozen=True):
         return CLOSE_REASONS[self.code]
 
 
-GatewayAction = Identify | Resume | Heartbeat | GatewayCommand | CloseGateway
+GatewayAction = Identify | Resume | Heartbeat | ReadMarks | GatewayCommand | CloseGateway
 
 
 class _Payload(Struct, frozen=True):
@@ -145,6 +154,7 @@ class _Qos(Struct, frozen=True):
 _payload = msgspec.json.Decoder(_Payload)
 _fields = msgspec.json.Decoder(dict[str, msgspec.Raw])
 _resume = msgspec.json.Decoder(Resume)
+_read_marks = msgspec.json.Decoder(ReadMarks, strict=False)
 _seq = msgspec.json.Decoder(int | None)
 
 MAX_STORED_INT = (1 << 31) - 1
@@ -247,11 +257,11 @@ class GatewayProtocol:
             return self._start_session(_resume.decode(d))
         if op in IGNORED_OPCODES:
             return None
-        if op not in COMMANDS:
+        if op not in COMMANDS and op != READ_MARKS:
             return CloseGateway(UNKNOWN_OPCODE)
         if not self.is_identified:
             return CloseGateway(NOT_AUTHENTICATED)
-        return GatewayCommand(op, d)
+        return _read_marks.decode(d) if op == READ_MARKS else GatewayCommand(op, d)
 
     def _start_session(self, request: Identify | Resume) -> GatewayAction:
         if self.is_identified:

@@ -300,6 +300,10 @@ class LeaderClient:
         """Return this client, because one machine has one leader."""
         return (self,)
 
+    def leader_key(self, aggregate_id: int) -> object:
+        """Return None, because there is only one leader."""
+        return None
+
     def leader_for(self, aggregate_id: int) -> "LeaderClient":
         """Return this follower, because every aggregate is remote."""
         return self

@@ -1,5 +1,6 @@
 """Caches all users' notification keywords, so that matching a message needs no query."""
 
+import asyncio
 from collections.abc import Iterable
 
 from hearth.core.cluster.invalidations import RecipientChange
@@ -15,6 +16,7 @@ class KeywordCache:
     def __init__(self) -> None:
         self._index: KeywordIndex | None = None
         self._stale: set[int] = set()
+        self._lock = asyncio.Lock()
 
     def invalidate(self, rows: Iterable[object]) -> None:
         """Take note of rows that this process wrote, or that another leader announced."""
@@ -29,7 +31,11 @@ class KeywordCache:
         self._index, self._stale = None, set()
 
     async def load(self, metadata: MetadataStore) -> KeywordIndex:
-        """Return the current index. Calls must not overlap."""
+        """Return the current index."""
+        async with self._lock:
+            return await self._refresh(metadata)
+
+    async def _refresh(self, metadata: MetadataStore) -> KeywordIndex:
         index, stale = self._index, self._stale
         if index is None:
             index, stale = KeywordIndex(), None

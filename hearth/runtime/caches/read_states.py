@@ -2,7 +2,8 @@
 
 import asyncio
 import logging
-from collections.abc import Collection, Iterable
+from collections.abc import AsyncGenerator, Callable, Collection, Iterable
+from contextlib import asynccontextmanager
 
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
@@ -25,7 +26,8 @@ class ReadStateBuffer:
         self, metadata: MetadataStore, tasks: BackgroundTasks, *, has_peers: bool = False
     ) -> None:
         self._has_peers = has_peers
-        self._has_failed = False
+        self.has_failed = False
+        """Whether the last flush has to be repeated."""
         self._metadata = metadata
         self._tasks = tasks
         self._pending: dict[tuple[int, int], ReadState] = {}
@@ -36,21 +38,32 @@ class ReadStateBuffer:
         self._flush_task: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
 
-    def set(self, user_id: int, channel_id: int, message_id: int, *, rewind: bool = False) -> None:
+    def set(
+        self,
+        user_id: int,
+        channel_id: int,
+        message_id: int,
+        *,
+        rewind: bool = False,
+        at_ms: int = 0,
+    ) -> None:
         """Record that a user has read a channel up to a message.
 
-        The position moves backward only with `rewind`.
+        The position moves backward only with `rewind`, which happened at `at_ms`.
         """
         key = user_id, channel_id
         before = self._pending.get(key)
         if rewind:
             self._rewinds.add(key)
-        elif before is not None:
-            message_id = max(message_id, before.last_message_id)
+        elif before is not None and message_id <= before.last_message_id:
+            return
         self._pending[key] = ReadState(
-            user_id=user_id, channel_id=channel_id, last_message_id=message_id
+            user_id=user_id,
+            channel_id=channel_id,
+            last_message_id=message_id,
+            unread_at_ms=at_ms if rewind else 0,
         )
-        if self._flush_task is None:
+        if self._flush_task is None or self._flush_task.done():
             self._flush_task = self._tasks.start(self._flush_later(), name="read-marks")
 
     def discard(self, user_id: int, channel_id: int) -> None:
@@ -71,6 +84,16 @@ class ReadStateBuffer:
             if state_channel_id == channel_id
         }
 
+    @asynccontextmanager
+    async def lookup(
+        self, keys: Collection[tuple[int, int]]
+    ) -> AsyncGenerator[Callable[[tuple[int, int]], ReadState | None]]:
+        """Yield a getter for the current states of (user, channel) pairs. Flushes wait for it."""
+        async with self._lock:
+            states = await self._metadata.find_read_states(keys)
+            stored = {(state.user_id, state.channel_id): state for state in states}
+            yield lambda key: self._pending.get(key) or stored.get(key)
+
     async def flush_user(self, user_id: int) -> None:
         """Write a user's read states, which a login is about to read."""
         if self.has_unwritten(user_id):
@@ -82,9 +105,10 @@ class ReadStateBuffer:
     async def flush(self) -> None:
         """Write all pending read states."""
         async with self._lock:
-            states, self._pending, self._flush_task = self._pending, {}, None
+            states, self._pending = self._pending, {}
             self._in_flight = states
             if not states:
+                self.has_failed = False
                 return
             rewind, self._rewinds = self._rewinds, set()
             try:
@@ -92,10 +116,10 @@ class ReadStateBuffer:
                     [state for key, state in states.items() if key not in rewind],
                     [state for key, state in states.items() if key in rewind],
                 )
-                self._has_failed = False
+                self.has_failed = False
             # In a conflict, another leader was deleting a user. The next write skips their rows.
             except (DatabaseUnavailableError, ConflictError):
-                self._has_failed = True
+                self.has_failed = True
                 self._requeue(states, rewind)
             except StorageFullError:
                 logger.warning("disk full, read states lost=%d", len(states))
@@ -110,9 +134,12 @@ class ReadStateBuffer:
             if key in rewind and key in self._pending:
                 self._rewinds.add(key)
             elif key not in self._rewinds:
-                self.set(*key, state.last_message_id, rewind=key in rewind)
+                self.set(
+                    *key, state.last_message_id, rewind=key in rewind, at_ms=state.unread_at_ms
+                )
 
     async def _flush_later(self) -> None:
-        is_urgent = self._has_peers and not self._has_failed
+        is_urgent = self._has_peers and not self.has_failed
         await asyncio.sleep(CLUSTER_FLUSH_DELAY_S if is_urgent else FLUSH_DELAY_S)
+        self._flush_task = None
         await self.flush()

@@ -43,6 +43,7 @@ ALWAYS_ALLOWED = frozenset(
         "ack_guild",
         "ack_message",
         "ack_pins",
+        "check_read_mark",
         "delete_ack",
         "mark_cases_seen",
         "note_refused_answer",

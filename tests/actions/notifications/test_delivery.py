@@ -224,7 +224,7 @@ async def test_an_active_user_is_notified_if_the_client_vanishes(
     assert await phones.new() == []
     assert await phones.why(BOB) == ["never active", "never active"]
     app.leader.activity.on_client_lost(BOB, heard)
-    assert await phones.new() == [(BOB, "lost")]
+    assert await phones.new(5) == [(BOB, "lost")]
 
 
 async def test_an_idle_client_is_no_reader(app: AppHarness, phones: DeviceEnv):
@@ -235,11 +235,36 @@ async def test_an_idle_client_is_no_reader(app: AppHarness, phones: DeviceEnv):
     await show(app, BOB)
     app.clock.seconds += 301
     await say(app, ANN, "two", channel)
-    assert await phones.new() == [(BOB, "two and 1 more")]
+    assert await phones.new() == []
+    assert await phones.new(5) == [(BOB, "two and 1 more")]
     await show(app, BOB, status="dnd")
     await say(app, ANN, "three", channel)
     assert await phones.new() == []
     assert (await phones.why(BOB))[0] == "digest do_not_disturb"
+
+
+async def test_a_push_waits_for_the_read_mark_of_an_open_client(app: AppHarness, phones: DeviceEnv):
+    await show(app, BOB, status="idle")
+    message = await say(app, ANN, f"<@{BOB}>")
+    assert await phones.new(4) == []
+    state = {"channel_id": str(TEXT), "message_id": str(message), "read_at": 0}
+    await app.call("ack_bulk", BOB, {"read_states": [state]})
+    assert await phones.new(2) == []
+    assert await phones.why(BOB) == ["never read"]
+
+
+async def test_a_keyword_survives_that_wait_in_a_large_channel(
+    app: AppHarness, phones: DeviceEnv, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("hearth.actions.notifications.fanout.LARGE_AUDIENCE_SIZE", 1)
+    await app.call("update_notification_preferences", BOB, {"keywords": ["kiln"]})
+    mentions_only = {"message_notifications": 1}
+    await app.call("update_notification_settings", BOB, mentions_only, guild_id=str(GUILD))
+    await show(app, BOB, status="idle")
+    for text in ("first", "kiln", "a", "b", "c", "d"):
+        await say(app, ANN, text)
+        assert await phones.new() == []
+    assert await phones.new(2) == [(BOB, "ann: kiln")]
 
 
 async def test_text_is_the_persons_choice(app: AppHarness, phones: DeviceEnv):
@@ -580,7 +605,7 @@ async def test_closing_the_last_tab_is_no_reload(app: AppHarness, phones: Device
     set_connected(False)
     await say(app, ANN, "one", channel)
     assert await phones.new(3) == []
-    assert await phones.new(1) == [(BOB, "one")]
+    assert await phones.new(2) == [(BOB, "one")]
     set_connected(False)
     await say(app, ANN, "two", channel)
     assert await phones.new(1) == []

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable
+from functools import partial
 
 from playwright.async_api import Browser, Request, expect
 
@@ -18,7 +19,7 @@ from tests.support.e2e.crop_dialog import apply_crop
 from tests.support.e2e.keyboard import Walker
 from tests.support.e2e.messages import choose, guild_and_channel
 from tests.support.e2e.phone import Finger
-from tests.support.harness import Client, Server
+from tests.support.harness import Client, Server, poll_until
 from tests.support.samples.images import still
 
 Clients = Callable[[str], Client]
@@ -243,11 +244,18 @@ async def test_a_thread_and_its_channel_are_independent(
         assert sent["referenced_message"]["content"] == text
         await keys.press("ArrowUp")
         await expect(side.locator("[data-edit]")).to_have_value(f"Re {text}")
+
+    reader = clients("bob")
+
+    async def is_read(channel_id: int) -> bool:
+        state = (await reader.get(f"/channels/{channel_id}/unread-state")).body
+        return state["last_read_id"] == state["last_message_id"]
+
     for side, channel_id, _ in sides:
         await side.locator("[data-edit]").press("Escape")
         await expect(side.locator("[data-composer]")).to_be_focused()
-        async with page.expect_request(re.compile(rf"/channels/{channel_id}/messages/\d+/ack")):
-            await ann.post(f"/channels/{channel_id}/messages", {"content": "News"})
+        await ann.post(f"/channels/{channel_id}/messages", {"content": "News"})
+        await poll_until(partial(is_read, channel_id))
 
     await main.evaluate(DROP_FILE)
     await expect(main.get_by_text("notes.txt", exact=True)).to_be_visible()

@@ -237,3 +237,22 @@ async def test_all_sessions_of_a_user_get_the_same_counts(guild_env: GuildEnv) -
     assert not private & {*elsewhere.names()}
     for gateway in (one, other):
         await gateway.close()
+
+
+async def test_a_gateway_read_mark_reaches_only_other_sessions(guild_env: GuildEnv) -> None:
+    one, other = [await Gateway.open(guild_env.server) for _ in range(2)]
+    for gateway in (one, other):
+        await gateway.send(2, {"token": guild_env.bob.token, "properties": {}})
+        await gateway.event("READY")
+    message = await guild_env.say(guild_env.ann, f"<@{guild_env.bob.id}>")
+    state = {"channel_id": str(guild_env.channel), "message_id": message["id"]}
+    await one.send(100, {"nonce": 7, "read_states": [state]})
+    assert (await one.other(100))["d"] == 7
+    assert (await other.event("MESSAGE_ACK"))["message_id"] == message["id"]
+    assert await counted(guild_env.bob, guild_env.channel, 0) == [0, 0]
+    assert "MESSAGE_ACK" not in one.names()
+    await one.send(100, {"nonce": 8, "read_states": [state] * 101})
+    await other.send(100, {"nonce": 1, "read_states": [state | {"message_id": str(2**63)}]})
+    for gateway in (one, other):
+        assert await gateway.closed() == 4002
+        await gateway.close()

@@ -174,6 +174,8 @@ INTERNAL = {
     "find_activity",
     "record_activity",
     "find_live_stages",
+    "check_read_mark",
+    "store_read_marks",
     "list_leader_rooms",
     "list_loaded_guilds",
     "list_role_member_ids",

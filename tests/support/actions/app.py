@@ -121,6 +121,10 @@ class RemotePlacement:
     def __init__(self, leader: Runtime) -> None:
         self._link = InProcessRpc(leader)
 
+    def leader_key(self, aggregate_id: int) -> object:
+        """Group calls by their client."""
+        return self.leader_for(aggregate_id)
+
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         """Return the RPC client for the leader."""
         return self._link

@@ -167,6 +167,9 @@ class _Node(MemoryBus):
         self.receive(commit)
         frame = encode_commit(commit)
 
+    def leader_key(self, aggregate_id: int) -> object:
+        return self._cluster.holders[partition_of(aggregate_id)]
+
     def leader_for(self, aggregate_id: int) -> RpcClient | None:
         return self._client(self._cluster.holders[partition_of(aggregate_id)])
 

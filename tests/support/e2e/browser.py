@@ -95,6 +95,7 @@ class WebUser:
         )
         late = message.location["url"].endswith(("/typing", "/ack", "/retention", "/pending"))
         late = late or "/unread-state" in message.location["url"]
+        late = late or message.location["url"].endswith("/ack-bulk")
         late = late or "/application-command-index" in message.location["url"]
         # The page requests messages before it knows whether their channel is there.
         # It also asks whether an unknown channel is a thread.

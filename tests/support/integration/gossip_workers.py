@@ -25,6 +25,10 @@ class WorkerLink(InProcessRpc):
         self.responding = asyncio.Event()
         self.responding.set()
 
+    def leader_key(self, aggregate_id: int) -> object:
+        """Group calls by their client."""
+        return self.leader_for(aggregate_id)
+
     def leader_for(self, aggregate_id: int) -> "WorkerLink":
         return self
 

@@ -38,11 +38,13 @@ async def with_badge(runtime: Runtime, user_id: int, notification: Notification)
 
 async def _count_unread(runtime: Runtime, user_id: int) -> int:
     """Return the unread DMs, and the unread mentions in readable channels and joined threads."""
+    guild_ids, private_ids = await runtime.metadata.aggregate_ids(user_id)
+    found = await _find_mentioning_aggregates(runtime, user_id, guild_ids, private_ids)
+    if not found:
+        return 0
+    guilds = [await runtime.load_aggregate(i, members=[user_id]) for i in guild_ids if i in found]
     data = await runtime.metadata.ready_data(user_id)
     dm_ids = {dm.channel.id for dm in data.private}
-    guilds = await _load_mentioning_guilds(runtime, user_id, data.guild_ids)
-    if not dm_ids and not guilds:
-        return 0
     counts = await count_mentions(runtime, user_id, data.personal, guilds, dm_ids)
     return sum(
         count
@@ -51,18 +53,17 @@ async def _count_unread(runtime: Runtime, user_id: int) -> int:
     )
 
 
-async def _load_mentioning_guilds(
-    runtime: Runtime, user_id: int, guild_ids: list[int]
-) -> list[Aggregate]:
-    """Load only the guilds with unread mentions, because each can take a call to its leader."""
-    targets = {user_id, *guild_ids}
+async def _find_mentioning_aggregates(
+    runtime: Runtime, user_id: int, guild_ids: list[int], dm_ids: list[int]
+) -> set[int | None]:
+    """Return the guilds and DMs with unread mentions, muted or not. Only those need loading."""
+    targets = {user_id, *guild_ids, *dm_ids}
     for guild_id in guild_ids:
         snapshot = await runtime.load_membership(guild_id, [user_id])
         if snapshot is not None and user_id in snapshot.members:
             targets.update(snapshot.members[user_id].roles)
     channel_ids = await runtime.metadata.mention_counts(user_id, targets)
-    found = {await runtime.aggregate_id_of(channel_id) for channel_id in channel_ids}
-    return [await runtime.load_aggregate(id, members=[user_id]) for id in guild_ids if id in found]
+    return {await runtime.aggregate_id_of(channel_id) for channel_id in channel_ids}
 
 
 def _has_badge(guild: Aggregate, user_id: int, channel_id: int) -> bool:

@@ -116,6 +116,19 @@ class ReadStateQueries(BaseQueries):
     async def read_states(self, user_id: int) -> list[ReadState]:
         return await self._many(READ_STATES, "WHERE user_id = ? ORDER BY channel_id", user_id)
 
+    async def find_read_states(self, keys: Collection[tuple[int, int]]) -> list[ReadState]:
+        def read(connection: SqlConnection) -> list[ReadState]:
+            user_ids, channel_ids = zip(*keys, strict=True)
+            requested, parameters = connection.table(reader=user_ids, channel=channel_ids)
+            source = (
+                f"FROM {requested} w CROSS JOIN read_states"
+                " WHERE user_id = w.reader AND channel_id = w.channel"
+            )
+            rows = connection.bulk(READ_STATES.columns, source, parameters)
+            return [*map(READ_STATES.from_row, rows)]
+
+        return await self._database.read(read) if keys else []
+
     async def mark_read(self, forward: Sequence[ReadState], back: Sequence[ReadState]) -> None:
         def write(connection: SqlConnection) -> None:
             MONOTONIC_READ_STATES.save(connection, forward)

@@ -95,6 +95,7 @@ def _probe_tables(
 
 
 _probe_all = partial(_probe_tables, _PROBE_QUERIES)
+_probe_lists = partial(_probe_tables, [*_LIST_QUERIES.values()])
 
 ReadyRequest = tuple[int, frozenset[int]]
 """A user, and the kinds of rows to read."""
@@ -143,6 +144,10 @@ class ReadyQueries(BaseQueries):
         clause = await self._database.read_batched(_load_details, (user_id, kinds), consistent=True)
         assert clause is not None
         return replace(clause, guild_ids=guild_ids, private_ids=probed.get(_DMS, []))
+
+    async def aggregate_ids(self, user_id: int) -> tuple[list[int], list[int]]:
+        probed = await self._database.read_batched(_probe_lists, user_id) or {}
+        return probed.get(_GUILDS, []), probed.get(_DMS, [])
 
     async def memberships(self, user_ids: Iterable[int], *, private: bool) -> list[tuple[int, int]]:
         requested, (column, table) = list(user_ids), _LISTS[_DMS if private else _GUILDS]

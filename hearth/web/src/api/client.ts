@@ -50,6 +50,8 @@ export interface Options {
   headers?: Record<string, string>;
   /** Time for the whole request, if it has large files. */
   timeoutMs?: number;
+  /** Whether the request outlives the page. */
+  keepalive?: boolean;
   /** Called when the server asks to wait for so many seconds, with its reason. */
   limited?: (seconds: number, why: Refusal) => void;
 }
@@ -85,7 +87,7 @@ export async function request<T = unknown>(method: string, path: string, options
       const timeout = AbortSignal.timeout(options.timeoutMs ?? TIMEOUT_MS);
       const signal = options.signal ? AbortSignal.any([options.signal, timeout]) : timeout;
       const sentAt = performance.now();
-      reply = await fetch(url, { method, headers, body, signal, keepalive });
+      reply = await fetch(url, { method, headers, body, signal, keepalive: options.keepalive ?? keepalive });
       // The header drops up to a second. An error page may come from a proxy with another clock.
       if (reply.ok) sampleClock(Date.parse(reply.headers.get("date") ?? ""), performance.now() - sentAt + 1000);
       // A proxy refuses with a page of its own. Retrying as after a lost connection would not help.

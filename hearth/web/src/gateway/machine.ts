@@ -22,6 +22,8 @@ export interface Payload {
 }
 
 const OP = { DISPATCH: 0, HEARTBEAT: 1, IDENTIFY: 2, RESUME: 6, RECONNECT: 7, INVALID: 9, HELLO: 10, ACK: 11 };
+export const READ_MARKS = 100;
+const UNKNOWN_OPCODE = 4001;
 const LONGEST_WAIT_MS = 15_000;
 /** Longest pause before IDENTIFY is repeated. */
 const REFUSED_MS = 1_500;
@@ -42,6 +44,8 @@ export class Machine {
   state: State = "waiting";
   /** Whether the person is in voice. A lost session is then replaced without a pause, because sound may depend on it. */
   urgent = false;
+  /** Whether this session has met a node of an earlier version. */
+  hasOldServer = false;
   readonly url: string;
   private readonly identify: Record<string, unknown>;
   private readonly random: () => number;
@@ -80,6 +84,8 @@ export class Machine {
       case OP.ACK:
         this.line.acknowledged();
         return [];
+      case READ_MARKS:
+        return this.dispatch("READ_MARKS_STORED", d);
       case OP.HEARTBEAT:
         return [this.beat()];
       case OP.RECONNECT:
@@ -105,6 +111,7 @@ export class Machine {
       this.state = "over";
       return [{ do: "state", state: "over" }, { do: "void", reason }];
     }
+    if (code === UNKNOWN_OPCODE) this.hasOldServer = true;
     if (SESSION_GONE.has(code)) this.forget();
     this.line.retry(now);
     return this.turn("waiting");
@@ -181,5 +188,6 @@ export class Machine {
 
   private forget(): void {
     this.session = this.seq = null;
+    this.hasOldServer = false;
   }
 }

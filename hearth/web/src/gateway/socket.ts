@@ -1,7 +1,7 @@
 // The connection to the main gateway.
 import { gatewayUrl, introduction, takeSocket } from "../core/api/early.ts";
 import { Driver, type Wire } from "./driver.ts";
-import { Machine, type Output, type Payload, type State } from "./machine.ts";
+import { Machine, type Output, type Payload, READ_MARKS, type State } from "./machine.ts";
 
 const VOICE_STATE = 4;
 
@@ -31,6 +31,13 @@ export class Connection {
   send(op: number, d: unknown): void {
     if (op === VOICE_STATE) this.machine.urgent = (d as { channel_id: unknown }).channel_id !== null;
     if (this.machine.state === "ready") this.driver.run([{ do: "send", op, d }]);
+  }
+
+  /** Send read marks. Return false if this connection cannot take them. */
+  sendReadMarks(d: unknown): boolean {
+    const canSend = this.machine.state === "ready" && !this.machine.hasOldServer;
+    if (canSend) this.send(READ_MARKS, d);
+    return canSend;
   }
 
   /** End the connection for good. */

@@ -1,4 +1,5 @@
 // Actions on messages: load history, edit, delete, react, pin, and mark as read.
+import { untrack } from "solid-js";
 import { request } from "../../api/client.ts";
 import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
@@ -7,10 +8,10 @@ import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag
 import { channels, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
-import { moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
-import { lastRead, noteRead, reads } from "../../store/notifications/reads.ts";
+import { messages, moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
+import { lastRead, names, noteRead, reads } from "../../store/notifications/reads.ts";
 import { recordReaction } from "../../store/messages/reactions/frequent.ts";
-import { markStale } from "../../store/notifications/stale.ts";
+import { cancelMark, queueMark } from "../notifications/readMarks.ts";
 import { token } from "../../store/users/session.ts";
 import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
@@ -264,17 +265,15 @@ export async function type(channelId: Id): Promise<void> {
 }
 
 /** Mark a channel as read up to its newest message. */
-export async function read(channelId: Id): Promise<void> {
+export function read(channelId: Id): void {
   const channel = channels[channelId];
   const last = channel?.last_message_id;
   if (!channel || !last || compare(last, lastRead(channel)) <= 0) return;
-  noteRead(channelId, last);
-  try {
-    await request("POST", `/channels/${channelId}/messages/${last}/ack`, { body: { token: null } });
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    if (error.passing) markStale(channelId, "user");
-  }
+  untrack(() => {
+    const message = messages[last];
+    // Other devices show a badge for a mention.
+    queueMark(channelId, last, Boolean(reads[channelId]?.mentions || (message && names(message))));
+  });
 }
 
 /** Mark several channels as read. */
@@ -289,12 +288,14 @@ export async function unread(message: Message): Promise<void> {
   const message_id = String(BigInt(id) - 1n);
   // A copy, because the store changes the object in place.
   const was = reads[channel_id] && { ...reads[channel_id] };
+  const wasPending = cancelMark(channel_id);
   // The channel must not be read again before the server answers.
   apply("MESSAGE_ACK", { channel_id, message_id, manual: true, mention_count: was?.mentions });
   try {
     await request("POST", `/channels/${channel_id}/messages/${message_id}/ack`, { body: { manual: true } });
   } catch (error) {
     if (was) noteRead(channel_id, was.last, was.mentions);
+    if (was && wasPending) queueMark(channel_id, was.last, true);
     throw error;
   }
 }

@@ -12,6 +12,7 @@ import { countingRule, hasNews, reads, setReadState } from "../../store/notifica
 import { type Audience, onStale } from "../../store/notifications/stale.ts";
 import { isBlocked, relationships } from "../../store/users/relationships.ts";
 import { session } from "../../store/users/session.ts";
+import { unconfirmed } from "./readMarks.ts";
 
 /** Time in which a series of changes shares one request. */
 const DELAY_MS = 300;
@@ -36,7 +37,9 @@ function schedule(channelId: Id, audience: Audience, delayMs = DELAY_MS): void {
   const jitterMs = audience === "members" ? Math.random() * (guild?.member_count ?? 0) * JITTER_MS_PER_MEMBER : 0;
   setTimeout(() => {
     batches.delete(key);
-    const readable = [...ids].filter((id) => hasMessageAccess(channels[id]));
+    // The server's state would undo a read mark that it does not have yet.
+    for (const id of ids) if (unconfirmed.has(id)) schedule(id, audience);
+    const readable = [...ids].filter((id) => hasMessageAccess(channels[id]) && !unconfirmed.has(id));
     void recount(readable, audience);
   }, delayMs + jitterMs);
 }

@@ -13,6 +13,7 @@ import * as outbox from "../../store/messages/outbox.ts";
 import { DEVICE } from "../../store/shell/prefs.ts";
 import * as store from "../../store/users/session.ts";
 import { VOICE_DEVICE } from "../../store/voice/voiceDevice.ts";
+import { flushMarks, reconcileMarks, resetMarks } from "../notifications/readMarks.ts";
 import { startRecounts } from "../notifications/recount.ts";
 import { flush } from "../messages/send.ts";
 import "./strangers.ts";
@@ -59,6 +60,7 @@ function start(token: string): void {
       batch(() => {
         if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);
         apply(name, d);
+        reconcileMarks(name, d);
       });
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
@@ -70,6 +72,7 @@ function start(token: string): void {
     },
     void: end,
   });
+  resetMarks(connection);
 }
 
 /** End the session because the server no longer accepts the token. */
@@ -105,6 +108,7 @@ function end(reason: string): void {
   const refused = reason ? store.token() : null;
   connection?.stop();
   connection = null;
+  resetMarks(null);
   useToken(null);
   batch(() => {
     outbox.leave();
@@ -189,6 +193,7 @@ export async function resetPassword(link: string, password: string, code: string
 
 /** Log out, and delete drafts and unsent messages of this browser. `ended` means that the server has ended the session. */
 export async function logOut(ended = false): Promise<void> {
+  if (!ended) await flushMarks();
   if (wanted()) await (await import("../notifications/push.ts")).turnOff();
   try {
     if (!ended) await request("POST", "/auth/logout", { body: {} });

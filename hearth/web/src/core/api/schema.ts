@@ -108,7 +108,7 @@ export type BotPatch = { username?: string; avatar?: string | null };
 
 export type BotTokenObject = { token: string };
 
-export type BulkAck = { channel_id: string | number; message_id: string | number; read_state_type?: number };
+export type BulkAck = { channel_id: string | number; message_id: string | number; read_state_type?: number; read_at?: number | null };
 
 export type BulkAckPut = { read_states: Array<BulkAck> };
 

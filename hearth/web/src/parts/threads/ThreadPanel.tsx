@@ -51,7 +51,7 @@ function Conversation(props: { thread: Channel }): JSX.Element {
   function onKeyDown(event: KeyboardEvent): void {
     if (event.key !== "Escape" || event.shiftKey || event.defaultPrevented || document.querySelector(OPEN)) return;
     event.stopPropagation();
-    void read(props.thread.id);
+    read(props.thread.id);
     closeThread();
   }
 

@@ -27,7 +27,7 @@ const [messages, setMessages] = createStore<Record<Id, Message>>({});
 const [stretches, setStretches] = createStore<Record<Id, Stretch>>({});
 export { messages, stretches };
 
-/** Changes whenever the channel on screen gains or loses messages, loaded or not. */
+/** Changes whenever the channel on screen loses or regains messages, loaded or not. */
 const [changes, setChanges] = createSignal(0);
 export { changes };
 
@@ -214,7 +214,6 @@ export const reducers: Reducers = {
     outdate(d.channel_id);
   },
   MESSAGE_CREATE(d: Message) {
-    if (viewed.has(d.channel_id)) setChanges((count) => count + 1);
     const stretch = stretches[d.channel_id];
     if (!stretch?.atEnd) skipped.set(d.channel_id, ++events);
     if (!stretch?.atEnd || gone.has(d.id)) return;

@@ -219,7 +219,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
 
   const markRead = () => {
     setNewAfter(null);
-    void actions.read(id);
+    actions.read(id);
   };
 
   const present = async () => {
@@ -299,7 +299,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
       const channel = channels[id];
       if (!channel || !hasNews(channel) || isKeptUnread(id)) return;
       // A part that is out of date may lack the newest messages.
-      if (stuck() && focused() && !isIdle() && stretch()?.atEnd && !stretch()?.stale) void actions.read(id);
+      if (stuck() && focused() && !isIdle() && stretch()?.atEnd && !stretch()?.stale) actions.read(id);
     });
     // Mark what comes while the person is elsewhere, and what somebody marked as unread here or on another device.
     createEffect(

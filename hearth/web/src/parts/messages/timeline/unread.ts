@@ -1,8 +1,10 @@
 // The number of unread messages in a channel, and the first of them, also if they are not loaded.
-import { type Accessor, createEffect, createSignal, on, onCleanup } from "solid-js";
+import { type Accessor, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
 import * as actions from "../../../actions/messages/messages.ts";
 import { compare } from "../../../core/api/snowflake.ts";
-import type { Id } from "../../../core/api/types.ts";
+import type { Id, Message } from "../../../core/api/types.ts";
+import { channels } from "../../../store/guilds/channels.ts";
+import { listen } from "../../../store/index.ts";
 import { changes, messages, stretches } from "../../../store/messages/messages.ts";
 import { isKeptUnread } from "../../../store/notifications/reads.ts";
 import { myId } from "../../../store/users/session.ts";
@@ -33,21 +35,37 @@ export function unreadNews(channelId: Id, after: Accessor<Id | null>): UnreadNew
   const whole = () => complete() && (stretches[channelId]?.atEnd ?? false);
   const known = () => (total()?.after === after() ? total() : null);
   let timer: ReturnType<typeof setTimeout> | undefined;
+  const newest = () => channels[channelId]?.last_message_id;
+  /** The newest message in `total`, if that is certain. Later ones are counted without a request. */
+  let countedTo: Id | null | undefined;
+  let previous = newest();
+  const plan = () => {
+    if (!whole() && after() && stretches[channelId]) timer ??= setTimeout(() => void ask(), known() ? AGAIN_MS : 0);
+  };
   const ask = async () => {
     timer = undefined;
     const last = after();
     if (!last || whole()) return;
     try {
+      const upTo = newest();
+      countedTo = undefined;
       setTotal({ ...(await actions.countAfter(channelId, last)), after: last });
+      countedTo = upTo;
     } catch {
       // The bar then shows the number of loaded messages.
     }
   };
-  createEffect(
-    on([whole, after, changes], ([all, last]) => {
-      if (!all && last && stretches[channelId]) timer ??= setTimeout(() => void ask(), known() ? AGAIN_MS : 0);
-    }),
-  );
+  createEffect(on([createMemo(whole), createMemo(() => Boolean(stretches[channelId])), after, changes], plan));
+  const stop = listen((name, d) => {
+    if (newest() === previous) return;
+    const was = known();
+    if (was && countedTo === previous && name === "MESSAGE_CREATE" && (d as Message).id === newest()) {
+      countedTo = newest();
+      if (!was.capped) setTotal({ ...was, count: was.count + 1 });
+    } else plan();
+    previous = newest();
+  });
+  onCleanup(stop);
   onCleanup(() => clearTimeout(timer));
   return {
     count: () => (after() ? (whole() ? undefined : known()?.count) ?? ids().filter(unread).length : 0),

@@ -44,7 +44,7 @@ export default function Unread(): JSX.Element {
   const cards = () => [...list.querySelectorAll<HTMLElement>("article")];
   const done = (id: Id) => {
     const at = ids().indexOf(id);
-    void read(id);
+    read(id);
     queueMicrotask(() => (cards()[at] ?? cards().at(-1) ?? list).focus());
   };
   const keys = (event: KeyboardEvent) => {

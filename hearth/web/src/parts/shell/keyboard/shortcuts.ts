@@ -65,7 +65,7 @@ function togglePanel(name: ReturnType<typeof panel>): void {
 
 function markRead(): boolean {
   if (!openChannel()) return false;
-  void read(activeChannelId());
+  read(activeChannelId());
   void timelines.get(activeChannelId())?.jumpToPresent();
   if (!touch() && !printableTalkKey()) focusComposer();
   return true;

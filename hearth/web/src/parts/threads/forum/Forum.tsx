@@ -59,7 +59,7 @@ export default function Forum(props: { forum: Channel }): JSX.Element {
   );
   onCleanup(forgetFirstMessages);
   const looking = attention();
-  createEffect(() => hasNews(forum) && looking() && void read(id));
+  createEffect(() => hasNews(forum) && looking() && read(id));
 
   const choice = (key: keyof View, off: string, on: string): MenuItem[] =>
     [off, on].map((words, at) => ({

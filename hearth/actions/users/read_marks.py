@@ -1,0 +1,109 @@
+"""Stores the read marks that clients have held back, with one call and one write per leader."""
+
+import asyncio
+from collections.abc import Iterable
+
+from msgspec import Struct
+
+from hearth.core.errors import ApiError
+from hearth.core.messages.events import MessageAck
+from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.rate_limits import Rate
+from hearth.core.users.models import ReadState
+from hearth.runtime.dispatch import PEER_TIMEOUT_S, dispatch
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import GuildLeaderScope, MessageScope
+
+ACK_RATE = Rate(60, per=10)
+
+SLICE_SIZE = 32
+"""Marks per event loop iteration, so that a batch delays no message."""
+
+
+class ReadMark(Struct, frozen=True, gc=False, array_like=True):
+    """A user has read a channel up to a message. The session `session_id` already knows."""
+
+    user_id: int
+    channel_id: int
+    message_id: int
+    read_at_ms: int | None
+    session_id: str = ""
+
+
+class ReadMarkBatch(Struct):
+    """Request body for store_read_marks."""
+
+    marks: list[ReadMark]
+
+
+async def save_read_marks(runtime: Runtime, marks: Iterable[ReadMark]) -> set[ReadMark]:
+    """Store marks durably, and return those to retry. Unreadable channels are skipped."""
+    batches: dict[object, tuple[int, list[ReadMark]]] = {}
+    failed = set[ReadMark]()
+    for mark in marks:
+        try:
+            if aggregate_id := await runtime.aggregate_id_of(mark.channel_id):
+                leader = runtime.placement.leader_key(aggregate_id)
+                batches.setdefault(leader, (aggregate_id, []))[1].append(mark)
+        except ApiError:
+            failed.add(mark)
+
+    async def send(aggregate_id: int, batch: list[ReadMark]) -> list[ReadMark]:
+        store, params = OPERATIONS["store_read_marks"], {"guild_id": aggregate_id}
+        try:
+            async with asyncio.timeout(None if runtime.leads(aggregate_id) else PEER_TIMEOUT_S):
+                return (await dispatch(runtime, store, SYSTEM, params, ReadMarkBatch(batch))).value
+        except (ApiError, TimeoutError):
+            return batch
+
+    return failed.union(*await asyncio.gather(*(send(*batch) for batch in batches.values())))
+
+
+@operation(name="check_read_mark", rate=ACK_RATE, bucket="ack_message")
+async def check_read_mark(scope: MessageScope) -> int:
+    """Pass the checks and the rate limit of ack_message, and return the aggregate's ID."""
+    return scope.aggregate.id
+
+
+@operation(name="store_read_marks")
+async def store_read_marks(scope: GuildLeaderScope, body: ReadMarkBatch) -> list[ReadMark]:
+    """Store marks in any of this leader's channels, and return those to retry."""
+    runtime, check = scope.runtime, OPERATIONS["check_read_mark"]
+    allowed: dict[ReadMark, int] = {}
+    failed: list[ReadMark] = []
+    for count, mark in enumerate(body.marks, 1):
+        caller = Principal(kind="user", user_id=mark.user_id)
+        try:
+            result = await dispatch(runtime, check, caller, {"channel_id": mark.channel_id})
+            allowed[mark] = result.value
+        except ApiError as exc:
+            if exc.error.status in (429, 503):
+                failed.append(mark)
+        if not count % SLICE_SIZE:
+            await asyncio.sleep(0)
+    keys = [(mark.user_id, mark.channel_id) for mark in allowed]
+    async with runtime.read_states.lookup(keys) as get_state:
+        for count, (mark, aggregate_id) in enumerate(allowed.items(), 1):
+            if runtime.leads(aggregate_id):
+                _apply(runtime, mark, get_state((mark.user_id, mark.channel_id)))
+            else:
+                failed.append(mark)
+            if not count % SLICE_SIZE:
+                await asyncio.sleep(0)
+    await runtime.read_states.flush()
+    return body.marks if runtime.read_states.has_failed else failed
+
+
+def _apply(runtime: Runtime, mark: ReadMark, state: ReadState | None) -> None:
+    """Advance a read state, unless the user has marked the channel as unread since reading it."""
+    runtime.activity.record(mark.user_id)
+    now_ms = runtime.wall_ms()
+    if state is not None:
+        if mark.message_id <= state.last_message_id:
+            return
+        # A time in the future is from a wrong clock, and must not keep the channel unread.
+        if mark.read_at_ms is not None and mark.read_at_ms < state.unread_at_ms <= now_ms:
+            return
+    ack = MessageAck(mark.user_id, mark.channel_id, mark.message_id, now_ms)
+    ack.session_id = mark.session_id
+    runtime.acknowledge(ack)

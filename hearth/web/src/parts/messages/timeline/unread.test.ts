@@ -1,0 +1,21 @@
+// @vitest-environment happy-dom
+import { createRoot } from "solid-js";
+import { expect, test, vi } from "vitest";
+import { logIn, M1, M2, M3, message, receive, TEXT } from "../../../../tests/support/session.ts";
+import { place } from "../../../store/messages/messages.ts";
+import { unreadNews } from "./unread.ts";
+
+vi.hoisted(() => vi.useFakeTimers());
+
+test("new messages are counted once, without a request", async () => {
+  const server = vi.fn(() => Promise.resolve(Response.json({ count: 70, capped: false })));
+  vi.stubGlobal("fetch", server);
+  logIn();
+  place(TEXT, [message(M2)], "newest", { atStart: false, atEnd: true });
+  const news = createRoot(() => unreadNews(TEXT, () => M1));
+  await vi.advanceTimersByTimeAsync(100);
+  receive("MESSAGE_CREATE", message(M3));
+  receive("MESSAGE_CREATE", message(M3));
+  await vi.advanceTimersByTimeAsync(5000);
+  expect([news.count(), server.mock.calls.length]).toEqual([71, 1]);
+});
