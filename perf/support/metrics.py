@@ -37,6 +37,19 @@ _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
 _PHONE = "9 Mbit/s, 170 ms, 4× CPU throttling"
 
 METRICS = {
+    "evening.core": MetricLabel(
+        EVENING, "2,000 online, each in ten communities", "server CPU", "% of a core"
+    ),
+    "evening.cpu": MetricLabel(EVENING, "the same load", "server CPU / 107eb605", "×"),
+    "evening.causes": MetricLabel(EVENING, "the same load", "server CPU by cause", "ms/s"),
+    "evening.memory": MetricLabel(EVENING, "the same load", "memory", "MB"),
+    "evening.traffic": MetricLabel(EVENING, "the same load", "traffic to a member", "B/s"),
+    "evening.bytes": MetricLabel(EVENING, "the same load", "traffic to a member / 107eb605", "×"),
+    "evening.delivery": MetricLabel(EVENING, "the same load", "delivery p99", "ms"),
+    "evening.p99": MetricLabel(EVENING, "the same load", "delivery p99 / 107eb605", "×"),
+    "evening.scale": MetricLabel(
+        EVENING, "10,000 online in ten times the communities", "CPU per person / 1,000 online", "×"
+    ),
     "year.small.memory": MetricLabel(
         EVENING,
         "one core (no real Raspberry Pi): 200 online, 25 in voice, 3 screens, photo uploads",

@@ -1,0 +1,220 @@
+"""Measures an evening of people who use the web client over the built-in TLS.
+
+To profile this checkout alone, run `python -m perf.scenarios.server.evening --help`.
+"""
+
+import argparse
+import asyncio
+import os
+import resource
+import ssl
+import tempfile
+import time
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import AsyncExitStack, ExitStack
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import uvloop
+
+from perf.support import comparison, harness
+from perf.support.evening import dataset, deployment
+from perf.support.evening.clients import BASELINE, BaselineClient, CurrentClient
+from perf.support.evening.crowd import RATES, Crowd, connect
+from perf.support.evening.page import Page
+from perf.support.harness import Server, progress
+from perf.support.registry import Result, Scale, scenario
+from tests.support.paths import ROOT
+
+LEAD_IN_S = 4
+"""Unmeasured load before each slice, which fills the batches of the server and the clients."""
+
+CAUSE_S, CAUSE_TAIL_S = 5, 1
+MIN_CAUSE_ACTIONS = 20
+
+
+@dataclass
+class Side:
+    """One server with its people, and the totals of its measured slices."""
+
+    name: str
+    server: Server
+    crowd: Crowd
+    seconds: float = 0
+    cpu_ms: float = 0
+    received_bytes: int = 0
+    memory_mb: float = 0
+    delays_s: list[float] = field(default_factory=list[float])
+    counts: Counter[str] = field(default_factory=Counter[str])
+    sizes: Counter[str] = field(default_factory=Counter[str])
+    causes: dict[str, float] = field(default_factory=dict[str, float])
+    """CPU milliseconds per second."""
+
+    @property
+    def core_percent(self) -> float:
+        return self.cpu_ms / self.seconds / 10
+
+    @property
+    def member_bytes_per_s(self) -> float:
+        return self.received_bytes / self.seconds / len(self.crowd.people)
+
+    @property
+    def p99_ms(self) -> float:
+        return 1000 * sorted(self.delays_s)[len(self.delays_s) * 99 // 100]
+
+    async def measure_slice(self, seconds: float) -> None:
+        crowd, recorder = self.crowd, self.crowd.recorder
+        await crowd.act(LEAD_IN_S, crowd.plan(LEAD_IN_S))
+        for observations in (recorder.delays_s, recorder.counts, recorder.sizes):
+            observations.clear()
+        cpu_ns, received_bytes = self.server.cpu_ns(), crowd.received_bytes
+        await crowd.act(seconds, crowd.plan(seconds))
+        self.seconds += seconds
+        self.cpu_ms += (self.server.cpu_ns() - cpu_ns) / 1e6
+        self.received_bytes += crowd.received_bytes - received_bytes
+        self.counts += recorder.counts
+        self.sizes += recorder.sizes
+        self.memory_mb = max(self.memory_mb, self.server.rss_bytes() / 1e6)
+        await crowd.settle()
+        self.delays_s += recorder.delays_s
+
+    async def measure_causes(self) -> None:
+        """Run each action alone, and scale its cost to its rate in the evening."""
+        crowd, causes = self.crowd, self.causes
+
+        async def run(plan: dict[str, int]) -> tuple[float, float]:
+            cpu_ns, start = self.server.cpu_ns(), time.monotonic()
+            await crowd.act(CAUSE_S, plan, seed=0)
+            await crowd.settle()
+            await asyncio.sleep(CAUSE_TAIL_S)
+            return (self.server.cpu_ns() - cpu_ns) / 1e6, time.monotonic() - start
+
+        async def cost(kind: str) -> float:
+            count = max(crowd.plan(CAUSE_S)[kind], MIN_CAUSE_ACTIONS)
+            cpu_ms, seconds = await run({kind: count})
+            action_ms = (cpu_ms - causes["background"] * seconds) / count
+            return action_ms * RATES[kind] * len(crowd.people)
+
+        cpu_ms, seconds = await run({})
+        causes["background"] = cpu_ms / seconds
+        with_marks = await cost("post")
+        for kind in RATES:
+            for person in crowd.people:
+                person.page.sends_marks = kind != "post"
+            causes[kind] = await cost(kind)
+        causes["read marks"] = with_marks - causes["post"]
+
+    def describe_causes(self) -> str:
+        ranked = sorted(self.causes.items(), key=lambda item: -item[1])
+        return ", ".join(f"{cause} {cost:.0f}" for cause, cost in ranked)
+
+    def report(self) -> None:
+        progress(
+            f"  {self.name}: {self.core_percent:.1f}% of a core, {self.memory_mb:.0f} MB, "
+            f"{self.member_bytes_per_s:.0f} B/s per member, "
+            f"p99 {self.p99_ms:.0f} ms of {len(self.delays_s)} deliveries"
+        )
+        if self.causes:
+            progress(f"    CPU ms/s: {self.describe_causes()}")
+        for kind, count in self.counts.most_common():
+            kilobytes = self.sizes[kind] / 1000 / self.seconds
+            progress(f"    {count / self.seconds:7.1f}/s {kilobytes:7.1f} KB/s  {kind}")
+
+
+def measure(
+    setups: Sequence[tuple[Path, int]], rounds: int, seconds: float, by_cause: bool = False
+) -> list[Side]:
+    """Run a server for each source tree and number of people, and alternate the load."""
+    _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
+    harness.BUILD.mkdir(exist_ok=True)
+    started: list[tuple[type[Page], dataset.Population, Server, ssl.SSLContext]] = []
+    directories: list[Path] = []
+
+    async def run() -> list[Side]:
+        sides: list[Side] = []
+        async with AsyncExitStack() as crowds:
+            for client, population, server, context in started:
+                name, start = f"{len(population.tokens)} × {client.__name__}", time.monotonic()
+                crowd = connect(population, client, [server.port], context)
+                sides.append(Side(name, server, await crowds.enter_async_context(crowd)))
+                progress(
+                    f"  {name}: online after {time.monotonic() - start:.0f} s, pid={server.pid}"
+                )
+            for _ in range(rounds):
+                for side in sides:
+                    await side.measure_slice(seconds)
+            if by_cause:
+                await asyncio.gather(*(side.measure_causes() for side in sides))
+        return sides
+
+    with ExitStack() as stack:
+        for tree, online in setups:
+            data = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=harness.BUILD)), "data")
+            population = dataset.copy_cached(data, online)
+            server, context = deployment.start(data, tree)
+            client = CurrentClient if tree == ROOT else BaselineClient
+            started.append((client, population, stack.enter_context(server), context))
+            directories.append(data)
+        os.sync()
+        os.sched_setaffinity(0, {harness.LOAD_CORE})
+        stack.callback(os.sched_setaffinity, 0, harness.CORES)
+        sides = uvloop.run(run())
+        for side, data in zip(sides, directories, strict=True):
+            side.server.stop()
+            side.report()
+            progress(f"    {deployment.check_read_marks(data, side.crowd)} read marks stored")
+    return sides
+
+
+def _ratio(key: str, ours: float, theirs: float, unit: str, goal: float) -> Result:
+    text = f"{ours / theirs:.2f}; {ours:.1f} against {theirs:.1f} {unit}"
+    return Result(key, text, f"≤ {goal}", ours / theirs <= goal)
+
+
+@scenario(
+    "evening.cpu",
+    "evening.bytes",
+    "evening.p99",
+    "evening.core",
+    "evening.causes",
+    "evening.memory",
+    "evening.traffic",
+    "evening.delivery",
+    rounds=3,
+)
+def evening(scale: Scale) -> list[Result]:
+    """Compare this checkout with the baseline."""
+    setups = [(tree, scale.of(2000, 200)) for tree in (comparison.prepare(BASELINE), ROOT)]
+    old, new = measure(setups, scale.rounds, scale.of(15, 5), by_cause=not scale.quick)
+    return [
+        _ratio("evening.cpu", new.core_percent, old.core_percent, "% of a core", 0.25),
+        _ratio("evening.bytes", new.member_bytes_per_s, old.member_bytes_per_s, "B/s", 0.2),
+        _ratio("evening.p99", new.p99_ms, old.p99_ms, "ms", 1.0),
+        Result("evening.core", f"{new.core_percent:.0f}", "", None),
+        Result("evening.causes", new.describe_causes(), "", None, {BASELINE: old.causes}),
+        Result("evening.memory", f"{new.memory_mb:.0f}; against {old.memory_mb:.0f}", "", None),
+        Result("evening.traffic", f"{new.member_bytes_per_s:.0f}", "", None),
+        Result("evening.delivery", f"{new.p99_ms:.0f}", "", None),
+    ]
+
+
+@scenario("evening.scale", rounds=2)
+def evening_scale(scale: Scale) -> list[Result]:
+    """Compare the cost per person with ten times the people, in ten times the communities."""
+    online = scale.of(1000, 100)
+    small, large = measure([(ROOT, online), (ROOT, 10 * online)], scale.rounds, scale.of(15, 5))
+    unit = f"% of a core per {online} people"
+    return [_ratio("evening.scale", large.core_percent / 10, small.core_percent, unit, 1.5)]
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description="Run an evening without recording it.")
+    parser.add_argument("--online", type=int, default=500)
+    parser.add_argument("--seconds", type=float, default=15)
+    parser.add_argument("--causes", action="store_true", help="also measure CPU by cause")
+    parser.add_argument("--baseline", action="store_true", help=f"also run {BASELINE}")
+    args = parser.parse_args()
+    trees = [comparison.prepare(BASELINE), ROOT] if args.baseline else [ROOT]
+    measure([(tree, args.online) for tree in trees], 1, args.seconds, args.causes)
