@@ -183,7 +183,10 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
             for state in snapshot.voice_states.values()
             if state.channel_id in visible_ids and session.intents & VOICE_STATES
         ],
-        members=[member_object(member, aggregate.user(member.user_id)) for member in members],
+        # Each login repeats a small guild's members. Caching those of large ones would cost memory.
+        members=[*map(aggregate.member_cache.json, members)]
+        if all_members and not bot
+        else [member_object(member, aggregate.user(member.user_id)) for member in members],
         presences=presences,
         threads=initial_threads(session, aggregate),
     )

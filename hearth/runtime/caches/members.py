@@ -10,6 +10,9 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.users.models import User
 from hearth.runtime.caches.users import UserCache
 
+_MAX_PRUNED_MEMBERS = 1000
+"""Up to this many members take only a few milliseconds to render again."""
+
 
 class _MemberJson(Struct, frozen=True, gc=False):
     """A member's cached JSON, with the objects it was rendered from."""
@@ -109,6 +112,8 @@ class MemberCache:
     def prune(self) -> None:
         """Free everything that is cheap to rebuild."""
         self._derived = None
+        if not self._chunks and len(self._json) <= _MAX_PRUNED_MEMBERS:
+            self._json.clear()
         for chunk in self._chunks.values():
             chunk.array = None
 

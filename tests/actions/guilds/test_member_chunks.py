@@ -95,3 +95,12 @@ async def test_cached_results_equal_uncached_ones(app: AppHarness, seed: int) ->
         for index, ids in enumerate([[ANN, BOB], [CAT], random.sample([ANN, BOB, CAT], 2)]):
             expected = [member_object(members[i], app.entry.user(i)) for i in ids if i in members]
             assert cache.chunk(snapshot, index, ids).to_array() == msgspec.json.encode(expected)
+
+
+async def test_pruning_frees_the_members_of_a_small_guild(app: AppHarness) -> None:
+    guild = await app.entry.load_aggregate(GUILD)
+    member = guild.snapshot.members[ANN]
+    first = guild.member_json(member)
+    assert guild.member_json(member) is first
+    guild.member_cache.prune()
+    assert guild.member_json(member) is not first
