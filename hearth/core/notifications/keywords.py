@@ -1,44 +1,47 @@
 """Finds the users whose notification keywords a text has, without visiting each user."""
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
+from typing import Generic, TypeVar
 
 from hearth.core.notifications.rules import fold_keyword, has_keyword
 
+Owner = TypeVar("Owner", bound=Hashable)
 
-class KeywordIndex:
-    """Users' keywords, indexed by their first word."""
+
+class KeywordIndex(Generic[Owner]):
+    """The keywords of users or sessions, indexed by their first word."""
 
     def __init__(self) -> None:
-        self._by_user: dict[int, Sequence[str]] = {}
-        self._by_word: dict[str, dict[str, set[int]]] = {}
+        self._by_owner: dict[Owner, Sequence[str]] = {}
+        self._by_word: dict[str, dict[str, set[Owner]]] = {}
 
-    def replace(self, user_id: int, keywords: Sequence[str]) -> None:
-        """Replace a user's keywords."""
-        for keyword in set(self._by_user.pop(user_id, ())):
+    def replace(self, owner: Owner, keywords: Sequence[str]) -> None:
+        """Replace an owner's keywords."""
+        for keyword in set(self._by_owner.pop(owner, ())):
             word = _first_word(keyword)
             candidates = self._by_word[word]
-            candidates[keyword].remove(user_id)
+            candidates[keyword].remove(owner)
             if not candidates[keyword]:
                 del candidates[keyword]
             if not candidates:
                 del self._by_word[word]
         if keywords:
-            self._by_user[user_id] = keywords
+            self._by_owner[owner] = keywords
         for keyword in keywords:
             candidates = self._by_word.setdefault(_first_word(keyword), {})
-            candidates.setdefault(keyword, set()).add(user_id)
+            candidates.setdefault(keyword, set()).add(owner)
 
     def __bool__(self) -> bool:
-        return bool(self._by_user)
+        return bool(self._by_owner)
 
-    def match(self, text: str) -> set[int]:
-        """Return the users with a keyword in a text from `keyword_text`."""
+    def match(self, text: str) -> set[Owner]:
+        """Return the owners with a keyword in a text from `keyword_text`."""
         return {
-            user_id
+            owner
             for word in self._by_word.keys() & text.split()
-            for keyword, user_ids in self._by_word[word].items()
+            for keyword, owners in self._by_word[word].items()
             if has_keyword(text, keyword)
-            for user_id in user_ids
+            for owner in owners
         }
 
 

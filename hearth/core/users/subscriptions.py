@@ -7,6 +7,7 @@ from typing import Annotated
 
 from msgspec import UNSET, Meta, Struct, UnsetType
 
+from hearth.core.notifications.models import MAX_KEYWORDS, Keyword
 from hearth.core.serialization import Snowflake
 
 MAX_SUBSCRIBED_CHANNELS = 5
@@ -67,12 +68,36 @@ class SubscribeGuild(GuildSubscription, frozen=True, kw_only=True):
     guild_id: Snowflake
 
 
+class GuildFocus(Struct, frozen=True, gc=False, omit_defaults=True):
+    """The `channels` and threads on screen, and where every message notifies.
+
+    `notify` applies to all channels but the `exceptions`, which have the opposite.
+    """
+
+    channels: Annotated[tuple[Snowflake, ...], Meta(max_length=MAX_SUBSCRIBED_CHANNELS)] = ()
+    notify: bool = False
+    exceptions: Annotated[tuple[Snowflake, ...], Meta(max_length=500)] = ()
+
+
+class Focus(Struct, frozen=True, kw_only=True):
+    """The guilds in which a session wants only the messages that it shows or notifies of.
+
+    After a message that was sent only for `notify`, the next waits for `notify_interval_s`.
+    """
+
+    nonce: Annotated[int, Meta(ge=0, le=2**31 - 1)] = 0
+    guilds: Annotated[dict[Snowflake, GuildFocus], Meta(max_length=MAX_GUILDS_PER_COMMAND)] = {}
+    keywords: Annotated[tuple[Keyword, ...], Meta(max_length=MAX_KEYWORDS)] = ()
+    notify_interval_s: Annotated[int, Meta(ge=0, le=300)] = 0
+
+
 class SubscribeGuilds(Struct, frozen=True, kw_only=True):
-    """Opcode 37: the same for several guilds."""
+    """Opcode 37: the same for several guilds. `focus` is a Hearth extension."""
 
     subscriptions: Annotated[
         dict[Snowflake, GuildSubscription], Meta(max_length=MAX_GUILDS_PER_COMMAND)
     ]
+    focus: Focus | None = None
 
     @property
     def guild_ids(self) -> list[int]:

@@ -10,6 +10,7 @@ from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.permissions import resolve_permissions
 from hearth.core.users.events import FriendPresence, TypingStart
 from hearth.net.gateway.cohorts import GuildSessions
+from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
@@ -52,6 +53,7 @@ class EventRouter:
         by_user: Mapping[int, Sequence[Session]],
         pending_sessions: PendingSessionRegistry,
         subscriptions: SubscriptionManager,
+        focus: FocusFilter,
     ) -> None:
         self._runtime = runtime
         self._pump = pump
@@ -59,6 +61,7 @@ class EventRouter:
         self._pending_sessions = pending_sessions
         self._subscriptions = subscriptions
         self.threads = ThreadEventRouter(pump.send, by_user)
+        self._focus = focus
         self.online_friends: set[int] = set()
         """Users whom an event has shown to their friends as online."""
         self.online_in_ready: set[int] = set()
@@ -111,13 +114,18 @@ class EventRouter:
             self._send_filtered(event, aggregate, guild, snapshot)
             return
         cohorts = guild.recipients(event) or self.threads.recipients(event, snapshot, guild)
+        full: Payload | None = None
+        if aggregate.id in self._focus.guilds and event.to == "messages":
+            cohorts, focused = self._focus.narrow(event, snapshot, guild, cohorts)
+            for session in focused:
+                full = full or _encode_event(event, event.data(aggregate))
+                self._pump.send(session, full)
         if isinstance(event, MessageCreate) and (
             restricted := guild.history.restricted(snapshot, guild.cohorts, event.channel_id)
         ):
             limited = [cohort for cohort in cohorts if cohort.key in restricted]
             self._send_without_history(event, aggregate, guild, limited)
             cohorts = [cohort for cohort in cohorts if cohort.key not in restricted]
-        full: Payload | None = None
         redacted: Payload | None = None
         dirty = self._pump.dirty
         needed = CONTENT_INTENT if event.content else 0
@@ -175,6 +183,10 @@ class EventRouter:
         large = snapshot.member_count > LARGE_GUILD_THRESHOLD
         typing = self._subscriptions.typing(aggregate.id) if isinstance(event, TypingStart) else ()
         cohorts = guild.recipients(event) or self.threads.recipients(event, snapshot, guild)
+        focused: list[Session] = []
+        if aggregate.id in self._focus.guilds and isinstance(event, TypingStart):
+            cohorts, focused = self._focus.narrow(event, snapshot, guild, cohorts)
+            typing = [session for cohort in cohorts for session in cohort.sessions.keys() & typing]
         if event.needs or not large:
             sessions = [session for cohort in cohorts for session in cohort.sessions]
         else:
@@ -184,6 +196,7 @@ class EventRouter:
             for session in dict.fromkeys((*own, *typing)) if typing else own:
                 if session.is_user and any(session in cohort.sessions for cohort in cohorts):
                     sessions.append(session)
+        sessions += focused
         if not sessions:
             return
         payload: Payload | None = None

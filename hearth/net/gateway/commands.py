@@ -18,7 +18,7 @@ from hearth.actions.voice.calls import CallConnect
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, Operation, Principal
 from hearth.core.users.presence import PresencePut, parse_presence
-from hearth.core.users.subscriptions import GuildSubscription
+from hearth.core.users.subscriptions import GuildSubscription, SubscribeGuilds
 from hearth.core.voice.models import UpdateVoiceState
 from hearth.net.gateway import ready
 from hearth.net.gateway.hub import Hub
@@ -119,6 +119,8 @@ async def handle_command(
         params["channel_id"] = body.channel_id
         await _dispatch(hub, session, operation, caller, params, body)
         return True
+    if isinstance(body, SubscribeGuilds) and body.focus and hub.sessions.get(session.id) is session:
+        hub.focus.update(session, body.focus)
     guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint

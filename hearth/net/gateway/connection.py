@@ -635,7 +635,9 @@ class GatewayConnection(WebSocketConnection):
             self.send_control(INVALID_SESSION, b"false")
             return
         announced = self._attach(session)
-        session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]}'))
+        focus = hub.focus.sessions.get(session)
+        extra = b"" if focus is None else b',"focus":%d' % focus.nonce
+        session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]%b}' % extra))
         hub.subscriptions.on_resume(session)
         hub.pump.flush(session)
         with suppress(Exception):  # The task logs its own errors.

@@ -32,6 +32,7 @@ from hearth.core.guilds.events import (
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.dms.models import Recipient
+from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.threads.events import ThreadEvent
@@ -44,6 +45,7 @@ from hearth.net.gateway.audience import EventRouter, has_presence_listeners, in_
 from hearth.net.gateway.cluster_ports import MemberSource, SessionPresenceSource
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.dms import DmReplicas
+from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
 from hearth.net.gateway.pump import WritePump
@@ -84,9 +86,12 @@ class Hub:
         )
         self.send = self.pump.send
         self.voice = VoiceSessionTracker(runtime, self.send, self.sessions, self.by_user)
-        self.subscriptions = SubscriptionManager(runtime, self.send, self.by_user, self.detached)
+        self.focus = FocusFilter(runtime, self.send, self.by_user)
+        self.subscriptions = SubscriptionManager(
+            runtime, self.send, self.by_user, self.detached, self.focus.sessions
+        )
         self.router = EventRouter(
-            runtime, self.pump, self.by_user, self.pending_sessions, self.subscriptions
+            runtime, self.pump, self.by_user, self.pending_sessions, self.subscriptions, self.focus
         )
         self.dms = DmReplicas(runtime, self.pump, self.router, self.by_user, self.pending_sessions)
         self.unverified = self.dms.unverified
@@ -164,6 +169,7 @@ class Hub:
         self.on_end(session)
         self._past_events += session.last
         self.detached.pop(session, None)
+        self.focus.forget(session)
         for guild_id in session.guilds:
             self._leave_guild(session, guild_id)
         remaining = tuple(other for other in self.by_user[session.user_id] if other is not session)
@@ -192,6 +198,7 @@ class Hub:
 
     def _leave_guild(self, session: Session, guild_id: int) -> None:
         self.subscriptions.unsubscribe(session, guild_id)
+        self.focus.leave(session, guild_id)
         guild = self.guilds[guild_id]
         guild.leave(session)
         if not guild.cohorts:
@@ -272,6 +279,8 @@ class Hub:
     def _route(
         self, event: Event, aggregate: Aggregate | None, guild: GuildSessions | None
     ) -> None:
+        if type(event) is MessageAck:
+            self.focus.on_ack(event)
         if isinstance(event, VoiceServerUpdate):
             self.voice.send_to_session(event)
         elif event.to == "user":
@@ -370,6 +379,9 @@ class Hub:
         affected = guild.sessions() if affects_all else changed_sessions
         thread_diffs = diff_private_thread_access(previous, snapshot, visibility, affected)
         diffs = guild.regroup(visibility, snapshot, changed_sessions, affects_all=affects_all)
+        self.focus.on_access_change(
+            aggregate.id, guild.sessions() if affects_all else changed_sessions
+        )
         for sessions, gained, lost in diffs:
             self._send_channel_diff(sessions, aggregate, previous, gained, lost)
         for session, gained, lost in thread_diffs:

@@ -26,6 +26,7 @@ from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.users.presence import PresencePut
+from hearth.core.users.subscriptions import Focus
 from hearth.core.voice.models import SavedVoiceStates
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.member_lists.tracker import SubscriptionState
@@ -60,6 +61,7 @@ class SavedSession(Struct, array_like=True):
     presence: PresencePut | None = None
     present: bool = False
     follows: dict[int, SubscriptionState] = {}
+    focus: Focus | None = None
 
 
 class SessionFile(Struct, array_like=True):
@@ -133,6 +135,7 @@ def dump_session(gateway: Gateway, session: Session, indexes: list[int]) -> Save
         session.presence,
         session.present,
         gateway.hub.subscriptions.for_session(session),
+        gateway.hub.focus.sessions.get(session),
     )
 
 
@@ -297,6 +300,7 @@ async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
         gateway.hub.join(session, aggregates, ())
         gateway.hub.await_resume(session, runtime.clock.now())
         gateway.hub.subscriptions.restore(session, saved.follows)
+        gateway.hub.focus.restore(session, saved.focus)
         if saved.present:
             # Its user is shown as offline if the client does not resume.
             session.present = True

@@ -95,6 +95,7 @@ class Cohort:
         "readable",
         "roles",
         "sessions",
+        "unfocused",
         "user_id",
         "visible",
     )
@@ -116,6 +117,8 @@ class Cohort:
         """Those of `sessions` that belong to bots."""
         self.queues: Sequence[list[QueuedPayload]] = ()
         """The `events` lists of users' sessions. Empty until `build_queues` runs."""
+        self.unfocused: Cohort | None = None
+        """A cached copy without the sessions that have a focus in this guild."""
         self.dirty_round = -1
         """The pump round in which these user sessions were last marked dirty."""
         self.update_visibility(visibility)
@@ -124,17 +127,17 @@ class Cohort:
         self.sessions[session] = None
         if not session.is_user:
             self.bots[session] = None
-        self.queues, self.dirty_round = (), -1
+        self.queues, self.unfocused, self.dirty_round = (), None, -1
 
     def remove(self, session: "Session") -> None:
         self.sessions.pop(session, None)
         self.bots.pop(session, None)
-        self.queues = ()
+        self.queues, self.unfocused = (), None
 
     def empty_copy(self) -> "Cohort":
         """Return a copy without sessions."""
         part = copy(self)
-        part.sessions, part.bots, part.queues = {}, {}, ()
+        part.sessions, part.bots, part.queues, part.unfocused = {}, {}, (), None
         return part
 
     def build_queues(self) -> Sequence[list[QueuedPayload]]:

@@ -384,3 +384,4 @@ class SessionTransfers:
         session.present = saved.present
         hub.voice.adopt(session, voice)
         hub.subscriptions.restore(session, saved.follows)
+        hub.focus.restore(session, saved.focus)

@@ -14,7 +14,7 @@ class KeywordCache:
     """A `KeywordIndex` that loads on first use, and then reloads only changed users."""
 
     def __init__(self) -> None:
-        self._index: KeywordIndex | None = None
+        self._index: KeywordIndex[int] | None = None
         self._stale: set[int] = set()
         self._lock = asyncio.Lock()
 
@@ -30,15 +30,15 @@ class KeywordCache:
         """Drop the index."""
         self._index, self._stale = None, set()
 
-    async def load(self, metadata: MetadataStore) -> KeywordIndex:
+    async def load(self, metadata: MetadataStore) -> KeywordIndex[int]:
         """Return the current index."""
         async with self._lock:
             return await self._refresh(metadata)
 
-    async def _refresh(self, metadata: MetadataStore) -> KeywordIndex:
+    async def _refresh(self, metadata: MetadataStore) -> KeywordIndex[int]:
         index, stale = self._index, self._stale
         if index is None:
-            index, stale = KeywordIndex(), None
+            index, stale = KeywordIndex[int](), None
         elif not stale:
             return index
         self._index, self._stale = index, set()

@@ -46,6 +46,9 @@ class SessionEnv:
         for who, node in zip(self.people, self.nodes, strict=True):
             who.server = node
         self.sessions = [await user.connect() for user in self.people]
+        focus = {"nonce": 7, "guilds": {self.guild_env.guild: {}}, "keywords": ["meanwhile"]}
+        await self.sessions[2].send(37, {"subscriptions": {}, "focus": focus})
+        await self.sessions[2].event("FOCUS_UPDATE")
 
     async def stop(self, *nodes: Node) -> None:
         """Stop these nodes at the same moment."""
@@ -66,7 +69,7 @@ class SessionEnv:
         await self.guild_env.say(self.guild_env.ann, "meanwhile")
         for at, before in enumerate(self.sessions):
             after = await self.resume(at)
-            await after.event("RESUMED")
+            assert (await after.event("RESUMED")).get("focus") == (7 if at == 2 else None)
             assert (await after.event("MESSAGE_CREATE"))["content"] == "meanwhile"
             numbers = [dispatch[0] for dispatch in after.dispatches]
             assert numbers == [*range(before.seq + 1, after.seq + 1)]

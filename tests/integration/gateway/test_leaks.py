@@ -6,6 +6,7 @@ import pytest
 
 from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
+from tests.support.integration.focused_twin import play_with_focus
 from tests.support.integration.gateway import GatewayEnv
 from tests.support.integration.random_actions import game, guilds_shown
 from tests.support.sizes import size
@@ -51,6 +52,14 @@ async def test_a_second_process_sends_the_same_events_as_the_owner(guilds_shown:
                 for client, _ in playing.clients:
                     playing.read(client)
     assert total > 10 * ROUNDS
+
+
+async def test_a_focus_reveals_nothing_and_loses_nothing(guilds_shown: list[str]) -> None:
+    withheld = 0
+    for seed in range(ROUNDS * SOAK // 7):
+        async with game(seed, 1, guilds_shown) as playing:
+            withheld += await play_with_focus(playing, 3 * STEPS)
+    assert withheld > ROUNDS // 2
 
 
 def alike(told: list[tuple[str, Any]]) -> list[tuple[str, Any]]:

@@ -182,3 +182,23 @@ async def test_closing_does_not_wait_for_stalled_clients(gateway_env: GatewayEnv
     late = MemoryClient(gateway_env.gateway)
     assert late.ops() == [10, 7]
     assert late.code == 4000
+
+
+async def test_a_focus_and_its_pending_marks_survive_a_restart(tmp_path: Path) -> None:
+    gateway_env = await GatewayEnv.build()
+    _, token = [await gateway_env.create_user(user_id) for user_id in (ANN, BOB)]
+    await gateway_env.guild(GUILD_ID, ANN, [BOB])
+    bob = await gateway_env.connect(token)
+    bob.say((37, {"subscriptions": {}, "focus": {"nonce": 7, "guilds": {GUILD_ID: {}}}}))
+    await gateway_env.settle()
+    bob.take()
+    session_id = bob.session.id
+    anew = await restart(gateway_env, tmp_path / "sessions")
+    bob = await anew.resume(token, session_id, bob.seq)
+    anew.gateway.hub.focus.heads.flush(bob.session)
+    await anew.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    await anew.settle()
+    events = dict(bob.take())
+    assert events.keys() == {"RESUMED", "CHANNEL_HEADS_UPDATE"}
+    assert events["RESUMED"]["focus"] == 7
+    await anew.close()

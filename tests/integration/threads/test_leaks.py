@@ -26,6 +26,7 @@ from tests.support.integration.event_oracle import (
     may_see,
     sees_thread,
 )
+from tests.support.integration.focused_twin import play_with_focus
 from tests.support.integration.random_actions import BOTS, GUILDS, RandomActions, game, guilds_shown
 from tests.support.sizes import size
 
@@ -279,3 +280,11 @@ async def test_private_threads_stay_invisible_to_outsiders(
     assert len({name for name in names if name.startswith("THREAD_")}) >= (
         6 if runtimes == 1 else 4
     )
+
+
+async def test_a_focus_reveals_no_private_thread(guilds_shown: list[str]) -> None:
+    withheld = 0
+    for seed in range(size(2, 40)):
+        async with game(seed, 1, guilds_shown, RandomThreadActions) as playing:
+            withheld += await play_with_focus(playing, 2 * STEPS)
+    assert withheld

@@ -34,6 +34,7 @@ NOT_SWEPT = {
     r"(execute_webhook|\w+_webhook_message|create_interaction_response) \S+uploaded_filename": (
         "Webhooks can't announce uploads, so no valid request has one."
     ),
+    r"subscribe_guilds body.focus\S*": "The gateway applies it, and has its own leak test.",
     r"create_channel_invite body.target_user_id": "A valid request needs a running stream.",
     r"create_gif_upload path.channel_id": "A valid request needs a GIF provider.",
 }

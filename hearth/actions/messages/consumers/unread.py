@@ -140,7 +140,7 @@ async def derive(runtime: Runtime, rows: list[JournalRow]) -> tuple[list[Entity]
 
 
 async def _keyword_targets(
-    runtime: Runtime, keywords: KeywordIndex, aggregate_id: int, message: Message
+    runtime: Runtime, keywords: KeywordIndex[int], aggregate_id: int, message: Message
 ) -> tuple[int, ...]:
     """Return the users who can read a message, and have one of their keywords in it."""
     user_ids = keywords.match(keyword_text(message)) - {message.author_id}

@@ -103,6 +103,7 @@ class SessionRestorer:
         hub.await_resume(session, self._runtime.clock.now())
         hub.voice.adopt(session, [i for _, i in arrival.topics if self._is_in_call(arrival, i)])
         hub.subscriptions.restore(session, checkpoint.state.saved.follows)
+        hub.focus.restore(session, checkpoint.state.saved.focus)
         if hub.gossip is not None:
             hub.gossip.catch_up(session, checkpoint.wall)
         for call in arrival.lost_calls:

@@ -10,7 +10,12 @@ from msgspec import UNSET
 from hearth.core.commits import Commit
 from hearth.core.users.models import User
 from hearth.core.users.subscriptions import GuildSubscription
-from hearth.net.gateway.member_lists.tracker import MemberListTracker, SubscriptionState
+from hearth.net.gateway.member_lists.tracker import (
+    LIST_UPDATE,
+    ListUpdate,
+    MemberListTracker,
+    SubscriptionState,
+)
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.runtime import Runtime
@@ -19,6 +24,9 @@ logger = logging.getLogger(__name__)
 
 FLUSH_INTERVAL_S = 0.25
 """Minimum interval between a guild's updates."""
+
+COUNTS_DELAY_S = 5.0
+"""Delay for a list update that changes no row, if the session has a focus."""
 
 MAX_RANGES = 50
 """Maximum ranges per session. The least recently subscribed guild is evicted first."""
@@ -32,10 +40,12 @@ _encode = msgspec.json.Encoder().encode
 class GuildSubscriptions:
     """One guild's tracker and flush timer."""
 
-    __slots__ = ("flushed_at", "steps", "timer", "tracker")
+    __slots__ = ("counts", "flushed_at", "steps", "timer", "tracker")
 
     def __init__(self, guild_id: int) -> None:
         self.tracker = MemberListTracker(guild_id)
+        self.counts: dict[str, dict[Session, Payload]] = {}
+        """The delayed updates, by list."""
         self.flushed_at = 0.0
         self.timer: asyncio.TimerHandle | None = None
         self.steps: Iterator[None] | None = None
@@ -51,9 +61,11 @@ class SubscriptionManager:
         send: Callable[[Session, Payload], None],
         users: Collection[int],
         detached: Collection[Session],
+        focused: Collection[Session],
     ) -> None:
         self._runtime = runtime
         self._send = send
+        self._focused = focused
         self._users = users
         """The users with sessions in this process."""
         self._detached = detached
@@ -90,7 +102,7 @@ class SubscriptionManager:
     def typing(self, guild_id: int) -> Collection[Session]:
         """Return the sessions subscribed to a guild's typing events."""
         guild = self.guilds.get(guild_id)
-        return () if guild is None else guild.tracker.typing
+        return () if guild is None else guild.tracker.typing.keys()
 
     def unsubscribe(self, session: Session, guild_id: int) -> None:
         """Remove a session's subscription to a guild that it has left."""
@@ -208,15 +220,34 @@ class SubscriptionManager:
                 return
             guild.steps, guild.flushed_at = None, loop.time()
             for update in guild.tracker.flush(aggregate, self._detached):
-                payload = Payload.from_json(update.name, _encode(update.d))
-                for session in update.to:
-                    self._send(session, payload)
+                self._deliver(guild, update)
         except Exception:
             # Send nothing instead of something wrong. Clients ask again when they show the list.
             logger.exception("member list update failed guild=%d", guild_id)
             guild.steps = None
             for session in list(guild.tracker.subscriptions):
                 self._replace(session, guild_id, SubscriptionState())
+
+    def _deliver(self, guild: GuildSubscriptions, update: ListUpdate) -> None:
+        payload = Payload.from_json(update.name, _encode(update.d))
+        list_id = update.d["id"] if update.name == LIST_UPDATE else ""
+        can_wait = list_id and not update.d["ops"]
+        for session in update.to:
+            if can_wait and session in self._focused:
+                if not guild.counts:
+                    asyncio.get_running_loop().call_later(COUNTS_DELAY_S, self._send_counts, guild)
+                guild.counts.setdefault(list_id, {})[session] = payload
+            else:
+                if list_id in guild.counts:
+                    guild.counts[list_id].pop(session, None)
+                self._send(session, payload)
+
+    def _send_counts(self, guild: GuildSubscriptions) -> None:
+        for tracked in guild.tracker.lists.values():
+            for session, payload in guild.counts.get(tracked.id, {}).items():
+                if session in tracked.subscribers:
+                    self._send(session, payload)
+        guild.counts.clear()
 
     def _drop(self, guild_id: int) -> None:
         guild = self.guilds.pop(guild_id)

@@ -1,0 +1,279 @@
+"""Narrows an event's audience to the focused sessions that need it.
+
+The filter only removes sessions from the cohorts that permissions have selected. Routing without
+it is always correct, as happens while a session moves between processes.
+"""
+
+import asyncio
+from collections.abc import Callable, Collection, Hashable, Iterable, KeysView, Mapping, Sequence
+from itertools import filterfalse
+
+import msgspec
+
+from hearth.core.events.base import Event
+from hearth.core.guilds.channels import ChannelType
+from hearth.core.guilds.models import Snapshot
+from hearth.core.messages.events import MessageAck, MessageCreate, MessageUpdate
+from hearth.core.messages.models import Message, MessageFlag
+from hearth.core.notifications.keywords import KeywordIndex
+from hearth.core.notifications.rules import keyword_text
+from hearth.core.threads.models import Thread
+from hearth.core.users.events import TypingStart
+from hearth.core.users.subscriptions import Focus, GuildFocus
+from hearth.net.gateway.cohorts import GuildSessions
+from hearth.net.gateway.focus.heads import HeadBatcher, SessionTimers, can_read
+from hearth.net.gateway.focus.index import NOBODY, FocusIndex
+from hearth.net.gateway.session import Cohort, Session
+from hearth.net.gateway.websocket.codec import Payload
+from hearth.runtime.runtime import Runtime
+
+_FILTERED = ("MESSAGE_CREATE", "TYPING_START", "MESSAGE_REACTION_", "MESSAGE_POLL_VOTE_")
+_MOVES_HEAD = ("MESSAGE_DELETE", "MESSAGE_DELETE_BULK", "MESSAGES_RESTORE")
+
+
+def _is_filtered(event: Event) -> bool:
+    """Return False for edits and deletions: any client may have a copy of the old text."""
+    if isinstance(event, MessageUpdate):
+        message = event.message
+        is_link_preview = message.embeds and not message.attachments
+        return bool(is_link_preview and message.edited_at_ms is None and not message.flags)
+    return event.name.startswith(_FILTERED)
+
+
+def _among(sessions: set[Session], cohorts: Iterable[Cohort]) -> list[Session]:
+    return [s for cohort in cohorts for s in cohort.sessions.keys() & sessions] if sessions else []
+
+
+class FocusFilter:
+    """The focus of each session in this process that has set one."""
+
+    def __init__(
+        self,
+        runtime: Runtime,
+        send: Callable[[Session, Payload], None],
+        by_user: Mapping[int, Sequence[Session]],
+    ) -> None:
+        self._runtime = runtime
+        self._send = send
+        self._by_user = by_user
+        self.sessions: dict[Session, Focus] = {}
+        self.guilds: dict[int, FocusIndex] = {}
+        self.heads = HeadBatcher(runtime, send)
+        self._keywords = KeywordIndex[Session]()
+        self._paused = SessionTimers(self._listen)
+        """Sessions within their `notify_interval_s`."""
+
+    # Sessions
+
+    def update(self, session: Session, focus: Focus) -> None:
+        """Replace a session's focus, and tell it what it has missed in newly viewed channels."""
+        before = self.sessions.get(session, Focus()).guilds
+        for guild_id in before.keys() - focus.guilds.keys():
+            self._add_all_heads(session, guild_id)
+        opened = {
+            channel_id: guild_id
+            for guild_id, wanted in focus.guilds.items()
+            for channel_id in wanted.channels
+            if guild_id in before and channel_id not in before[guild_id].channels
+        }
+        self._replace(session, focus)
+        quiet_ms: dict[int, int] = {}
+        now = self._runtime.clock.now()
+        for channel_id, guild_id in opened.items():
+            aggregate = self._runtime.aggregates.get(guild_id)
+            if aggregate is not None and can_read(session, aggregate, channel_id):
+                quiet_ms[channel_id] = self.guilds[guild_id].quiet_ms(channel_id, now)
+                self.heads.add(session, guild_id, [channel_id])
+        self.heads.flush(session)
+        data = msgspec.json.encode({"nonce": focus.nonce, "quiet_ms": quiet_ms})
+        self._send(session, Payload.from_json("FOCUS_UPDATE", data))
+
+    def restore(self, session: Session, focus: Focus | None) -> None:
+        """Restore a focus after a restart or transfer, which has lost the pending marks."""
+        if focus is not None:
+            self._replace(session, focus)
+            for guild_id in focus.guilds:
+                self._add_all_heads(session, guild_id)
+
+    def forget(self, session: Session) -> None:
+        """Remove a session that has ended."""
+        if session in self.sessions:
+            self._replace(session, Focus())
+            self.heads.forget(session)
+            del self.sessions[session]
+
+    def leave(self, session: Session, guild_id: int) -> None:
+        """Remove a guild from a session's focus."""
+        if (focus := self.sessions.get(session)) and guild_id in focus.guilds:
+            self._replace_guild(session, guild_id, focus.guilds.pop(guild_id), None)
+
+    def on_access_change(self, guild_id: int, sessions: Iterable[Session]) -> None:
+        """Record that sessions may read channels whose marks have passed them by."""
+        if index := self.guilds.get(guild_id):
+            for session in index.sessions.keys() & sessions:
+                index.reset_session(session)
+
+    def _replace(self, session: Session, focus: Focus) -> None:
+        old = self.sessions.get(session, Focus())
+        guilds = {i: focus.guilds[i] for i in focus.guilds.keys() & session.guilds}
+        self.sessions[session] = msgspec.structs.replace(focus, guilds=guilds)
+        for guild_id in old.guilds.keys() | guilds.keys():
+            before, after = old.guilds.get(guild_id), guilds.get(guild_id)
+            if before != after:
+                self._replace_guild(session, guild_id, before, after)
+        if old.keywords != focus.keywords:
+            self._keywords.replace(session, focus.keywords)
+        if not focus.notify_interval_s and session in self._paused:
+            self._paused.cancel(session)
+            self._listen(session)
+
+    def _replace_guild(
+        self, session: Session, guild_id: int, before: GuildFocus | None, after: GuildFocus | None
+    ) -> None:
+        cohort = session.cohort(guild_id)
+        assert cohort is not None
+        index = self.guilds.get(guild_id)
+        if index is None:
+            index = self.guilds[guild_id] = FocusIndex(self._runtime.clock.now())
+        if before is None:
+            index.reset_session(session)
+            cohort.unfocused = None
+        else:
+            index.stop_listening(session, before)
+            index.viewers.discard(before.channels, session)
+            for channel_id in self._channel_ids(guild_id) & before.channels:
+                index.note_read(channel_id, session.user_id, 0)
+        if after is None:
+            del index.sessions[session]
+            cohort.unfocused = None
+            if not index.sessions:
+                del self.guilds[guild_id]
+        else:
+            index.viewers.add(after.channels, session)
+            if session not in self._paused:
+                index.listen(session, after)
+
+    def _channel_ids(self, guild_id: int) -> KeysView[int]:
+        aggregate = self._runtime.aggregates.get(guild_id)
+        channels = aggregate.snapshot.channels if aggregate and aggregate.snapshot else {}
+        return channels.keys()
+
+    def _add_all_heads(self, session: Session, guild_id: int) -> None:
+        self.heads.add(session, guild_id, self._channel_ids(guild_id))
+
+    def _listen(self, session: Session) -> None:
+        for guild_id, wanted in self.sessions[session].guilds.items():
+            self.guilds[guild_id].listen(session, wanted)
+
+    def _pause(self, session: Session) -> None:
+        focus = self.sessions[session]
+        if focus.notify_interval_s:
+            self._paused.start(session, asyncio.get_running_loop().time() + focus.notify_interval_s)
+            for guild_id, wanted in focus.guilds.items():
+                self.guilds[guild_id].stop_listening(session, wanted)
+
+    # Events
+
+    def on_ack(self, ack: MessageAck) -> None:
+        """Have the next message marked. If it exists already, say so ahead of the read mark."""
+        for session in self.sessions.keys() & self._by_user.get(ack.user, ()):
+            for guild_id, wanted in self.sessions[session].guilds.items():
+                if ack.channel in wanted.channels or ack.channel not in self._channel_ids(guild_id):
+                    continue
+                self.guilds[guild_id].note_read(ack.channel, ack.user, ack.message_id)
+                if (self._runtime.aggregates[guild_id].last_id(ack.channel) or 0) > ack.message_id:
+                    self.heads.add(session, guild_id, [ack.channel])
+                    self.heads.flush(session)
+
+    def narrow(
+        self, event: Event, snapshot: Snapshot, guild: GuildSessions, cohorts: list[Cohort]
+    ) -> tuple[list[Cohort], list[Session]]:
+        """Split the readers of a message event into whole cohorts and single focused sessions."""
+        index, channel_id = self.guilds[guild.guild_id], event.channel_id
+        thread = snapshot.thread(channel_id)
+        if not _is_filtered(event):
+            if event.name in _MOVES_HEAD and thread is None:
+                index.reset_channel(channel_id)
+                others = index.sessions.keys() - index.viewers.get(channel_id, NOBODY)
+                self._mark(_among(others, cohorts), guild.guild_id, channel_id)
+            return cohorts, []
+
+        wanted = {*index.viewers.get(channel_id, NOBODY)}
+        if isinstance(event, TypingStart):
+            return [_unfocused(cohort, index) for cohort in cohorts], _among(wanted, cohorts)
+        now = self._runtime.clock.now()
+        index.note_change(channel_id, now)
+        if thread is not None and (parent_id := thread.channel.parent_id):
+            # A channel shows its threads' counters, and a forum its posts' first messages.
+            wanted |= index.viewers.get(parent_id, NOBODY)
+            if thread.channel.type != ChannelType.PRIVATE_THREAD:
+                index.note_change(parent_id, now)
+
+        restricted = guild.history.restricted(snapshot, guild.cohorts, channel_id)
+        whole: list[Cohort] = []
+        narrowed: list[Cohort] = []
+        for cohort in cohorts:
+            (whole if _is_for_all(event, cohort, restricted) else narrowed).append(cohort)
+        if isinstance(event, MessageCreate):
+            wanted |= index.sessions.keys() & self._concerned(event.message, thread)
+        sessions = _among(wanted, narrowed)
+        if type(event) is MessageCreate:
+            listeners = _among(_listeners(index, event.message, thread) - wanted, narrowed)
+            for session in listeners:
+                self._pause(session)
+            sessions += listeners
+            if thread is None:
+                untold = self._take_untold(index, event.message).difference(sessions)
+                self._mark(_among(untold, narrowed), guild.guild_id, channel_id)
+        return whole + [_unfocused(cohort, index) for cohort in narrowed], sessions
+
+    def _concerned(self, message: Message, thread: Thread | None) -> list[Session]:
+        """Return the sessions whose user caused a message, follows it or is named in it."""
+        user_ids = [message.author_id, *message.mentions, *(thread.members if thread else ())]
+        if message.interaction is not None:
+            user_ids.append(message.interaction.user_id)
+        sessions = self._sessions_of(user_ids)
+        if self._keywords:
+            sessions += self._keywords.match(keyword_text(message))
+        return sessions
+
+    def _take_untold(self, index: FocusIndex, message: Message) -> set[Session]:
+        readers = self._sessions_of(index.take_readers(message.channel_id, message.id))
+        index.note_read(message.channel_id, message.author_id, message.id)
+        return (index.sessions.keys() & readers).union(index.take_untold(message.channel_id))
+
+    def _sessions_of(self, user_ids: Iterable[int]) -> list[Session]:
+        return [session for user_id in user_ids for session in self._by_user.get(user_id, ())]
+
+    def _mark(self, sessions: Iterable[Session], guild_id: int, channel_id: int) -> None:
+        for session in sessions:
+            is_on_screen = bool(self.sessions[session].guilds[guild_id].channels)
+            self.heads.add(session, guild_id, (channel_id,), urgent=is_on_screen)
+
+
+def _is_for_all(event: Event, cohort: Cohort, restricted: Collection[Hashable]) -> bool:
+    """Return whether a cohort is mentioned, or could not fetch the history later."""
+    if cohort.key in restricted:
+        return True
+    if not isinstance(event, MessageCreate):
+        return False
+    message = event.message
+    return message.mention_everyone or any(i in cohort.roles for i in message.mention_roles)
+
+
+def _listeners(index: FocusIndex, message: Message, thread: Thread | None) -> set[Session]:
+    """Return who notifies of any message here. In a thread, only a forum post's first counts."""
+    if message.flags & MessageFlag.SUPPRESS_NOTIFICATIONS:
+        return set()
+    if thread is None:
+        return index.listeners(message.channel_id)
+    opens_post = message.id == message.channel_id
+    return index.listeners(thread.channel.parent_id or 0) if opens_post else set()
+
+
+def _unfocused(cohort: Cohort, index: FocusIndex) -> Cohort:
+    if cohort.unfocused is None:
+        cohort.unfocused = cohort.empty_copy()
+        for session in filterfalse(index.sessions.__contains__, cohort.sessions):
+            cohort.unfocused.add(session)
+    return cohort.unfocused
