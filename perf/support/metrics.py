@@ -121,7 +121,10 @@ METRICS = {
     "crowd.message": MetricLabel(
         WORKERS, "100,000 sessions on six workers", "delivering one message to all", "s"
     ),
+    "worker.memory": MetricLabel(WORKERS, "idle server", "memory per additional worker", "MB"),
     "successor": MetricLabel(WORKERS, "leader is killed", "chat downtime", "s"),
+    "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),
+    "valkey.message": MetricLabel(CLUSTER, "a message with one reader", "Valkey memory", "KB"),
     "outage.kill": MetricLabel(CLUSTER, "leader is killed", "chat downtime", "s"),
     "outage.stop": MetricLabel(CLUSTER, "leader shuts down cleanly", "chat downtime", "s"),
     **{
