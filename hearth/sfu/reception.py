@@ -48,7 +48,7 @@ class ReceiveStats:
         if ahead > MAX_MISSING:
             self._missing.clear()
             self._first += ahead - 1
-        else:
+        elif ahead > 1:
             for lost in range(self.highest + 1, self.highest + ahead):
                 self._missing[lost] = (now, now, 0)
             while len(self._missing) > MAX_MISSING:

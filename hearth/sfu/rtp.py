@@ -3,6 +3,8 @@
 import struct
 from typing import NamedTuple
 
+import msgspec
+
 HEADER = struct.Struct(">BBHII")
 _EXTENSIONS = struct.Struct(">HH")
 _ONE_BYTE, _TWO_BYTES = 0xBEDE, 0x1000
@@ -29,7 +31,7 @@ def is_newer(a: int, b: int, modulus: int = SEQUENCE_MODULUS) -> bool:
     return 0 < (a - b) % modulus < modulus >> 1
 
 
-class RtpPacket(NamedTuple):
+class RtpPacket(msgspec.Struct, frozen=True, gc=False):
     """A parsed header, with the offsets of the packet's parts."""
 
     marker: bool

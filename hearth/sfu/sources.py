@@ -31,8 +31,10 @@ class TokenBucket:
         packets_s, octets_s = self._rates
         if self._at is not None:
             elapsed = now - self._at
-            self._packets = min(packets_s, self._packets + elapsed * packets_s)
-            self._octets = min(octets_s, self._octets + elapsed * octets_s)
+            # This runs twice for each packet, and `min` would double its cost.
+            packets, room = self._packets + elapsed * packets_s, self._octets + elapsed * octets_s
+            self._packets = packets if packets < packets_s else packets_s
+            self._octets = room if room < octets_s else octets_s
         self._at = now
         if self._packets < 1 or self._octets < octets:
             return False

@@ -6,6 +6,8 @@ import secrets
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
+from msgspec.structs import replace
+
 from hearth.core.voice.ports import MediaKind
 from hearth.sfu.audio import VIDEO_HZ, TrackPublisher
 from hearth.sfu.codecs import (
@@ -463,7 +465,7 @@ class VideoTrack:
         if not reception.is_missing(sequence):
             return
         reception.count(sequence, packet.timestamp, now)
-        original = packet._replace(ssrc=layer.ssrc, sequence=sequence)
+        original = replace(packet, ssrc=layer.ssrc, sequence=sequence)
         self.forward(layer, original, payload[2:], now)
 
     def add(self, slot: ReceiveSlot) -> None:

@@ -104,14 +104,16 @@ def fingerprints_match(connection: SSL.Connection, expected: list[tuple[str, str
 class SrtpSession:
     """One direction of SRTP with one browser, for any number of SSRCs."""
 
-    def __init__(self, profile: SrtpProfile, key: bytes, *, inbound: bool) -> None:
+    def __init__(
+        self, profile: SrtpProfile, key: bytes, *, inbound: bool, window: int = REPLAY_WINDOW
+    ) -> None:
         policy = Policy(
             key=key,
             ssrc_type=Policy.SSRC_ANY_INBOUND if inbound else Policy.SSRC_ANY_OUTBOUND,
             srtp_profile=profile.libsrtp,
         )
         policy.allow_repeat_tx = True
-        policy.window_size = REPLAY_WINDOW
+        policy.window_size = window
         self.session = Session(policy)
         self.context: Any = self.session._srtp[0]
         """The session handle for the functions above. Valid for this object's lifetime."""

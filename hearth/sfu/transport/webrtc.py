@@ -51,6 +51,12 @@ MAX_REPORTERS = 16
 MAX_EXCESS_PACKETS, EXCESS_DECAY_PER_S = 20_000, 1000
 """How many dropped packets end the connection, and how many are forgiven each second."""
 
+AUDIO_SLOTS_PER_SESSION = 8
+"""libsrtp searches a linked list of a session's SSRCs for every packet, so the lists stay short."""
+
+AUDIO_SEND_WINDOW = 128
+"""How many packets late audio may be sent. libsrtp shifts this many bits for every packet."""
+
 _MAX_RTCP_BYTES = 1200
 _MAX_REPORTED_LOSS = 77
 """The highest loss reported to speakers, in 1/256.
@@ -73,6 +79,8 @@ class WebRtcTransport:
         self.failed = ""
         self.rx: SrtpSession | None = None
         self.tx = None
+        self._audio_tx: dict[bytes, SrtpSession] = {}
+        """Packed SSRC of an audio slot → the session that encrypts its RTP instead of `tx`."""
         self.destination = SockaddrBuffer()
         self.address = None
         self.paused = False
@@ -153,12 +161,15 @@ class WebRtcTransport:
         for mid in [mid for mid in self.tracks if not self._sends(mid)]:
             self._unpublish(mid)
         for mid in [mid for mid in self.slots if not self._receives(mid)]:
-            self.peer.room.connect(self.slots.pop(mid), None)
+            slot = self.slots.pop(mid)
+            self.peer.room.connect(slot, None)
+            self._audio_tx.pop(slot.ssrc.to_bytes(4), None)
         for mid, section in self.sections.items():
             if section.sends and mid not in self.tracks:
                 self._publish(section)
             if section.receives:
                 self._open_slot(section)
+        self._assign_audio_sessions()
         self.peer.room.invalidate_routes()
 
     def _sends(self, mid: str) -> bool:
@@ -205,6 +216,24 @@ class WebRtcTransport:
         if slot.track is not None:
             slot.track.reset_receivers()
 
+    def _assign_audio_sessions(self) -> None:
+        """Give each new audio slot a session for life, because that holds its rollover counter.
+
+        The sessions share one key. Their nonces differ, because a nonce includes the SSRC.
+        """
+        if self._dtls is None or (keys := self._dtls.keys) is None:
+            return
+        sessions = self._audio_tx
+        for slot in self.slots.values():
+            if slot.kind == "audio" and (ssrc := slot.ssrc.to_bytes(4)) not in sessions:
+                sessions[ssrc] = (
+                    next(reversed(sessions.values()))
+                    if len(sessions) % AUDIO_SLOTS_PER_SESSION
+                    else SrtpSession(
+                        keys.profile, keys.send, inbound=False, window=AUDIO_SEND_WINDOW
+                    )
+                )
+
     # Sending
 
     def reroute(self) -> None:
@@ -229,7 +258,7 @@ class WebRtcTransport:
     def target(self, template: bytes) -> FanoutTarget:
         """Return the browser as a target of a fanout."""
         assert self.tx is not None
-        return FanoutTarget(self.tx, template, self.destination)
+        return FanoutTarget(self._audio_tx.get(template[:4], self.tx), template, self.destination)
 
     def send(self, packet: bytes) -> bool:
         """Encrypt and send one RTP packet. Return whether it was sent."""
@@ -237,7 +266,7 @@ class WebRtcTransport:
             return False
         assert self.tx is not None
         assert self.address is not None
-        sealed = protect_packet(self.sender, self.tx, packet)
+        sealed = protect_packet(self.sender, self._audio_tx.get(packet[8:12], self.tx), packet)
         return sealed is not None and self.server.send(sealed, self.address)
 
     def send_rtcp(self, packet: bytes) -> bool:
@@ -281,6 +310,7 @@ class WebRtcTransport:
         elif before is None and dtls.keys is not None:
             self.rx = SrtpSession(dtls.keys.profile, dtls.keys.receive, inbound=True)
             self.tx = SrtpSession(dtls.keys.profile, dtls.keys.send, inbound=False)
+            self._assign_audio_sessions()
             self._media_at = now
 
     def receive_media(self, data: memoryview, now: float) -> None:
@@ -464,7 +494,8 @@ class WebRtcTransport:
         for ssrc, source in self.sources.items():
             if source.sends_nacks and (missing := source.reception.due_nacks(now)):
                 self.send_rtcp(rtcp.nack(self.peer.ssrc, ssrc, missing))
-        self._release_unbound(now - UNBOUND_TTL_S)
+        if self.unbound:
+            self._release_unbound(now - UNBOUND_TTL_S)
         self._pad(now)
         if now - self._feedback_at >= FEEDBACK_INTERVAL_S:
             self._feedback_at = now
@@ -532,6 +563,7 @@ class WebRtcTransport:
             self.peer.room.connect(slot, None)
         self.slots.clear()
         self.sources.clear()
+        self._audio_tx.clear()
         self.rx = self.tx = None
         self._dtls = self._agent = self._previous_agent = None
 
