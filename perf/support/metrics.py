@@ -90,6 +90,10 @@ METRICS = {
     "year.disk": MetricLabel(YEAR, _YEAR, "disk space with the search index, without files", "MB"),
     "year.start": MetricLabel(YEAR, f"{_YEAR}, cold cache", "startup after kill -9", "s"),
     "year.restore": MetricLabel(YEAR, f"{_YEAR}, cold cache", "restoring a backup", "s"),
+    "packet_cost.audio": MetricLabel(VOICE, "30 users talking", "CPU per packet / 7dd0b885", "×"),
+    "packet_cost.video": MetricLabel(
+        VOICE, "one video to 50 viewers", "CPU per packet / 7dd0b885", "×"
+    ),
     "room30.janus": MetricLabel(VOICE, "30 users talking", "CPU per packet / Janus", "×"),
     "room30.us": MetricLabel(VOICE, "30 users talking", "CPU per packet", "µs"),
     "viewers50.janus": MetricLabel(VOICE, "one video to 50 viewers", "CPU per packet / Janus", "×"),

@@ -3,6 +3,7 @@
 import asyncio
 
 from hearth.core.voice.ports import MICROPHONE
+from hearth.sfu.transport import webrtc
 from tests.support.sfu.listener import ALL_PERMISSIONS
 from tests.support.sfu.peer import OPUS, TestPeer
 from tests.support.sfu.rig import SfuRig, until
@@ -190,3 +191,11 @@ async def test_a_connectivity_check_moves_a_connection_to_a_new_address(rig: Sfu
     await until(lambda: peer.webrtc and peer.webrtc.address == of_one.address)
     await spoken(rig, of_two, of_one, b"behind")
     await spoken(rig, of_one, of_two, b"and back")
+
+
+async def test_a_listener_decrypts_slots_of_several_srtp_sessions(rig: SfuRig, monkeypatch):
+    monkeypatch.setattr(webrtc, "AUDIO_SLOTS_PER_SESSION", 2)
+    _, listener = await rig.join(1, 10, audio_slots=3)
+    speakers = [(await rig.join(1, user_id))[1] for user_id in (11, 12, 13)]
+    ssrcs = {await spoken(rig, who, listener, b"from %d" % who.ssrc) for who in speakers}
+    assert (len(ssrcs), listener.bad) == (3, 0)
