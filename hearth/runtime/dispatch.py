@@ -42,12 +42,16 @@ from hearth.core.rate_limits import RateLimitStatus
 from hearth.core.unsupported_params import reject_unsupported_params
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.moderation.sanctions import enforce_sanctions
+from hearth.runtime.overload import is_overload_error, is_sheddable
 from hearth.runtime.rate_limits import count_call
 from hearth.runtime.results import decode_value
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params, Scope
 from hearth.runtime.state.activity import WRITE_METHODS
 from hearth.runtime.voice import load_voice_bots, reconcile_voice_states
+
+ADMISSION_PARAM = "needs_admission"
+"""Marks a forwarded call as a client's request, rather than a step of a running operation."""
 
 PEER_TIMEOUT_S = 2.0
 """How long `dispatch_to_available` waits for each leader."""
@@ -78,6 +82,7 @@ class _Call(Struct, gc=False):
     params: Params
     aggregate_id: int
     content: RequestContent
+    needs_admission: bool = False
 
 
 async def dispatch(
@@ -126,6 +131,45 @@ async def dispatch(
         return await _dispatch_in_leader(call, read)
     finally:
         running[partition] -= 1
+
+
+async def dispatch_request(
+    runtime: Runtime,
+    operation: Operation,
+    caller: Principal,
+    params: Params,
+    *content: Any,
+    read: RequestReader | None = None,
+) -> OperationResult:
+    """Like `dispatch`, for a client's HTTP request, which an overloaded process may shed."""
+    if not is_sheddable(operation):
+        return await dispatch(runtime, operation, caller, params, *content, read=read)
+    shedder = runtime.shedder
+    if not await shedder.admit(operation):
+        return OperationResult(None)
+    if read is not None:
+        read = partial(_read_uncounted, runtime, read)
+    shedder.running += 1
+    try:
+        return await dispatch(runtime, operation, caller, params, *content, read=read)
+    except ApiError as exc:
+        # Outside a cluster, our sessions' presences also go through that overloaded leader.
+        if is_overload_error(exc) and not runtime.presence.is_gossiped:
+            shedder.report_behind()
+        raise
+    finally:
+        shedder.running -= 1
+
+
+async def _read_uncounted(
+    runtime: Runtime, read: RequestReader, check: PermissionCheck
+) -> RequestContent:
+    """Keep slow uploads from taking the place of other calls."""
+    runtime.shedder.running -= 1
+    try:
+        return await read(check)
+    finally:
+        runtime.shedder.running += 1
 
 
 async def dispatch_to_all(
@@ -269,6 +313,7 @@ async def _dispatch_in_worker(
         except ApiError as exc:
             exc.rate_limit = await leader.count(call.operation.name, call.caller, dict(call.params))
             raise
+        call.needs_admission = not call.content.uploads  # A retry would upload them again.
     runtime, affinity = call.runtime, call.operation.affinity
     if (
         affinity is not None
@@ -307,7 +352,7 @@ def _forward(call: _Call, leader: RpcClient) -> Awaitable[OperationResult]:
     return leader.call(
         call.operation.name,
         call.caller,
-        dict(call.params),
+        {**call.params, ADMISSION_PARAM: 1} if call.needs_admission else dict(call.params),
         content.body,
         content.query,
         content.reason,

@@ -79,6 +79,7 @@ from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.runtime.jobs import PartitionJobs
 from hearth.runtime.load import LoadTracker
+from hearth.runtime.overload import LoadShedder
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.presence.directory import PresenceDirectory
 from hearth.runtime.replica_demand import ReplicaDemand
@@ -180,6 +181,7 @@ class Runtime:
         self.settings = settings or RuntimeSettings()
         self.counters = PersistentCounters()
         self.jobs = PartitionJobs(self.partitions, tasks)
+        self.shedder = LoadShedder()
         self.load = LoadTracker()
         self.replica_demand = ReplicaDemand()
 

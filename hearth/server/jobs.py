@@ -209,7 +209,7 @@ async def run_periodically(
 def start_sweeps(
     runtime: Runtime, gateway: Gateway, http: HttpServer, evict: Callable[[], object]
 ) -> None:
-    """Start the jobs that close slow or dead connections and release memory.
+    """Start the jobs that shed load, close slow or dead connections, and release memory.
 
     `evict` unloads idle aggregates.
     """
@@ -222,6 +222,7 @@ def start_sweeps(
     tune_gc()
     collect_and_freeze()
     start, sleep = runtime.tasks.start, runtime.load.sleep
+    start(runtime.shedder.monitor(gateway.delivery_steps), name="overload")
     start(run_periodically(1.0, gateway.sweep, sleep), name="sweep")
     start(run_periodically(1.0, http.sweep, sleep), name="slow")
     start(run_periodically(60.0, release_memory, sleep), name="tidy")

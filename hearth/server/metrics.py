@@ -50,6 +50,13 @@ def register_worker_metrics(
           lambda: lag.worst_s)  # fmt: skip
     gauge("hearth_loop_lag_minute_seconds", "Maximum event loop lag in the last minute.",
           lambda: lag.worst_of_minute_s)  # fmt: skip
+    gauge("hearth_overloaded", "Processes that are shedding load.",
+          lambda: int(runtime.shedder.is_overloaded))  # fmt: skip
+    metrics.register_labeled(
+        "hearth_shed_total", "counter",
+        "Typing indicators dropped, presences delayed and requests refused because of overload.",
+        lambda: {f'kind="{kind}"': count for kind, count in runtime.shedder.shed.items()},
+    )  # fmt: skip
     counter("hearth_processor_seconds_total", "CPU time of this process.", time.process_time)
 
 

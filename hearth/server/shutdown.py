@@ -100,6 +100,7 @@ async def drain_requests(
     a request.
     """
     rest.draining = True
+    rest.gateway.flush_presences()
     if not stop.is_replaced:
         # Nobody else accepts connections on these sockets, so they stay open for now.
         await http.drain(IDLE_TIMEOUT_S, WORKER_DRAIN_TIMEOUT_S, stop.server_stopping)

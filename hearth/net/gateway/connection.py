@@ -4,6 +4,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from functools import partial
 
 from hearth.actions.bots.request_log import log_api_error
 from hearth.actions.messages.consumers.unread import catch_up
@@ -13,10 +14,11 @@ from hearth.core.errors import ApiError
 from hearth.core.events.base import ALL_INTENTS, CONTENT_INTENT, NO_INTENT_REQUIRED, USER_INTENTS
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageFullError
+from hearth.core.users.presence import PresencePut
 from hearth.core.users.ready import ReadyData
 from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
-from hearth.net.gateway.commands import handle_command
+from hearth.net.gateway.commands import handle_command, read_body
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.login_queue import LoginQueue
 from hearth.net.gateway.presences import PresenceAnnouncer
@@ -37,6 +39,7 @@ from hearth.net.gateway.protocol import (
     Resume,
 )
 from hearth.net.gateway.read_marks import ReadMarkQueue
+from hearth.net.gateway.pump import SESSIONS_PER_STEP
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
 from hearth.net.gateway.websocket.codec import (
@@ -64,6 +67,9 @@ OFFLINE_DELAY_S = 15.0
 
 SWEEP_SLICE_S = 0.005
 """A sweep's time budget per event loop iteration."""
+
+SLOW_REQUEST_S = 3.0
+"""Heartbeats don't wait for a login or command that takes longer than this."""
 
 MAX_CONNECTIONS = 50
 """Maximum connections of one user."""
@@ -106,6 +112,7 @@ class Gateway:
         """Called when a session starts, and after each of its commands."""
         self._sweep_queue: list[GatewayConnection | Session] = []
         self._sweep_size = 0
+        self._is_draining = False
 
     def announce(
         self, session: Session, *, gone: bool = False, quiet: bool = False
@@ -114,6 +121,34 @@ class Gateway:
         if self.hub.gossip is not None:
             return self.hub.gossip.announce(session, gone=gone)
         return self._announcer.announce(session, gone=gone, quiet=quiet)
+
+    # Overload
+
+    def delivery_steps(self) -> float:
+        """Return how many event loop iterations the pending deliveries need."""
+        return len(self.hub.pump.dirty) / SESSIONS_PER_STEP
+
+    def delay_presence(self, session: Session, command: GatewayCommand) -> bool:
+        """Under overload, postpone a command that changes a presence. Return whether it was."""
+        shedder = self.runtime.shedder
+        if command.op != protocol.PRESENCE_UPDATE or not shedder.is_overloaded or self._is_draining:
+            return False
+        before, after = session.presence, read_body(PresencePut, command)
+        # Invisible and Do Not Disturb protect the user. A repeated presence only reports activity.
+        if after in (None, before) or not {before.status, after.status} <= {"online", "idle"}:
+            return False
+        session.presence = after
+        shedder.delay_presence(session.id, partial(self._publish_delayed, session.id))
+        return True
+
+    def flush_presences(self) -> None:
+        """Stop delaying presences, because a restart restores them without events."""
+        self._is_draining = True
+        self.runtime.shedder.publish_presences()
+
+    def _publish_delayed(self, session_id: str) -> None:
+        if (session := self.sessions.get(session_id)) is not None and session.present:
+            self.announce(session)
 
     # Ending sessions
 
@@ -256,6 +291,7 @@ class GatewayConnection(WebSocketConnection):
     """One client's WebSocket."""
 
     __slots__ = (
+        "_enqueued_at",
         "_progress_at",
         "_unsent_bytes",
         "coding",
@@ -290,7 +326,7 @@ class GatewayConnection(WebSocketConnection):
         now = gateway.runtime.clock.now()
         self.protocol = GatewayProtocol(now, rate_limit=gateway.max_messages)
         self.session: Session | None = None
-        self._progress_at = now
+        self._enqueued_at = self._progress_at = now
         self._unsent_bytes = 0
         transport.set_write_buffer_limits(high=HIGH_WATER_BYTES)
         gateway.connections[self] = None
@@ -392,7 +428,11 @@ class GatewayConnection(WebSocketConnection):
                 return
         if closing:
             return
-        output = self.protocol.tick(now)
+        if self._queue is not None and now - self._enqueued_at > SLOW_REQUEST_S:
+            self.read_ahead()
+        # An overloaded process may not have read the heartbeat yet, and reconnects add to its load.
+        grace_s = protocol.HEARTBEAT_TIMEOUT_S if self.gateway.runtime.shedder.is_overloaded else 0
+        output = self.protocol.tick(now - grace_s)
         session = self.session
         if output is not None:
             self._handle_output(output)
@@ -426,6 +466,8 @@ class GatewayConnection(WebSocketConnection):
         elif isinstance(output, CloseGateway):
             self.close(output.code)
         else:
+            if self._queue is None:
+                self._enqueued_at = self.gateway.runtime.clock.now()
             self.enqueue(output, self.gateway.runtime.tasks)
 
     # Asynchronous handlers
@@ -446,7 +488,9 @@ class GatewayConnection(WebSocketConnection):
 
     async def _run_command(self, session: Session, command: GatewayCommand) -> bool:
         endpoint = self.gateway.voice_endpoint(session)
-        is_valid = await handle_command(self.gateway.hub, session, command, endpoint)
+        is_valid = self.gateway.delay_presence(session, command) or await handle_command(
+            self.gateway.hub, session, command, endpoint
+        )
         self.gateway.on_session_changed(session)
         return is_valid
 

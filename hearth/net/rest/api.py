@@ -44,7 +44,7 @@ from hearth.net.rest.reference import DOCUMENT_PATHS
 from hearth.net.rest.responses import ApiResponse, rate_limit_headers
 from hearth.net.rest.router import Router, parse_path_params
 from hearth.net.rest.versions import MAX_AUDIT_REASON_LENGTH
-from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch
+from hearth.runtime.dispatch import PermissionCheck, RequestContent, dispatch, dispatch_request
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope
 
@@ -136,7 +136,7 @@ class RestApi:
         for name in route.context_params:
             params[name] = self._context_param(request, name)
         read = partial(self._read_request, request, route, caller, params)
-        result = await dispatch(self._runtime, operation, caller, params, read=read)
+        result = await dispatch_request(self._runtime, operation, caller, params, read=read)
         return await self._list_threads(caller, result) if route.lists_threads else result
 
     async def _list_threads(self, caller: Principal, found: OperationResult) -> OperationResult:

@@ -15,6 +15,7 @@ from hearth.core.operations import ANONYMOUS, OPERATIONS
 from hearth.net.rest.bodies import Request
 from hearth.net.rest.oauth import authenticate_header
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.overload import is_overload_error
 from hearth.runtime.runtime import Runtime
 
 _NO_BEARER = "Use the bot's token: this route does not accept OAuth2 access tokens."
@@ -26,6 +27,8 @@ _SAFE_SEGMENT = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 async def record_failed_request(runtime: Runtime, request: Request, exc: ApiError) -> None:
     """Record a rejected request if it has a token of an application or of its interactions."""
     if exc.error.status in (202, 503):  # 202 asks to wait. During a 503, nothing can be stored.
+        return
+    if is_overload_error(exc):  # Logging it would add to the load.
         return
     for part in request.path.split("/", 6):
         if (application_id := application_id_from_token(runtime, part)) is not None:

@@ -60,7 +60,7 @@ def error_response(exc: ApiError, wall: float) -> ApiResponse:
         retry_after = float(exc.extra["retry_after"])
         headers["Retry-After"] = str(max(1, -int(-retry_after // 1)))
         headers["Via"] = VIA
-        headers["X-RateLimit-Scope"] = "global" if exc.extra.get("global") else "user"
+        headers.setdefault("X-RateLimit-Scope", "global" if exc.extra.get("global") else "user")
     headers |= parse_headers(rate_limit_headers(exc.rate_limit, wall))
     return ApiResponse(status, encode(exc.body), format_headers(headers))
 

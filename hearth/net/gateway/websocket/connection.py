@@ -18,6 +18,9 @@ from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
 
+MAX_READ_AHEAD = 32
+"""Queued requests at which `read_ahead` ends."""
+
 
 class WebSocketConnection(asyncio.Protocol):
     """A socket after its upgrade to WebSocket. Subclasses handle the messages."""
@@ -86,10 +89,17 @@ class WebSocketConnection(asyncio.Protocol):
         """Queue a request for `process`. Reading pauses until the queue is empty."""
         if self._queue is not None:
             self._queue.append(request)
+            if len(self._queue) == MAX_READ_AHEAD:
+                self.transport.pause_reading()
         else:
             self._queue = [request]
             self.transport.pause_reading()
             tasks.start(self._drain_queue(self._queue), name=self.NAME)
+
+    def read_ahead(self) -> None:
+        """Resume reading although requests are queued."""
+        if self._queue is not None and len(self._queue) < MAX_READ_AHEAD:
+            self.transport.resume_reading()
 
     async def _drain_queue(self, queue: Sequence[Any]) -> None:
         try:
