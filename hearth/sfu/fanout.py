@@ -172,8 +172,9 @@ class Fanout:
             return 0
         # The bytes between two templates are always the same: they are the separator of a join.
         between = tail + bytes(stride - length) + head
-        written = head + between.join(self._templates) + tail
-        sender.bytes[0 : len(written)] = written
+        middle, arena = between.join(self._templates), sender.bytes
+        end = 8 + len(middle)
+        arena[0:8], arena[8:end], arena[end : end + len(tail)] = head, middle, tail
         sender.set_lengths(length)
         if any(map(srtp_protect, self._contexts, sender.pointers(stride), sender.length_pointers)):
             return self._send_individually(head, tail)

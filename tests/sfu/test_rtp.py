@@ -7,6 +7,7 @@ import pytest
 from aiortc import rtp as theirs
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import astuple
 
 from hearth.sfu import rtcp, rtp
 from hearth.sfu.twcc import TwccRecorder
@@ -67,7 +68,7 @@ def test_packets_built_from_a_template_are_valid(mid: str, tail: int):
     data = rtp.pack_header(True, 96, 7, 9) + rtp.build_template(5, 4, mid, tail) + last + b"payload"
     packet = rtp.parse(data, len(data))
     assert packet is not None
-    assert packet[:5] == (True, 96, 7, 9, 5)
+    assert astuple(packet)[:5] == (True, 96, 7, 9, 5)
     assert rtp.read_extension(data, packet, 4) == mid.encode()
     assert rtp.read_extension(data, packet, 2) == bytes(tail - 1)
     assert data[packet.start : packet.end] == b"payload"
