@@ -11,6 +11,7 @@ from collections import deque
 from collections.abc import Callable, Hashable
 from itertools import islice
 from time import thread_time
+from typing import Literal
 
 from hearth.core.errors import ApiError, rate_limited
 from hearth.core.operations import Operation
@@ -43,6 +44,9 @@ These wait for storage, a lock or a leader, which the event loop doesn't notice.
 PRESENCES_PER_SAMPLE, RECOVERY_PRESENCES_PER_SAMPLE = 4, 64
 """Delayed presences that are published during and after overload."""
 
+MAX_ALLOWANCE, ALLOWANCE_PER_SAMPLE = 32, 1
+"""A token bucket of typing and presence that is never shed, because so little saves nothing."""
+
 RETRY_AFTER_S = 1.0, 4.0
 
 _SCOPE_HEADER = "X-RateLimit-Scope"
@@ -73,6 +77,7 @@ class LoadShedder:
         self._samples = deque[bool](maxlen=WINDOW_SAMPLES)
         self._recovery_samples = 0
         self._was_behind = False
+        self._allowance = MAX_ALLOWANCE
         self._queue = deque[asyncio.Future[None]]()
         self._presences: dict[Hashable, Callable[[], None]] = {}
 
@@ -81,10 +86,19 @@ class LoadShedder:
         """Whether load is being shed."""
         return self._recovery_samples > 0
 
+    def try_shed(self, kind: Literal["typing", "presence"]) -> bool:
+        """Return whether to shed one update, and count it if so."""
+        if not self.is_overloaded:
+            return False
+        if self._allowance:
+            self._allowance -= 1
+            return False
+        self.shed[kind] += 1
+        return True
+
     async def admit(self, operation: Operation) -> bool:
         """Wait for a call's turn. Return False to skip it, or raise a 429."""
-        if self._recovery_samples and operation.name == "trigger_typing_indicator":
-            self.shed["typing"] += 1
+        if operation.name == "trigger_typing_indicator" and self.try_shed("typing"):
             return False
         queued = len(self._queue)
         if queued >= MAX_QUEUED or queued + self.running >= MAX_RUNNING:
@@ -111,7 +125,6 @@ class LoadShedder:
 
     def delay_presence(self, session: Hashable, publish: Callable[[], None]) -> None:
         """Call `publish` later, once for all of a session's changes until then."""
-        self.shed["presence"] += 1
         self._presences[session] = publish
 
     def publish_presences(self, limit: int | None = None) -> None:
@@ -140,6 +153,7 @@ class LoadShedder:
             self._was_behind or delay_s > MAX_DELAY_S or self.running >= BUSY_RUNNING
         )
         self._was_behind = False
+        self._allowance = min(self._allowance + ALLOWANCE_PER_SAMPLE, MAX_ALLOWANCE)
         if sum(self._samples) > WINDOW_SAMPLES // 2:
             if not self.is_overloaded:
                 logger.info("overload began delay_s=%.2f calls=%d", delay_s, self.running)

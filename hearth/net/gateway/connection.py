@@ -38,8 +38,8 @@ from hearth.net.gateway.protocol import (
     ReadMarks,
     Resume,
 )
-from hearth.net.gateway.read_marks import ReadMarkQueue
 from hearth.net.gateway.pump import SESSIONS_PER_STEP
+from hearth.net.gateway.read_marks import ReadMarkQueue
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, STALL_TIMEOUT_S, Session
 from hearth.net.gateway.websocket.codec import (
@@ -136,6 +136,8 @@ class Gateway:
         before, after = session.presence, read_body(PresencePut, command)
         # Invisible and Do Not Disturb protect the user. A repeated presence only reports activity.
         if after in (None, before) or not {before.status, after.status} <= {"online", "idle"}:
+            return False
+        if not shedder.try_shed("presence"):
             return False
         session.presence = after
         shedder.delay_presence(session.id, partial(self._publish_delayed, session.id))

@@ -51,7 +51,7 @@ RETRY_HEADERS: dict[str, tuple[str, str]] = {
     "Retry-After": ("integer", "Seconds to wait."),
     "X-RateLimit-Scope": (
         "string",
-        "`user` for the limit of one operation, `global` for the total.",
+        "`user` for the limit of one operation, `global` for the total, `shared` for overload.",
     ),
     "X-RateLimit-Global": ("string", "Present if the limit is the total of all operations."),
 }

@@ -29,6 +29,11 @@ from tests.support.integration.gossip_workers import GossipWorkers, worker_runti
 TYPING, POST = "trigger_typing_indicator", "create_message"
 
 
+@pytest.fixture(autouse=True)
+def no_allowance(monkeypatch):
+    monkeypatch.setattr(overload, "MAX_ALLOWANCE", 0)
+
+
 def fall_behind(shedder):
     for _ in range(WINDOW_SAMPLES):
         shedder.record(1.0)
@@ -182,6 +187,14 @@ async def test_heartbeats_overtake_a_slow_login(gateway_env):
     barrier.open()
     assert (was_reading, bob.pipe.reading) == (True, False)
     assert HEARTBEAT_ACK in bob.ops()
+
+
+def test_a_trickle_of_typing_is_never_shed(monkeypatch):
+    monkeypatch.setattr(overload, "MAX_ALLOWANCE", 2)
+    shedder = LoadShedder()
+    for _ in range(2):
+        fall_behind(shedder)
+        assert [shedder.try_shed("typing") for _ in range(3)] == [False, False, True]
 
 
 def test_isolated_stalls_are_no_overload():
