@@ -30,6 +30,7 @@ HEADLINES = {
 """The figures in the README, which `make bench ARGS=headline` measures."""
 
 _WSS = "4 users posting to 1,000 sessions, with TLS and WebSockets"
+_OVERLOAD = "twice the capacity for 40 seconds, 500 online"
 _YEAR = "1 million messages, 10,000 files"
 _PACED = "600 guilds on {}, 20 messages/s per node"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
@@ -59,6 +60,11 @@ METRICS = {
     "year.small.audio": MetricLabel(EVENING, "the same load", "audio lost", "packets"),
     "year.small.delay": MetricLabel(EVENING, "the same load", "audio delay p99", "ms"),
     "year.small.ack": MetricLabel(EVENING, "the same load", "ack p99", "ms"),
+    "overload.goodput": MetricLabel(EVENING, _OVERLOAD, "messages accepted / at capacity", "×"),
+    "overload.p99": MetricLabel(EVENING, _OVERLOAD, "delivery p99", "ms"),
+    "overload.lost": MetricLabel(EVENING, _OVERLOAD, "acknowledged and lost", "messages"),
+    "overload.memory": MetricLabel(EVENING, _OVERLOAD, "peak memory / at capacity", "×"),
+    "overload.recovery": MetricLabel(EVENING, _OVERLOAD, "time until shedding ends afterward", "s"),
     "wss": MetricLabel(DELIVERY, _WSS, "deliveries per second / InspIRCd", "×"),
     "wss.cpu": MetricLabel(DELIVERY, _WSS, "CPU per delivery / InspIRCd", "×"),
     "tls": MetricLabel(
