@@ -82,6 +82,7 @@ class Gateway:
         self.runtime = runtime
         self.hub = Hub(runtime, revoke=self.revoke, invalidate=self.invalidate)
         runtime.load.is_delivering = lambda: bool(self.hub.pump.dirty)
+        self.hub.pump.is_overloaded = lambda: runtime.shedder.is_overloaded
         self.sessions = self.hub.sessions
         self.event_count = self.hub.event_count
         self.is_in_use = self.hub.is_in_use

@@ -30,6 +30,9 @@ writes, so writes grow under load.
 LARGE_BACKLOG = 64
 """A session with more pending events gets an event loop iteration for itself."""
 
+CATCH_UP_S = 0.05
+"""Under overload, such sessions share a step of this length, or their backlogs would only grow."""
+
 MIN_WAIT_S, MAX_WAIT_S = 0.001, 0.005
 """Bounds on how long a large fan-out pauses for messages that are being stored.
 
@@ -63,6 +66,7 @@ class WritePump:
         self._is_storing, self._expedite = is_storing, expedite
         self.flush: Callable[[Session], None] = Session.flush
         """Writes a session's events as early as possible."""
+        self.is_overloaded: Callable[[], bool] = lambda: False
         self._begin_round: Callable[[], None] = self._step_or_wait
         self._pumping = False
         self._rounds = 0
@@ -181,7 +185,7 @@ class WritePump:
         Alternating between Python and the kernel would thrash the CPU caches.
         """
         self._pumping = False
-        before = len(self.dirty)
+        before, started_at = len(self.dirty), time.monotonic()
         pop_session = self.dirty.popleft
         shared, coding, template = self._last_template
         count, known = len(shared), len(SEQUENCE_CACHE)
@@ -199,7 +203,9 @@ class WritePump:
                 new_template = build_template(pending, session.coding, MAX_WRITE_BYTES)
                 if new_template is None:
                     self._write(sessions, writes, frames)
-                    if self._write_alone(session):
+                    if self._write_alone(session) or (
+                        self.is_overloaded() and time.monotonic() - started_at < CATCH_UP_S
+                    ):
                         continue
                     break
                 shared, coding, template = self._last_template = (

@@ -307,7 +307,7 @@ class RoundResult:
         return sorted(self.delays)[int(len(self.delays) * part)] * 1000
 
 
-async def run_at_rate(rate: float, seconds: float, step: Any) -> int:
+async def run_at_rate(rate: float, seconds: float, step: Callable[[int], None]) -> int:
     """Call `step` with 0, 1, … at a steady rate, and return the number of calls."""
     loop = asyncio.get_running_loop()
     begun, count = loop.time(), 0

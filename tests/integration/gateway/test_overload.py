@@ -8,8 +8,10 @@ import pytest
 from hearth.core.errors import ApiError
 from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.serialization import decode
+from hearth.net.gateway import pump
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.protocol import HEARTBEAT_ACK, HEARTBEAT_TIMEOUT_S
+from hearth.net.gateway.websocket.codec import Payload
 from hearth.net.gateway.websocket.connection import MAX_READ_AHEAD
 from hearth.net.rest.responses import error_response, parse_headers
 from hearth.runtime import overload
@@ -165,6 +167,18 @@ async def test_a_slow_upload_blocks_nobody(gateway_env, monkeypatch):
     assert await request(runtime, POST) is None
     body_sent.set()
     assert await upload is None
+
+
+@pytest.mark.parametrize("is_overloaded", [False, True])
+async def test_large_backlogs_share_a_step_under_overload(gateway_env, is_overloaded, monkeypatch):
+    monkeypatch.setattr(pump, "CATCH_UP_S", float("inf"))
+    sessions = [(await gateway_env.connect(f"token{id}")).session for id in (ANN, BOB)]
+    if is_overloaded:
+        fall_behind(gateway_env.runtime.shedder)
+    for session in sessions * 2 * pump.LARGE_BACKLOG:
+        gateway_env.gateway.hub.pump.send(session, Payload.from_json("LARGE", b"1" * 1000))
+    await asyncio.sleep(0)
+    assert [not session.unsent for session in sessions] == [True, is_overloaded]
 
 
 async def test_overload_extends_the_heartbeat_timeout(gateway_env):
