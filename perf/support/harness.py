@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import math
 import os
 import platform
 import select
@@ -285,16 +284,6 @@ def format_spread(values: list[float], digits: int = 2) -> str:
     if len(values) == 1:
         return f"{low:.{digits}f}"
     return f"{median(values):.{digits}f} ({low:.{digits}f} to {high:.{digits}f})"
-
-
-def upper_bound(ratios: list[float]) -> float:
-    """Return the upper end of the two-sided 95 % confidence interval of the geometric mean."""
-    logs = [math.log(ratio) for ratio in ratios]
-    if len(logs) < 2:
-        return math.inf
-    t = {1: 12.71, 2: 4.30, 3: 3.18, 4: 2.78, 9: 2.26, 19: 2.09}
-    factor = t[max(key for key in t if key <= len(logs) - 1)]
-    return math.exp(statistics.mean(logs) + factor * statistics.stdev(logs) / math.sqrt(len(logs)))
 
 
 def rotate_order(count: int, names: list[str]) -> list[list[str]]:

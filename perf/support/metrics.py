@@ -24,8 +24,16 @@ SECTIONS = (
 )
 
 HEADLINES = {
-    "room30.janus": "CPU per voice packet relative to Janus, with 30 speakers",
+    "evening.core": "CPU for 2,000 simulated browsers over HTTPS, each in ten communities",
+    "evening.memory": "Memory under that load",
+    "evening.delivery": "p99 message delivery time under that load",
+    "evening.traffic": "Traffic to each browser under that load",
+    "year.small.memory": "Peak memory on one core, with chat, a call of 25 and photo uploads",
     "rss": "Memory of an idle server",
+    "tls.memory": "Memory per gateway session with TLS",
+    "wss": "Deliveries per second relative to InspIRCd, both with TLS and WebSockets",
+    "room30.janus": "CPU per voice packet relative to Janus, with 30 speakers",
+    "year.search": "p95 search time in a million messages",
 }
 """The figures in the README, which `make bench ARGS=headline` measures."""
 

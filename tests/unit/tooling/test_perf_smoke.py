@@ -43,7 +43,6 @@ def test_every_delivery_is_counted(tmp_path: Path) -> None:
 def test_statistics_are_correct() -> None:
     assert harness.format_spread([2.0, 1.0, 3.0]) == "2.00 (1.00 to 3.00)"
     assert harness.rotate_order(2, ["a", "b"]) == [["a", "b"], ["b", "a"]]
-    assert 1.0 < harness.upper_bound([1.0, 1.1, 0.95, 1.05]) < 1.2
 
 
 def test_generated_data_can_be_opened(tmp_path: Path) -> None:
