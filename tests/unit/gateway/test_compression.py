@@ -35,7 +35,8 @@ TEXT = st.lists(st.sampled_from([*'"\\/:{[]} é\0\n', "token", '"token":"', GUES
 
 
 def document(place, secret, text=GUESS):
-    return encode([{"name": text}, place, {"name": text}, " a" * 500]).replace(
+    """Put half of a guess before the secret, and all of it after."""
+    return encode([{"name": text[:-12]}, place, {"topic": text}, " a" * 500]).replace(
         b"@", secret.encode()
     )
 
