@@ -121,6 +121,7 @@ _MERGE_FUNCTIONS: Mapping[str, Callable[[float, float], float]] = {
     "hearth_cluster_epoch": max,
     "hearth_cluster_lag_seconds": max,
     "hearth_cluster_linked": min,
+    "hearth_cluster_broken_links": max,
     "hearth_cluster_owner": max,
     "hearth_homes": max,
     "hearth_loop_lag_minute_seconds": max,

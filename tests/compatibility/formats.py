@@ -17,6 +17,7 @@ from hearth.core.bots.interactions.models import CallbackType
 from hearth.core.cluster.nodes import GossipPacket
 from hearth.core.cluster.presence.gossip import PresenceMessage
 from hearth.core.cluster.presence.records import PresenceRecord
+from hearth.core.cluster.reachability import LinkReport
 from hearth.core.cluster.status import ClusterStatus
 from hearth.core.counters import CounterValue
 from hearth.core.guilds.channels import ChannelType, OverwriteType
@@ -184,6 +185,7 @@ FORMATS: dict[str, object] = {
     "cluster_status": ClusterStatus,
     "cluster_tls_request": TlsSyncRequest,
     "cluster_view": ClusterView,
+    "link_report": LinkReport,
     "cluster_leader_welcome": Welcome,
     "dce_head": DceHeader,
     "dce_message": DceMessage,

@@ -16,17 +16,19 @@ from hearth.core.cluster.leases import (
 )
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import LeaseHolder
+from hearth.core.cluster.reachability import LinkReport, LinkReports
 from tests.sim.network import Network
 
 
 class SimulatedLeases:
-    """The database's side of `LeaseStore`."""
+    """The database's side of `LeaseStore` and `LinkStore`."""
 
     def __init__(self, network: Network) -> None:
         self._network, self._ids = network, count(1)
         self.leases: dict[int, Lease] = {}
         self.renewed_at: dict[int, float] = {}
         self.assignment = Assignment(1)
+        self.links: dict[NodeAddress, tuple[LinkReport | None, float]] = {}
 
     def register(self, name: str, address: NodeAddress, generation: Generation) -> Lease | None:
         if (state := initial_state(self.leases.values(), generation)) is None:
@@ -62,6 +64,13 @@ class SimulatedLeases:
     def release(self, id: int, epochs: Mapping[int, int]) -> None:
         current = self.assignment.epochs
         self._move([number for number in epochs if epochs[number] == current[number]], id, 0)
+
+    def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
+        self.links[node] = report, self._network.now
+
+    def link_reports(self, max_age_s: float) -> LinkReports:
+        oldest = self._network.now - max_age_s
+        return {node: report for node, (report, at) in self.links.items() if report and at > oldest}
 
     def _move(
         self, partitions: Collection[int], source: int, target: int, *, is_clean: bool = True

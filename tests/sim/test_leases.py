@@ -7,6 +7,7 @@ import asyncio
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import suppress
 from functools import partial
+from itertools import permutations, product
 from typing import Any
 
 import pytest
@@ -16,6 +17,7 @@ from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.cluster.leadership import Leadership
+from hearth.net.cluster.reachability import REPORT_TTL_S, Reachability
 from tests.sim.event_loop import SimulatedLoop
 from tests.sim.lease_store import SimulatedLeases
 from tests.sim.network import Network
@@ -34,7 +36,8 @@ class Process:
         self.partitions: set[int] = set()
         self.offline_until = 0.0
         """Until then, it cannot reach the database."""
-        for name in ("register", "renew", "revoke", "remove", "take", "release"):
+        leases = "register", "renew", "revoke", "remove", "take", "release"
+        for name in (*leases, "report_links", "link_reports"):
             setattr(self, name, partial(self._query, name))
         self._task = self.loop.create_task(self._run(generation))
 
@@ -81,14 +84,37 @@ class Process:
             on_lost=self._on_lost,
             responsive=self.cluster.responsive,
         )
+        cluster, self._probing = self.cluster, None
+        links = self.links = Reachability(
+            self.address,
+            leadership,
+            self,
+            self._probe,
+            lambda: self.number not in cluster.unhealthy,
+        )
         while not self.id:
             await self._delay(0.2)
             with suppress(DatabaseUnavailableError):
                 if not leadership.map.version:
                     await leadership.open()
-                if lease := await leadership.register():
+                if not self._probing and self.number not in cluster.outdated:
+                    await links.open()
+                    self._probing = self.loop.create_task(links.run())
+                if not links.is_excluded and (lease := await leadership.register()):
                     self.id = lease.holder.id
         leadership.lead(self)
+        while not links.is_excluded:
+            await self._delay(1.0)
+        await leadership.resign()
+        self.kill()
+        cluster.resigned.append(self.number)
+        cluster.network.at(cluster.network.now + 3, cluster.start, self.number)
+
+    async def _probe(self, peers: Set[NodeAddress], wait_s: float) -> set[NodeAddress]:
+        listening = {process.address for process in self.cluster.running}
+        blocked = {peer for peer in peers if (self.number, peer.port) in self.cluster.blocked}
+        await asyncio.sleep(wait_s)
+        return blocked | (peers - listening)
 
     def _on_lost(self, reason: str) -> None:
         self.cluster.exits.add(reason)
@@ -121,6 +147,12 @@ class Cluster:
         """The partitions that were opened, and not closed since."""
         self.grants: list[PartitionGrant] = []
         self.exits: set[str] = set()
+        self.blocked: set[tuple[int, int]] = set()
+        """Pairs of nodes of which the first cannot connect to the second."""
+        self.unhealthy: set[int] = set()
+        self.outdated: set[int] = set()
+        """The nodes whose version neither probes nor reports links."""
+        self.resigned: list[int] = []
         self.on_step: Callable[[Process, str], None] = lambda process, step: None
 
     @property
@@ -295,3 +327,79 @@ def test_overlapping_faults_never_give_a_partition_two_leaders(cluster: Cluster)
     cluster.run(40)
     assert cluster.is_balanced()
     assert len(cluster.database.leases) == len(cluster.running)
+    assert not cluster.database.links  # None of these faults looks like a broken link.
+
+
+def boot_in_order(cluster: Cluster, count: int) -> None:
+    for number in range(count):
+        cluster.start(number)
+        cluster.run(1)
+    cluster.run(5)
+
+
+@pytest.mark.parametrize(
+    ("count", "blocked", "losers"),
+    [
+        pytest.param(3, {(0, 1), (0, 2), (1, 0), (2, 0)}, [0], id="both directions"),
+        pytest.param(3, {(0, 1), (0, 2)}, [0], id="outbound"),
+        pytest.param(3, {(1, 0), (2, 0)}, [0], id="inbound"),
+        pytest.param(3, {(0, 1)}, [1], id="one link"),
+        pytest.param(3, {*permutations(range(3), 2)}, [1, 2], id="all links"),
+        pytest.param(4, {*product((0, 3), (1, 2))}, [1, 2], id="halves"),
+        pytest.param(5, {*product((0, 1), (2, 3, 4))}, [0, 1], id="older minority"),
+    ],
+)
+def test_nodes_with_broken_links_leave_once_and_return(
+    cluster: Cluster, monkeypatch, count, blocked, losers
+):
+    monkeypatch.setattr("hearth.net.cluster.reachability.PROBES_PER_ROUND", 2)
+    boot_in_order(cluster, count)
+    cluster.blocked = blocked
+    cluster.run(30)
+    assert sorted(p.number for p in cluster.running if p.links.is_excluded) == losers
+    assert (sum(cluster.shares), cluster.shares.count(0)) == (PARTITIONS, len(losers))
+    cluster.blocked = set()
+    cluster.run(15)
+    assert cluster.is_balanced()
+    assert sorted(cluster.resigned) == losers
+    assert not cluster.database.link_reports(REPORT_TTL_S)
+
+
+@pytest.mark.parametrize("link", [(0, 1), (1, 0)])
+def test_an_excluded_node_stays_out_until_it_is_the_last(cluster: Cluster, link) -> None:
+    boot_in_order(cluster, 2)
+    cluster.blocked = {link}
+    cluster.run(REPORT_TTL_S + 60)
+    assert (cluster.resigned, cluster.shares) == ([1], [0, PARTITIONS])
+    cluster.coordinator.kill()
+    cluster.run(12)
+    assert cluster.shares == [PARTITIONS]
+
+
+def test_a_healthy_node_never_leaves_for_an_unhealthy_one(cluster: Cluster) -> None:
+    boot_in_order(cluster, 2)
+    cluster.blocked, cluster.unhealthy = {(1, 0)}, {0}
+    cluster.run(30)
+    assert cluster.resigned == [0]
+
+
+def test_brief_cuts_and_overload_move_nothing(cluster: Cluster) -> None:
+    cluster.boot(3)
+    for step in range(20):
+        cluster.blocked = {*permutations(range(3), 2)} if step % 4 == 0 else set()
+        for process in cluster.running:
+            process.loop.frozen_until = cluster.network.now + cluster.network.dice.uniform(1, 2.4)
+        cluster.run(3)
+    assert (cluster.grants, cluster.database.links) == ([], {})
+
+
+def test_a_rolling_upgrade_breaks_no_link(cluster: Cluster) -> None:
+    cluster.outdated = {0, 1, 2}
+    for process in cluster.boot(3):
+        process.stop()
+        cluster.run(10)
+        cluster.outdated.remove(process.number)
+        cluster.start(process.number)
+        cluster.run(20)
+        assert cluster.is_balanced()
+    assert not cluster.database.links

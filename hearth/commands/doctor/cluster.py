@@ -8,7 +8,7 @@ import msgspec
 
 from hearth.commands.doctor.findings import Finding
 from hearth.config import Config
-from hearth.core.cluster.health import OUTDATED
+from hearth.core.cluster.health import OUTDATED, UNREACHABLE
 from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.cluster.status import STATUS_SOCKET, ClusterStatus, NodeStatus
 
@@ -36,8 +36,8 @@ _MISMATCH_EFFECTS = (
 """The feature affected if a part of `NodeLoad.rules` differs, and the settings behind it."""
 
 _TAKEOVER = (
-    "Another node should take over within 5 seconds. If none does, check the logs on the nodes"
-    " with the jobs role."
+    "Another node should take over within 5 seconds, or 30 after a network fault. If none does,"
+    " check the logs on the nodes with the jobs role."
 )
 
 STATUS_TIMEOUT_S = 40.0
@@ -245,6 +245,8 @@ def _check_eligibility(status: ClusterStatus) -> list[Finding]:
         remedy = "Free up space on its disk." if "full" in status.fault else "Check its log."
         if status.fault == OUTDATED.reason:
             remedy = "Install the same version as on the other nodes."
+        elif status.fault == UNREACHABLE.reason:
+            remedy = "Allow UDP and TCP on the cluster port between all nodes."
         findings.append(Finding("health", "trouble" if serves else "warning", text, remedy))
     for node in status.nodes:
         should = node.work is None or "jobs" in node.work.roles

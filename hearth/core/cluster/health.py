@@ -26,6 +26,7 @@ class Fault(Struct, frozen=True):
 
 
 HUNG = Fault("the event loop does not answer")
+UNREACHABLE = Fault("its link to another leader is broken")
 OUTDATED = Fault("a newer version of Hearth has changed the database")
 
 

@@ -6,6 +6,7 @@ from typing import Protocol
 from hearth.core.cluster.leases import Generation, Lease, LeaseState, LeaseTable
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import PartitionGrant
+from hearth.core.cluster.reachability import LinkReport, LinkReports
 
 
 class LeaseStore(Protocol):
@@ -35,6 +36,18 @@ class LeaseStore(Protocol):
 
     async def release(self, holder_id: int, epochs: Mapping[int, int]) -> None:
         """Free closed partitions. `epochs` keeps a retry from freeing a later grant."""
+        ...
+
+
+class LinkStore(Protocol):
+    """The nodes' reports of broken links. Methods raise `StorageFullError` or a subclass."""
+
+    async def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
+        """Replace or delete a node's report."""
+        ...
+
+    async def link_reports(self, max_age_s: float) -> LinkReports:
+        """Return the recent reports."""
         ...
 
 

@@ -4,11 +4,12 @@ Any asyncio protocol runs over them unchanged, such as `RpcConnection`.
 """
 
 import asyncio
+import errno
 import logging
 import socket
 import ssl
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Set
+from contextlib import ExitStack, suppress
 from functools import cache
 from typing import TypeVar
 
@@ -39,6 +40,9 @@ _KEEPALIVE_OPTIONS = {
     "TCP_USER_TIMEOUT": 3000,
 }
 """Detects a dead peer within 4 s. Some systems lack some of these options."""
+
+_EXHAUSTED = errno.EADDRNOTAVAIL, errno.EAGAIN, errno.ENOBUFS, errno.ENOMEM
+"""Errors of `connect` that mean that this machine is out of ports or memory."""
 
 
 def _create_socket(address: NodeAddress) -> socket.socket:
@@ -105,10 +109,10 @@ class NodeListener:
     async def _handshake(self, sock: socket.socket) -> None:
         with sock, suppress(OSError):
             sock.setblocking(False)
-            if await self._peek(sock) == RELAY_PREFACE:
+            if (first := await self._peek(sock)) == RELAY_PREFACE:
                 sock.recv(1)
                 self._pass_to_relay(sock)
-            else:
+            elif first:  # A probe sends nothing.
                 await accept_node(socket.socket(fileno=sock.detach()), self._tls, self._factory)
 
     async def _peek(self, sock: socket.socket) -> bytes:
@@ -146,6 +150,33 @@ async def connect_node(
     except asyncio.CancelledError:
         opening.add_done_callback(_abandon)
         raise
+
+
+async def find_unreachable(addresses: Set[NodeAddress], wait_s: float) -> set[NodeAddress]:
+    """Wait for `wait_s`, and return the nodes that have not accepted a TCP connection by then.
+
+    The two kernels complete the handshake, so a busy process on either side cannot fail it.
+    """
+    with ExitStack() as stack:
+        sockets: dict[NodeAddress, socket.socket] = {}
+        for address in addresses:
+            with suppress(OSError):  # Too many open files say nothing about the peer.
+                sock = stack.enter_context(_create_socket(address))
+                if sock.connect_ex(tuple(address)) not in _EXHAUSTED:
+                    sockets[address] = sock
+        await asyncio.sleep(wait_s)
+        return {address for address, sock in sockets.items() if not _has_connected(sock)}
+
+
+def _has_connected(sock: socket.socket) -> bool:
+    try:
+        sock.getpeername()
+    except OSError:  # The peer may have dropped the idle connection since.
+        return sock.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) in (
+            errno.ECONNRESET,
+            errno.EPIPE,
+        )
+    return True
 
 
 @cache

@@ -32,9 +32,11 @@ class ClusterView(Struct, frozen=True):
     peers: tuple[Node, ...] = ()
     """The other nodes that gossip has not declared dead, whatever their roles."""
     cut_off: bool = False
-    """Whether this node has lost both the database and most peers, so its replicas may be stale."""
+    """Whether this node has lost its peers or the database, and others serve in its place."""
     in_doubt: bool = False
     """Whether this node is about to be cut off."""
+    broken_links: int = 0
+    """The number of running nodes that this one cannot reach, or that cannot reach it."""
 
     @property
     def coordinator(self) -> LeaseHolder | None:

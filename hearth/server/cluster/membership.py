@@ -11,15 +11,17 @@ from contextlib import suppress
 from typing import NoReturn
 
 from hearth.config import Config
-from hearth.core.cluster.health import CHECK_INTERVAL_S, is_in_minority
+from hearth.core.cluster.health import CHECK_INTERVAL_S, UNREACHABLE, is_in_minority
 from hearth.core.cluster.leases import LEASE_S, Generation, Lease, LeaseState
 from hearth.core.cluster.nodes import PARTITIONED_VERSION
 from hearth.core.cluster.partitions import PartitionMap
 from hearth.core.cluster.ports import PartitionHost
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
+from hearth.net.cluster.connections import find_unreachable
 from hearth.net.cluster.leader_discovery import ClusterView
 from hearth.net.cluster.leadership import Leadership
 from hearth.net.cluster.node import LocalNode, now
+from hearth.net.cluster.reachability import Reachability
 from hearth.server.cluster.health import HealthMonitor
 from hearth.server.cluster.identity import SharedIdentity
 from hearth.server.jobs import run_periodically
@@ -69,14 +71,31 @@ class Membership:
             responsive=lambda: self.gossip.responsive_addresses,
             is_healthy=lambda: not health.reason,
         )
+        self._links = Reachability(
+            node.address, self.leadership, store, find_unreachable, lambda: not health.reason
+        )
+        self._can_lead = "jobs" in config.cluster.roles
         self._view: ClusterView | None = None
         self._old_quorum_at = now()
         """When nodes of a version with a single leader were last able to elect one."""
         self._tasks = BackgroundTasks()
 
+    @property
+    def fault(self) -> str:
+        """Why this node cannot lead, or an empty string."""
+        return UNREACHABLE.reason if self._is_excluded else self.health.reason
+
+    @property
+    def _is_excluded(self) -> bool:
+        # Other nodes stay, or one unreachable leader could take all gateways out of service.
+        return self._can_lead and self._links.is_excluded
+
     async def open(self) -> None:
         """Start following the cluster. Raises `DatabaseUnavailableError`."""
         await self.leadership.open()
+        await self._links.open()
+        self._publish_view()
+        self._tasks.start(self._links.run(), name="links")
         self._tasks.start(self._step_down_if_unhealthy(), name="health")
         self._tasks.start(self._adopt_identity(), name="identity")
         self._tasks.start(run_periodically(POLL_INTERVAL_S, self._publish_view), name="view")
@@ -124,7 +143,7 @@ class Membership:
         await self.health.compare_version(self.store)
         self._check_health()
         if self.health.newer_migrations or self._is_worse_off():
-            return self.health.reason
+            return self.fault
         if not await self.identity.can_open_stores():
             return "another node is creating the server"
         if await self._may_have_elected_leader():
@@ -154,7 +173,7 @@ class Membership:
                 exit_agent(str(error))
 
     def _is_worse_off(self) -> bool:
-        return bool(self.health.reason) and self.gossip.has_eligible_peer
+        return self._is_excluded or (bool(self.health.reason) and self.gossip.has_eligible_peer)
 
     def _check_health(self) -> None:
         leadership = self.leadership
@@ -166,12 +185,14 @@ class Membership:
         self.gossip.set_eligible(leadership.state is LeaseState.READY and not self.health.reason)
 
     async def _step_down_if_unhealthy(self) -> None:
-        while not (self.health.should_step_down and self.leadership.state >= LeaseState.READY):
+        while self.leadership.state < LeaseState.READY or not (
+            self.health.should_step_down or self._is_excluded
+        ):
             await asyncio.sleep(CHECK_INTERVAL_S)
             self._check_health()
         self._publish_view()
         await self.leave()
-        restart_agent(self.health.reason)
+        restart_agent(self.fault)
 
     def _publish_view(self) -> None:
         gossip, silent_s = self.gossip, self.leadership.silent_s
@@ -186,8 +207,9 @@ class Membership:
                 for peer in gossip.running
                 if peer is not gossip.me and peer.newest >= PARTITIONED_VERSION
             ),
-            cut_off=in_doubt and silent_s > LEASE_S,
-            in_doubt=in_doubt,
+            cut_off=self._is_excluded or (in_doubt and silent_s > LEASE_S),
+            in_doubt=self._is_excluded or in_doubt,
+            broken_links=len(self._links.broken),
         )
         if view != self._view:
             self._view = view

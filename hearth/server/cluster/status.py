@@ -61,7 +61,7 @@ async def collect_status(membership: Membership, services: NodeServices) -> Clus
         since=since,
         ahead_s=round(ahead_s, 1),
         database=database,
-        fault=membership.health.reason,
+        fault=membership.fault,
         leaderless=PARTITIONS - sum(node.partitions for node in nodes),
     )
 

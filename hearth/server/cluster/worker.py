@@ -194,4 +194,7 @@ def _register_metrics(metrics: Metrics, client: ClusterClient) -> None:
                  lambda: int(client.lag_s is not None))  # fmt: skip
     metrics.register("hearth_cluster_lag_seconds", "gauge", "Latest round-trip time to a leader.",
                  lambda: client.lag_s or 0.0)  # fmt: skip
+    metrics.register("hearth_cluster_broken_links", "gauge",
+                 "Running nodes that this node cannot reach, or that cannot reach it.",
+                 lambda: discovery.view.broken_links)  # fmt: skip
     register_bus_metrics(metrics, client.subscriber)

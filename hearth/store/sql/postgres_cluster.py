@@ -3,12 +3,15 @@
 import asyncio
 from collections.abc import Set
 
+import msgspec
+
 from hearth.core.cluster.nodes import NodeAddress
+from hearth.core.cluster.reachability import LinkReport, LinkReports
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.migrate import find_unknown_migrations
 from hearth.store.sql.postgres import PostgresEngine
-from hearth.store.sql.postgres_claim import FencingToken
+from hearth.store.sql.postgres_claim import LEASE_AGE_SQL, FencingToken
 from hearth.store.sql.postgres_connection import RETRY_AFTER_S
 from hearth.store.sql.postgres_leases import PostgresLeaseStore, create_lease_tables, lock_cluster
 from hearth.store.sql.postgres_voters import read_voters
@@ -16,6 +19,8 @@ from hearth.store.sql.postgres_voters import read_voters
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS hearth_shared (sealed BYTEA NOT NULL)",
     "CREATE TABLE IF NOT EXISTS hearth_notes (name TEXT PRIMARY KEY, content BYTEA NOT NULL)",
+    "CREATE TABLE IF NOT EXISTS hearth_links (host TEXT, port BIGINT, report BYTEA NOT NULL,"
+    " renewed_at TIMESTAMPTZ NOT NULL, PRIMARY KEY (host, port))",
 )
 
 
@@ -98,6 +103,31 @@ class PostgresClusterStore:
             )
 
         await self._database.write(write)
+
+    async def report_links(self, node: NodeAddress, report: LinkReport | None) -> None:
+        """See `LinkStore`."""
+
+        def write(connection: SqlConnection) -> None:
+            if report is None:
+                connection.execute("DELETE FROM hearth_links WHERE host = ? AND port = ?", node)
+                return
+            connection.execute(
+                "INSERT INTO hearth_links VALUES (?, ?, ?, clock_timestamp())"
+                " ON CONFLICT (host, port) DO UPDATE"
+                " SET report = excluded.report, renewed_at = excluded.renewed_at",
+                (*node, msgspec.json.encode(report)),
+            )
+
+        await self._database.maintain(write)
+
+    async def link_reports(self, max_age_s: float) -> LinkReports:
+        """See `LinkStore`."""
+        query = f"SELECT host, port, report FROM hearth_links WHERE {LEASE_AGE_SQL} < ?"  # noqa: S608
+        rows = await self._database.read(lambda c: c.all(query, (int(max_age_s),)))
+        return {
+            NodeAddress(host, port): msgspec.json.decode(report, type=LinkReport)
+            for host, port, report in rows
+        }
 
     async def has_server(self) -> bool:
         """Return whether the database has the metadata of a server already."""

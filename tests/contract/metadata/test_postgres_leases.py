@@ -14,6 +14,7 @@ import psycopg
 import pytest
 
 from hearth.core.cluster.leases import Generation, LeaseState
+from hearth.core.cluster.reachability import LinkReport
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.server.cluster.join import check_clock, measure_clock_skew
@@ -247,3 +248,12 @@ async def test_a_rollback_needs_the_noted_snapshot_and_a_still_cluster(
     assert nodes.require_stopped() == 1
     with pytest.raises(StorageOpenError, match="Stop Hearth on all machines"):
         nodes.require_stopped(since=0)
+
+
+async def test_link_reports_are_replaced_and_expire(store: PostgresClusterStore) -> None:
+    report = LinkReport(frozenset({TWO}), is_healthy=False)
+    for node, latest in (ONE, report), (TWO, None):
+        await store.report_links(node, LinkReport())
+        await store.report_links(node, latest)
+    assert await store.link_reports(600) == {ONE: report}
+    assert await store.link_reports(0) == {}

@@ -227,6 +227,22 @@ async def test_a_node_that_is_cut_off_acknowledges_nothing(nodes: list[Node]) ->
     assert await talk.end() == ["one", "two"]
 
 
+@pytest.mark.timeout(300)
+async def test_a_node_that_reaches_only_the_engines_leaves_and_returns(nodes: list[Node]) -> None:
+    first, *others = nodes  # The first node shares its IP address with the engines.
+    if first.machine is None:
+        unsupported("network namespaces")
+    with ExitStack() as stack:
+        for other in others:
+            first.machine.block(other.host)
+            stack.callback(first.machine.block, other.host, blocked=False)
+        await wait_balanced(others)
+        await first.shows("hearth_cluster_broken_links", 2)
+        assert await first.status() == (503, "another node serves")
+    await wait_balanced(nodes)
+    await first.shows("hearth_cluster_broken_links", 0)
+
+
 async def test_a_node_that_hangs_is_replaced(nodes: list[Node]) -> None:
     """The other nodes have its data exports, and index its guilds."""
     talk = await RetryingWriter.begin(nodes)

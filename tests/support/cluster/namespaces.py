@@ -96,6 +96,11 @@ class NetworkNamespace:
         """Connect the machine again."""
         self._turn(b"1")
 
+    def block(self, host: str, *, blocked: bool = True) -> None:
+        """Reject the machine's packets to one host, or stop doing so."""
+        route = "route", "add" if blocked else "del", "prohibit", host, "table", "local"
+        subprocess.run([*self.enter(), require_program("ip"), *route], check=True)
+
     def prefix(self, host: str, port: int) -> tuple[str, ...]:
         """Return the command prefix that runs a server in this namespace.
 
