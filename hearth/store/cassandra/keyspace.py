@@ -33,6 +33,9 @@ and reads from a hung replica keep it there.
 _DEFAULT_SPECULATIVE_RETRIES = "99p", "99.0PERCENTILE"
 """The default, as Cassandra and ScyllaDB spell it."""
 
+_COMPACTION = "compaction = {{'class': 'UnifiedCompactionStrategy'}}"
+"""The size-tiered default rarely rewrites its largest files, which keep deleted text."""
+
 _SET = "INSERT INTO {}.server (name, value) VALUES (?, ?)"
 
 
@@ -174,6 +177,8 @@ def create_tables(connection: CassandraConnection) -> None:
     for table, definition in TABLES.items():
         if table not in existing:
             option = f"{'AND' if ' WITH ' in definition else 'WITH'} {_SPECULATIVE_RETRY}"
+            if table == "messages" and not is_scylla(connection):
+                option += f" AND {_COMPACTION}"
             connection.execute_ddl(f"CREATE TABLE IF NOT EXISTS {{}}.{table} {definition} {option}")
     if "messages" in existing and ("messages", "tallies") not in columns:
         connection.execute_ddl("ALTER TABLE {}.messages ADD tallies blob")
