@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
 from math import inf
 
-from hearth.core.messages.log import CONSUMERS
+from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
 from hearth.runtime.cursors import cursor_name, led_journals, load_cursors
@@ -45,10 +45,41 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
             return
 
 
-async def purge_orphans(runtime: Runtime) -> None:
-    """Finish purges that a crash interrupted: delete messages whose channel is not in SQL."""
+async def purge_orphans(runtime: Runtime, *, include_unknown: bool = False) -> None:
+    """Finish purges that a crash interrupted.
+
+    A channel that is merely missing from SQL may be newer than a restored database. Its messages
+    are kept and marked, unless `include_unknown` is set.
+    """
+    metadata = runtime.metadata
     async with runtime.messages.consumer_locks[PURGE_TASK]:
-        await _purge_all(runtime, await unknown_channels(runtime, await runtime.log.channels()))
+        # In this order, a channel that is deleted meanwhile has its marker.
+        missing = await unknown_channels(runtime, await runtime.log.channels())
+        deleted = await metadata.markers(PURGE_MARKER)
+        await _purge_all(runtime, [id for id in missing if include_unknown or id in deleted])
+        led = {id for id, aggregate_id in deleted.items() if runtime.jobs.covers(aggregate_id)}
+        finished = led - await _filter_orphans(runtime, led)
+        await metadata.delete_markers(PURGE_MARKER, [*finished])
+        await _mark_orphans(runtime, {*missing} - deleted.keys())
+
+
+async def _mark_orphans(runtime: Runtime, found: set[int]) -> None:
+    """Mark new orphans, and unmark those of any leader that are resolved."""
+    marked = {*await runtime.metadata.markers(ORPHAN_MARKER)}
+    orphans = await _filter_orphans(runtime, found | marked)
+    if orphans != marked:
+        await runtime.metadata.set_cursors({f"{ORPHAN_MARKER}{id}": 0 for id in orphans - marked})
+        await runtime.metadata.delete_markers(ORPHAN_MARKER, [*marked - orphans])
+        runtime.alerts.changed.set()
+
+
+async def _filter_orphans(runtime: Runtime, channel_ids: set[int]) -> set[int]:
+    """Return the channels that have messages, but are missing from SQL."""
+    missing, orphans = await unknown_channels(runtime, sorted(channel_ids)), set[int]()
+    for start in range(0, len(missing), BATCH_SIZE):
+        await runtime.log.load_heads(batch := missing[start : start + BATCH_SIZE])
+        orphans |= {id for id in batch if runtime.log.last_id(id) is not None}
+    return orphans
 
 
 async def finish_purges(runtime: Runtime) -> None:

@@ -36,6 +36,7 @@ from hearth.core.imports.structure import StructureBuilder, collect_ids, convert
 from hearth.core.messages.erasure.models import DELETED_NAME
 from hearth.core.messages.expressions.stickers import APNG, GIF, PNG
 from hearth.core.messages.files.assets import Asset
+from hearth.core.messages.log import ORPHAN_MARKER
 from hearth.core.threads.events import ThreadCreate
 from hearth.core.threads.models import ThreadCount
 from hearth.runtime.runtime import Runtime
@@ -65,7 +66,9 @@ async def find_conflicting_ids(runtime: Runtime, guild_id: int, ids: Sequence[in
     """Return the IDs that are already used outside this guild."""
     # Processes cache a channel's aggregate ID even after the channel is deleted.
     deleted = {id for id in ids if runtime.cached_aggregate_id_of(id) not in (None, guild_id)}
-    return deleted | await runtime.metadata.ids_used_elsewhere(guild_id, ids)
+    # A channel with the ID of an orphan would reveal its messages.
+    orphans = (await runtime.metadata.markers(ORPHAN_MARKER)).keys() & ids
+    return deleted | orphans | await runtime.metadata.ids_used_elsewhere(guild_id, ids)
 
 
 async def predict_losses(

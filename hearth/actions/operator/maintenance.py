@@ -38,7 +38,7 @@ from hearth.core.operator.statistics import (
 from hearth.core.serialization import timestamp
 from hearth.runtime import future_ids
 from hearth.runtime.dispatch import dispatch_to_all, dispatch_to_available
-from hearth.runtime.maintenance import check_stores
+from hearth.runtime.maintenance import check_stores, purge_orphans
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import OperatorScope, SystemScope
 
@@ -93,9 +93,10 @@ class TaskForm(Struct):
 
 
 class CompactionForm(Struct):
-    """Whether to delete the snapshot of the last upgrade too, which a rollback needs."""
+    """Whether to also delete the last upgrade's snapshot, and the messages of unknown channels."""
 
     delete_snapshot: bool = False
+    delete_orphans: bool = False
 
 
 class RoomSummary(Struct):
@@ -210,6 +211,8 @@ async def _compact_everywhere(runtime: Runtime, form: CompactionForm) -> Compact
 @operation(name="compact_leader", any_leader=True)
 async def compact_leader(scope: SystemScope, body: CompactionForm) -> CompactionResult:
     """Compact the data files of this leader."""
+    if body.delete_orphans:
+        await purge_orphans(scope.runtime, include_unknown=True)
     return await _require_compactor(scope.runtime).run(delete_snapshot=body.delete_snapshot)
 
 

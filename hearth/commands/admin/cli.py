@@ -128,10 +128,16 @@ def check(operator: AdminClient) -> None:
     is_flag=True,
     help="Also delete the pre-upgrade snapshot, which `hearth rollback` needs.",
 )
+@click.option(
+    "--delete-orphans",
+    is_flag=True,
+    help="Also delete the messages of channels that the database lacks.",
+)
 @admin_command
-def compact(operator: AdminClient, delete_snapshot: bool) -> None:
+def compact(operator: AdminClient, delete_snapshot: bool, delete_orphans: bool) -> None:
     """Remove deleted text from the data files. The server can keep running."""
-    value = operator.call("compact_storage", {"delete_snapshot": delete_snapshot})
+    form = {"delete_snapshot": delete_snapshot, "delete_orphans": delete_orphans}
+    value = operator.call("compact_storage", form)
     sizes = f"{format_size(value['before_bytes'])} before, {format_size(value['after_bytes'])} now"
     failures = [f"Not compacted: {failure}" for failure in value["failures"]]
     copies = [f"Deleted data may remain in {location}." for location in value["copies"]]

@@ -32,6 +32,12 @@ class EntryKind(IntEnum):
     """Like CREATE, for a message from another service. It notifies and mentions nobody."""
 
 
+PURGE_MARKER = "purge/"
+"""Marks a deleted channel whose messages may remain. The value is its aggregate's ID."""
+
+ORPHAN_MARKER = "orphan/"
+"""Marks a channel with messages that SQL neither has nor has deleted."""
+
 CONSUMERS = ("unread", "attachments", "notifications", "crossposts")
 """The journal's consumers that keep their cursors in SQL."""
 

@@ -133,6 +133,14 @@ class MetadataStore(
         """Like `consume`, for several cursors. Return whether all of them advanced, or none."""
         ...
 
+    async def markers(self, prefix: str) -> dict[int, int]:
+        """Return the cursors whose names are this prefix and an ID, by that ID."""
+        ...
+
+    async def delete_markers(self, prefix: str, ids: Sequence[int]) -> None:
+        """Delete some of the cursors that `markers` returns."""
+        ...
+
     async def set_cursors(self, cursors: Mapping[str, int]) -> None:
         """Store cursors, even if that moves them back."""
         ...

@@ -1,4 +1,4 @@
-"""The alert job: watches disk space, sends alert emails, and retries failed saves."""
+"""The alert job: watches disk space and orphans, sends alert emails, and retries failed saves."""
 
 import asyncio
 import logging
@@ -14,6 +14,7 @@ from hearth.actions.operator.alerts import (
     raise_alert,
 )
 from hearth.core.errors import ApiError
+from hearth.core.messages.log import ORPHAN_MARKER
 from hearth.core.operator.disk_space import low_space_threshold
 from hearth.core.operator.models import AlertText
 from hearth.runtime.runtime import Runtime
@@ -28,6 +29,8 @@ HYSTERESIS = 1.1
 
 DISK_FULL_ALERT, DISK_LOW_ALERT = "disk-full", "disk-low"
 
+ORPHANS_ALERT = "orphaned-messages"
+
 
 async def run_alerts(runtime: Runtime) -> None:
     """Run the alert job until canceled."""
@@ -41,6 +44,7 @@ async def run_alerts(runtime: Runtime) -> None:
         try:
             await check_disk_space(runtime)
             await email_alerts(runtime)
+            await check_orphans(runtime)
         except ApiError as exc:  # The database is unavailable.
             logger.warning("alerts delayed reason=%s", exc.error.text)
         except Exception:
@@ -79,3 +83,19 @@ async def check_disk_space(runtime: Runtime) -> None:
             "Free up space or enlarge the disk. `hearth admin stats` shows what uses the space."
         )
         await raise_alert(runtime, key, text, remedy)
+
+
+async def check_orphans(runtime: Runtime) -> None:
+    """Raise or clear the alert about messages whose channels the database lacks."""
+    if await runtime.metadata.markers(ORPHAN_MARKER):
+        text = (
+            "Some messages belong to channels that the database lacks, so it may be an older copy."
+            " Hearth keeps these messages, and has stopped deleting unused files."
+        )
+        remedy = (
+            "Restore a newer copy of the database, or delete the messages with"
+            " `hearth admin compact --delete-orphans`."
+        )
+        await raise_alert(runtime, ORPHANS_ALERT, text, remedy)
+    elif any(alert.key == ORPHANS_ALERT for alert in runtime.alerts.active()):
+        await clear_alert(runtime, ORPHANS_ALERT)

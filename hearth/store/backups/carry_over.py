@@ -21,6 +21,7 @@ from hearth.core.operator.models import OperatorLogEntry
 from hearth.core.operator.stored_settings import decrypt_settings, encrypt_settings
 from hearth.core.users.auth.models import DELETED
 from hearth.store.backups.retention_rules import loosen_rules, restart_rules
+from hearth.store.metadata.queries.channels import mark_purges_sql
 from hearth.store.sql.sqlite_tools import column_names
 
 logger = logging.getLogger(__name__)
@@ -212,6 +213,7 @@ def _replace_owners(new: sqlite3.Connection, old: sqlite3.Connection) -> None:
             _NEW_OWNER_SQL, {"guild": guild_id, "later": later.get(guild_id, 0)}
         ).fetchone()
         if new_owner is None:
+            old.execute(mark_purges_sql("guild_id = ?"), (guild_id,))
             old.execute("DELETE FROM guilds WHERE id = ?", (guild_id,))
             continue
         params = new_owner[0], guild_id

@@ -723,6 +723,16 @@ async def test_settings_are_found_by_channel(populated: SqlMetadataStore) -> Non
     assert await populated.existing_channels([CHANNEL, 7]) == {CHANNEL}
 
 
+async def test_deleted_channels_are_marked_for_purging(populated: SqlMetadataStore) -> None:
+    snapshot, ids = await populated.guild(GUILD), await populated.channel_ids(GUILD)
+    await populated.commit([], [snapshot.channels[CHANNEL]])
+    assert (await populated.markers("purge/"))[CHANNEL] == GUILD
+    await populated.commit([], [snapshot.guild])
+    assert await populated.markers("purge/") == dict.fromkeys(ids, GUILD)
+    await populated.delete_markers("purge/", ids)
+    assert await populated.markers("purge/") == {}
+
+
 async def test_totals_and_lists(populated: SqlMetadataStore, store: SqlMetadataStore) -> None:
     entities = [get_wire_name(type(item)) for item in ENTITIES if item not in (*THREADS, deleted)]
     totals = await populated.totals()

@@ -6,6 +6,7 @@ import random
 import secrets
 import shutil
 import signal
+import sqlite3
 import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import closing
@@ -306,7 +307,7 @@ def test_a_wrong_password_stops_the_start(tmp_path: Path) -> None:
 
 
 async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann: Client) -> None:
-    """Its metadata lack the newer channels, whose messages would be deleted."""
+    """Its metadata lack the newer channels, whose messages would be orphaned."""
     own, old = server.env["HEARTH_STORAGE_MESSAGES"], server.data
     guild, _ = server.guild("Den", "ann")
     server.stop()
@@ -319,6 +320,22 @@ async def test_a_directory_that_was_replaced_does_not_start(server: Server, ann:
     assert "Another data directory has taken over the messages" in refusal(old, own)
     server.start()
     assert await contents(ann, created) == ["hello"]
+
+
+async def test_only_the_operator_deletes_orphans(server: Server, ann: Client) -> None:
+    _, channel = server.guild("Den", "ann")
+    assert (await ann.post(f"/channels/{channel}/messages", {"content": "orphan"})).status == 200
+    server.stop()
+    with closing(sqlite3.connect(server.data / "metadata.db")) as sql, sql:
+        sql.execute("PRAGMA foreign_keys = ON")
+        sql.execute("DELETE FROM guilds")
+    server.start()
+    await wait_until(lambda: "alert key=orphaned-messages" in server.log.read_text())
+    for flags in (), ("--delete-orphans",):
+        on_cassandra("admin", "--data", server.data, "compact", *flags)
+        stored = repr(cassandra.shared_connection().all("SELECT value FROM {}.messages"))
+        assert ("orphan" in stored) == (not flags)
+    await wait_until(lambda: "alert cleared key=orphaned-messages" in server.log.read_text())
 
 
 def test_the_doctor_explains_the_keyspace(server: Server) -> None:

@@ -5,7 +5,7 @@ import logging
 from hearth.actions.messages.consumers import attachments
 from hearth.actions.messages.consumers.journal import message_keys
 from hearth.core.ids import created_ms, first_id
-from hearth.core.messages.log import EntryKind
+from hearth.core.messages.log import ORPHAN_MARKER, EntryKind
 from hearth.runtime.cursors import lagging_cursors, led_journals, load_cursors
 from hearth.runtime.runtime import Runtime
 
@@ -64,6 +64,8 @@ async def collect_blobs(runtime: Runtime) -> int:
         for hash in batch:
             await runtime.images.cache.delete(hash, unused)
     if not runtime.partitions.coordinating.is_set():
+        return 0
+    if await runtime.metadata.markers(ORPHAN_MARKER):  # SQL lacks their files too.
         return 0
     cutoff = await _references_complete_until(runtime) - BLOB_GRACE_S
     deleted = 0

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from msgspec import Struct
 
 from hearth.core.guilds.channels import Channel
+from hearth.core.messages.log import PURGE_MARKER
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -23,13 +24,24 @@ def is_hidden_sql(column: str) -> str:
     )
 
 
+def mark_purges_sql(condition: str) -> str:
+    """Return the statement that must precede a deletion of channels, in the same transaction."""
+    return (
+        f"INSERT INTO cursors (consumer, n) SELECT '{PURGE_MARKER}' || id, coalesce(guild_id, id)"  # noqa: S608
+        f" FROM channels WHERE {condition} ON CONFLICT (consumer) DO UPDATE SET n = excluded.n"
+    )
+
+
 class _ChannelTable(Table[Channel]):
     """Deleting a channel cascades to its threads."""
 
     def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
-        super().delete(connection, structs)
         ids = [struct.id for struct in structs if isinstance(struct, Channel)]
+        is_deleted, deleted = connection.in_condition("id", ids)
         condition, parents = connection.in_condition("parent_id", ids)
+        connection.execute(mark_purges_sql(is_deleted), (deleted,))
+        connection.execute(mark_purges_sql(f"{condition} AND {IS_THREAD}"), (parents,))
+        super().delete(connection, structs)
         connection.execute(f"DELETE FROM channels WHERE {condition} AND {IS_THREAD}", (parents,))  # noqa: S608
 
 

@@ -1,4 +1,4 @@
-"""Cursors of the journal's consumers in SQL."""
+"""Cursors of the journal's consumers, and markers of other background work, in SQL."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
@@ -50,6 +50,21 @@ class CursorQueries(BaseQueries):
 
     async def cursors(self, names: Sequence[str]) -> dict[str, int]:
         return await self._database.read(lambda c: read(c, names))
+
+    async def markers(self, prefix: str) -> dict[int, int]:
+        source = "FROM cursors WHERE consumer LIKE ?"
+        rows = await self._database.read(
+            lambda c: c.bulk(["consumer", "n"], source, [f"{prefix}%"])
+        )
+        return {int(row[0].removeprefix(prefix)): row[1] for row in rows}
+
+    async def delete_markers(self, prefix: str, ids: Sequence[int]) -> None:
+        def delete(connection: SqlConnection) -> None:
+            for id in sorted(ids):
+                connection.execute("DELETE FROM cursors WHERE consumer = ?", [f"{prefix}{id}"])
+
+        if ids:
+            await self._database.write(delete)
 
     async def set_cursors(self, cursors: Mapping[str, int]) -> None:
         await self._database.write(lambda c: _write(c, cursors))

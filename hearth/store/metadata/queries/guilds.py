@@ -1,7 +1,9 @@
 """Guilds in SQL."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from typing import TypeVar
+
+from msgspec import Struct
 
 from hearth.core.community.scheduled_events.models import ACTIVE, ScheduledEvent
 from hearth.core.guilds.channels import Channel
@@ -14,7 +16,7 @@ from hearth.core.voice.soundboard import Sound
 from hearth.core.webhooks.models import Webhook
 from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.automod import AUTOMOD_RULES
-from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED
+from hearth.store.metadata.queries.channels import CHANNELS, IS_DELETED, mark_purges_sql
 from hearth.store.metadata.queries.emojis import EMOJIS
 from hearth.store.metadata.queries.members import MEMBERS, load_guild_members
 from hearth.store.metadata.queries.oauth import INTEGRATIONS
@@ -27,7 +29,18 @@ from hearth.store.metadata.queries.webhooks import WEBHOOKS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
 
-GUILDS = Table(Guild, "guilds", ids=["id"])
+
+class _GuildTable(Table[Guild]):
+    """Deleting a guild cascades to its channels."""
+
+    def delete(self, connection: SqlConnection, structs: Sequence[Struct]) -> None:
+        ids = [struct.id for struct in structs if isinstance(struct, Guild)]
+        condition, guilds = connection.in_condition("guild_id", ids)
+        connection.execute(mark_purges_sql(condition), (guilds,))
+        super().delete(connection, structs)
+
+
+GUILDS = _GuildTable(Guild, "guilds", ids=["id"])
 
 Part = TypeVar("Part", AutomodRule, Role, Emoji, Sticker, Sound, Channel, Webhook, ScheduledEvent)
 

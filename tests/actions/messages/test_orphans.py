@@ -1,0 +1,58 @@
+"""Recovery purges the messages of deleted channels, but not of those that SQL merely lacks."""
+
+from functools import partial
+
+import pytest
+
+from hearth.actions.imports.convert_structure import find_conflicting_ids
+from hearth.actions.messages.files.assets import store_blob
+from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S, collect_blobs
+from hearth.core.messages.log import PURGE_MARKER
+from hearth.runtime.maintenance import purge_orphans
+from hearth.server.operator.alerts import ORPHANS_ALERT, check_orphans
+from tests.support.actions.app import ANN, GUILD, TEXT, AppHarness
+
+
+def unload_guild(app: AppHarness) -> None:
+    for runtime in app.leaders:
+        runtime.aggregates.pop(GUILD, None)
+
+
+async def alerts(app: AppHarness) -> list[str]:
+    await check_orphans(app.coordinator)
+    return [alert.key for alert in app.coordinator.alerts.active()]
+
+
+@pytest.mark.parametrize("deleted", ["channel", "guild"])
+async def test_an_interrupted_purge_is_finished(app: AppHarness, deleted: str):
+    store = app.leader.metadata
+    thread = await app.call("create_thread", ANN, {"name": "t", "type": 11}, channel_id=TEXT)
+    for id in TEXT, int(thread["id"]):
+        await app.call("create_message", ANN, {"content": "x"}, channel_id=id)
+    snapshot = await store.guild(GUILD)
+    await store.commit([], [snapshot.guild if deleted == "guild" else snapshot.channels[TEXT]])
+    unload_guild(app)
+    await app.run_job(purge_orphans)
+    assert await app.log.channels() == []
+    assert (await store.markers(PURGE_MARKER), await alerts(app)) == ({}, [])
+
+
+@pytest.mark.parametrize("is_restored", [True, False])
+async def test_an_older_database_deletes_nothing(app: AppHarness, is_restored: bool):
+    store = app.leader.metadata
+    await app.call("create_message", ANN, {"content": "x"}, channel_id=TEXT)
+    await store_blob(app.leader, b"a newer file")
+    channel = (await store.guild(GUILD)).channels[TEXT]
+    await store._database.write(lambda c: c.execute("DELETE FROM channels WHERE id = ?", [TEXT]))
+    unload_guild(app)
+    app.clock.seconds += 2 * BLOB_GRACE_S
+    for _ in range(2):
+        await app.run_job(purge_orphans)
+        assert (await app.log.channels(), await alerts(app)) == ([TEXT], [ORPHANS_ALERT])
+    assert await app.run_job(collect_blobs) == 0
+    assert await find_conflicting_ids(app.leader, GUILD, [TEXT]) == {TEXT}
+
+    if is_restored:
+        await store.commit([channel], [])
+    await app.run_job(partial(purge_orphans, include_unknown=True))
+    assert (await app.log.channels(), await alerts(app)) == ([TEXT] * is_restored, [])
