@@ -304,10 +304,17 @@ _BROADCAST_TYPES = frozenset(
 
 _RECIPIENT_EVENTS = frozenset({UserGuildSettingsUpdate, NotificationPreferencesUpdate})
 
+_DM_PRIVACY = frozenset({"restricted_guilds", "default_guilds_restricted"})
+
 
 def broadcast_part(commit: Commit) -> Commit | None:
     """Return the cache invalidations that every other process of a cluster needs, if any."""
-    recipients = {event.user_id for event in commit.events if type(event) in _RECIPIENT_EVENTS}
+    recipients = {
+        event.user_id
+        for event in commit.events
+        if type(event) in _RECIPIENT_EVENTS
+        or (type(event) is UserSettingsUpdate and not _DM_PRIVACY.isdisjoint(event.changed))
+    }
     if commit.is_presence or not (commit.save or commit.delete or recipients):
         return None
     save = [

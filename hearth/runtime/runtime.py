@@ -69,6 +69,7 @@ from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.caches.applications import ApplicationCache
 from hearth.runtime.caches.archived_threads import ArchivedThreadCache
 from hearth.runtime.caches.commands import CommandListCache
+from hearth.runtime.caches.dm_privacy import DmPrivacyCache
 from hearth.runtime.caches.read_states import ReadStateBuffer
 from hearth.runtime.caches.relationships import RelationshipCache
 from hearth.runtime.caches.sanctions import SanctionCache, standing_changes
@@ -192,6 +193,7 @@ class Runtime:
         self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
         self.command_lists = CommandListCache()
         self.read_states = ReadStateBuffer(metadata, tasks, has_peers=self.has_peers)
+        self.dm_privacy = DmPrivacyCache(metadata, cached=self.is_leader)
         self.relationships = RelationshipCache(metadata)
         self.sanctions = SanctionCache(metadata, self.partitions, cached=self.is_leader)
         self.webhooks = WebhookCache(metadata, tasks)
@@ -603,6 +605,7 @@ class Runtime:
 
     def _invalidate_written(self, rows: Sequence[Entity | Precondition]) -> None:
         self.sanctions.invalidate(rows)
+        self.dm_privacy.invalidate(rows)
         self.mentions.keywords.invalidate(rows)
         for hook in self.write_hooks:
             hook(rows)
@@ -769,6 +772,7 @@ class Runtime:
             for cache in (self.users, self.tokens, self.applications, self.relationships):
                 cache.apply_commit(commit)
             self.sanctions.apply_commit(commit)
+            self.dm_privacy.invalidate(commit.save)
             self.mentions.keywords.invalidate(commit.save)
 
         aggregate = self.aggregates.get(commit.aggregate_id)
@@ -788,6 +792,7 @@ class Runtime:
         self.tokens.clear()
         self.applications.clear()
         self.relationships.clear()
+        self.dm_privacy.clear()
         self.sanctions.clear()
         self.mentions.keywords.clear()
         for hook in self.cache_hooks:

@@ -16,7 +16,7 @@ class StandingChange(Struct, frozen=True, gc=False, array_like=True):
 
 @wire_name("RecipientChange")
 class RecipientChange(Struct, frozen=True, gc=False, array_like=True):
-    """A change to a user's notification settings or devices, which channels' leaders cache."""
+    """A change to a user's notification settings, DM privacy or devices, which leaders cache."""
 
     user_id: int
 

@@ -101,9 +101,8 @@ async def _is_restricted(runtime: Runtime, sender: User, recipient: User) -> boo
     relationship = await runtime.relationships.get_type(recipient.id, sender.id)
     if recipient.bot or relationship == RelationshipType.FRIEND:
         return False
-    settings = await load_user_settings(runtime, recipient.id)
-    restricted = set(settings.restricted_guilds or ())
-    if not (restricted or settings.default_guilds_restricted):
+    restricted = await runtime.dm_privacy.restricted_guilds(recipient.id)
+    if restricted is None:
         return False
     shared = await runtime.metadata.shared_guilds(sender.id, recipient.id, runtime.wall_ms())
     return shared.keys() <= restricted

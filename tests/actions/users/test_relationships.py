@@ -317,3 +317,17 @@ async def test_a_stranger_who_ends_a_dm_goes_offline_once(
             await app.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
         sent = [e for commit in app.commits for e in commit.events if e.name == "PRESENCE_UPDATE"]
         assert [(e.user_id, e.id, e.presence) for e in sent] == [(BOB, CAT, None)] * is_stranger
+
+
+@pytest.mark.parametrize("who", [BOB, CAT])
+async def test_an_open_dm_reads_privacy_settings_only_after_a_change(
+    app: AppHarness, monkeypatch, who
+):
+    at = {"channel_id": int((await app.call("create_dm", BOB, {"recipient_id": str(CAT)}))["id"])}
+    for sender in BOB, CAT:
+        await app.call("create_message", sender, {"content": "x"}, **at)
+    with monkeypatch.context() as outage:
+        outage.setattr(type(app.leader.metadata), "setting", None)
+        await app.call("create_message", BOB, {"content": "x"}, **at)
+    await app.call("update_user_settings", who, {"restricted_guilds": [GUILD]})
+    await expect_error(app, CANNOT_MESSAGE_USER, "create_message", BOB, {"content": "x"}, **at)

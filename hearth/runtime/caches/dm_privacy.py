@@ -1,0 +1,49 @@
+"""Caches who restricts direct messages, so that most DMs need no query and survive an outage."""
+
+from collections.abc import Iterable
+from functools import partial
+
+import msgspec
+
+from hearth.core.cluster.invalidations import RecipientChange
+from hearth.core.ports.metadata import MetadataStore
+from hearth.core.users.settings import JSON_SETTINGS, UserSetting, UserSettingsPatch
+from hearth.runtime.caches.fresh_reads import FreshReads
+
+MAX_ENTRIES = 65_536
+
+
+class DmPrivacyCache:
+    """Remembers the users without restrictions if `cached`. Only leaders see every change."""
+
+    def __init__(self, metadata: MetadataStore, *, cached: bool) -> None:
+        self._metadata, self._cached = metadata, cached
+        self._unrestricted: set[int] = set()
+        self._reads = FreshReads()
+
+    async def restricted_guilds(self, user_id: int) -> set[int] | None:
+        """Return the guilds from which a user takes no DMs, or None if they restrict nothing."""
+        if user_id in self._unrestricted:
+            return None
+        query = partial(self._metadata.setting, user_id, JSON_SETTINGS)
+        data = await self._reads.read(user_id, query)
+        settings = msgspec.json.decode(data or b"{}", type=UserSettingsPatch)
+        if settings.restricted_guilds or settings.default_guilds_restricted:
+            return set(settings.restricted_guilds or ())
+        if self._cached:
+            if len(self._unrestricted) >= MAX_ENTRIES:
+                self._unrestricted.pop()
+            self._unrestricted.add(user_id)
+        return None
+
+    def invalidate(self, rows: Iterable[object]) -> None:
+        """Evict the users of rows that this process wrote, or that another leader announced."""
+        for row in rows:
+            if type(row) is RecipientChange or type(row) is UserSetting:
+                self._unrestricted.discard(row.user_id)
+                self._reads.invalidate(row.user_id)
+
+    def clear(self) -> None:
+        """Clear the cache, because a commit may have been missed."""
+        self._unrestricted.clear()
+        self._reads.invalidate_all()
