@@ -405,7 +405,8 @@ async def test_an_old_snapshot_is_deleted(data: Path, server: Server) -> None:
     good(upgrade(data))
     created = read_last_upgrade(data)
     assert created is not None
-    aged = msgspec.structs.replace(created, wall=created.wall - 15 * 86_400)
+    # Ages count from the last use of the golden data, not from today.
+    aged = msgspec.structs.replace(created, wall=0.0)
     (data / "upgrades/snapshot/upgrade.json").write_bytes(msgspec.json.encode(aged))
     server.start()
     await wait_until(lambda: not (data / "upgrades").exists())
