@@ -68,6 +68,7 @@ class ClusterClient:
         self.subscriber = Subscriber(broker, OUTAGE_GRACE_S if is_durable else FAILOVER_TIMEOUT_S)
         self.router = Router(identity, discovery, path, self.subscriber, self.tasks)
         self.leader_for, self.leaders = self.router.leader_for, self.router.leaders
+        self.leader_key = self.router.leader_key
         pages = broker if is_durable else None
         self.log = RemoteLog(self.router.read, self._aggregate_id_of, pages)
         self.isolated = self.router.isolated
