@@ -59,8 +59,8 @@ from hearth.net.cluster.sessions import mailbox
 from hearth.net.cluster.sessions.locations import Location as SessionLocation
 from hearth.net.cluster.sessions.records import SessionRecord, SessionState
 from hearth.net.gateway.protocol import Identify as GatewayIdentify
+from hearth.net.gateway.protocol import ReadMarks, _IdentifyFields, _Qos
 from hearth.net.gateway.protocol import Resume as GatewayResume
-from hearth.net.gateway.protocol import _IdentifyFields, _Qos
 from hearth.net.gateway.protocol import _Payload as GatewayPayload
 from hearth.net.gateway.ready_user import Capability
 from hearth.net.gateway.request_log import _LoginPayload
@@ -199,6 +199,7 @@ FORMATS: dict[str, object] = {
     "gateway_opcode": _Opcode,
     "gateway_payload": GatewayPayload,
     "gateway_qos": _Qos,
+    "gateway_read_marks": ReadMarks,
     "gateway_resume": GatewayResume,
     "gateway_sessions": SessionFile,
     "gif_rendition": Rendition,

@@ -458,6 +458,8 @@ async def test_records_for_deleted_channels_and_users_are_dropped(
     assert await populated.read_states(BOB) == [here]
     assert await populated.read_states(ANN) == [entities.read_state]
     assert await populated.read_states(78) == []
+    assert await populated.find_read_states([(BOB, CHANNEL), (ANN, 77)]) == [here]
+    assert await populated.aggregate_ids(78) == ([], [])
     assert await populated.check() == []
 
 

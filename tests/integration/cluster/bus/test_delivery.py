@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from hearth.actions.users.read_marks import ReadMark, save_read_marks
 from hearth.core.guilds.members import Member
 from hearth.core.ports.broker import RETENTION_S, Publication
 from hearth.net.cluster.bus import subscriber
@@ -200,3 +201,11 @@ async def test_a_replica_outlasts_eviction_and_handover(
         await asyncio.gather(cluster.hand_over(), worker.say(text))
     await worker.catch_up()
     assert messages(bob) == [("CREATE", text) for text in ("one", "two", "there", "back")]
+
+
+async def test_a_batch_of_read_marks_reaches_another_worker(
+    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
+) -> None:
+    other, message_id = await cluster.add_worker(), await worker.say("one")
+    assert not await save_read_marks(other.runtime, [ReadMark(BOB, TEXT, message_id, 0)])
+    assert (await next_event(bob, "MESSAGE_ACK"))["message_id"] == str(message_id)
