@@ -9,8 +9,10 @@ import logging
 import os
 import socket
 import ssl
+from collections.abc import Callable
 from contextlib import suppress
 from contextvars import copy_context
+from functools import cache
 from selectors import EVENT_READ, EVENT_WRITE
 from typing import Any, Literal, cast
 
@@ -55,6 +57,21 @@ def _awaited_event(error: ssl.SSLError) -> int:
     return EVENT_READ if isinstance(error, ssl.SSLWantReadError) else EVENT_WRITE
 
 
+@cache
+def _scratch_context() -> ssl.SSLContext:
+    return ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+
+
+def _clear_openssl_errors() -> None:
+    """Empty this thread's error queue, which Python does when it rejects a cipher list.
+
+    A failed write of a ticket or alert can leave an error there, even in a call that succeeds.
+    The next connection that has to wait for data would fail with it.
+    """
+    with suppress(ssl.SSLError):
+        _scratch_context().set_ciphers("")
+
+
 class TlsTransport(asyncio.Transport):
     """A TLS connection. Like asyncio's, it can't be half closed, and ignores late writes."""
 
@@ -72,6 +89,7 @@ class TlsTransport(asyncio.Transport):
         "_polled_events",
         "_protocol",
         "_read_event",
+        "_send",
         "_socket",
         "_unsent",
         "_write_event",
@@ -87,6 +105,8 @@ class TlsTransport(asyncio.Transport):
     ) -> None:
         self._loop, self._contextvars = asyncio.get_running_loop(), copy_context()
         self._socket, self._fd, self._peer = sock, sock.fileno(), peer
+        # `SSLSocket.send` only adds Python calls, which fan-out would pay for every session.
+        self._send: Callable[[Any], int] = getattr(cast(Any, sock)._sslobj, "write", sock.send)
         self._protocol = protocol
         self._handshake: asyncio.Future[bool] | None = handshake
         self._input: Literal["open", "ended", "failed", "discarded"] = "open"
@@ -181,11 +201,9 @@ class TlsTransport(asyncio.Transport):
         finished_handshake = None
         try:
             if self._handshake is not None:
-                # If the peer has left, this can succeed but leave an error in OpenSSL's per-thread
-                # queue. Reading at once keeps that error from hitting another connection.
                 self._socket.do_handshake()
                 finished_handshake, self._handshake = self._handshake, None
-            while record := self._socket.read(_RECORD_BYTES):
+            while record := self._socket.recv(_RECORD_BYTES):
                 records.append(record)
                 if len(records) == _RECORDS_PER_STEP:
                     self._renew_poll()
@@ -196,6 +214,8 @@ class TlsTransport(asyncio.Transport):
             self._poll(_awaited_event(error), self._write_event)
         except OSError:
             self._input = "failed"
+        if self._input != "open" or len(records) == _RECORDS_PER_STEP:
+            _clear_openssl_errors()
         if finished_handshake is not None:
             if not finished_handshake.done():
                 finished_handshake.set_result(True)
@@ -234,7 +254,7 @@ class TlsTransport(asyncio.Transport):
             self._unsent += data
         else:
             try:
-                sent = self._socket.write(data)
+                sent = self._send(data)
             except _WOULD_BLOCK:
                 sent = 0
             except OSError:
@@ -255,7 +275,7 @@ class TlsTransport(asyncio.Transport):
             for _ in range(_RECORDS_PER_STEP):
                 if not unsent:
                     break
-                del unsent[: self._socket.write(unsent)]
+                del unsent[: self._send(unsent)]
         except _WOULD_BLOCK as error:
             event = _awaited_event(error)
         except OSError:
@@ -299,6 +319,7 @@ class TlsTransport(asyncio.Transport):
             return
         except OSError:
             pass  # The peer hasn't answered yet, has sent more data, or has left.
+        _clear_openssl_errors()
         if self._input != "open":
             self.abort()
             return
@@ -311,6 +332,7 @@ class TlsTransport(asyncio.Transport):
         self._disconnect(None)
 
     def _fail(self) -> None:
+        _clear_openssl_errors()
         # The original error's traceback would form a reference cycle with the protocol.
         self._disconnect(ConnectionResetError("The TLS connection was lost."))
 

@@ -10,6 +10,7 @@ import struct
 import weakref
 from contextlib import ExitStack, suppress
 from contextvars import ContextVar
+from itertools import product
 
 import pytest
 from aiohttp import web
@@ -254,14 +255,22 @@ async def test_a_broken_connection_leaves_the_others_alone(rig):
     await server.wait_lost()
     assert "ZeroDivisionError" in rig.caplog.text
     rig.caplog.clear()
-    client = rig.dial()
-    await client.call(client.tls.do_handshake)
-    client.sock.send(client.outgoing.read())
-    client.reset()  # The session tickets can't be sent.
-    await bystander.send(b"ping")
-    await wait_until(lambda: served.data == b"ping")
-    served.transport.write(b"pong")
-    assert (await bystander.read(4), served.events) == (b"pong", [])
+    for records, notifies, resets in product((0, 40), (False, True), (False, True)):
+        # The server fails to send its session tickets, or its close_notify.
+        client = rig.dial()
+        await client.call(client.tls.do_handshake)
+        for _ in range(records):
+            client.tls.write(b"x")
+        if notifies:
+            with suppress(ssl.SSLWantReadError):
+                client.tls.unwrap()
+        client.sock.send(client.outgoing.read())
+        (client.reset if resets else client.sock.close)()
+        for _ in range(10):
+            await bystander.send(b"ping")
+            await asyncio.sleep(0)
+        served.transport.write(b"pong")
+        assert (await bystander.read(4), served.events) == (b"pong", [])
 
 
 @with_rig
