@@ -87,7 +87,7 @@ def create_http_server(
         max_line_size=MAX_REQUEST_LINE_BYTES,
         logger=http_logger,
     )
-    server.upgrade, server.fast_path = rest.upgrade, rest.try_fast_path
+    server.upgrade = rest.upgrade
     return rest, server
 
 

@@ -9,7 +9,6 @@ from hearth.core.errors import OTHER_NODE, SHUTTING_DOWN, ApiError
 from hearth.core.serialization import encode
 from hearth.net.cluster.client import ISOLATED_STATUS, ClusterClient
 from hearth.net.rest.app import ROLES, HttpApp
-from hearth.net.rest.fast_connection import PendingResponse
 from hearth.net.rest.responses import JSON
 
 RETRY_AFTER_S = 5
@@ -52,11 +51,6 @@ class RoleFilter:
         if self._isolated.is_set():
             return unavailable_response(request, ApiError(SHUTTING_DOWN))
         return await self._rest.handle(request)
-
-    def try_fast_path(self, data: bytes, peer: str, scheme: str) -> PendingResponse | None:
-        """Try the fast path if this node serves REST. See `HttpApp.try_fast_path`."""
-        serves = "rest" in self._roles and not self._isolated.is_set()
-        return self._rest.try_fast_path(data, peer, scheme) if serves else None
 
     def upgrade(self, transport: asyncio.Transport, data: bytes) -> bool:
         """Begin a gateway connection if this node serves it; see `HttpApp.upgrade`."""

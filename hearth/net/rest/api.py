@@ -2,7 +2,7 @@
 
 For each request under /api, `HttpApp` calls three methods of `RestApi` in order: `route` finds the
 operation, `call` authenticates the caller and hands over to the dispatcher, and `build_response`
-encodes the result. A request comes either from aiohttp or from the fast path (`FastRequest`).
+encodes the result.
 
 Routes come from the `@operation` decorators in `hearth/actions`, so a new endpoint needs no code
 here. Permissions and per-route rate limits are checked in `hearth/runtime/dispatch.py`.
@@ -11,9 +11,10 @@ here. Permissions and per-route rate limits are checked in `hearth/runtime/dispa
 import asyncio
 from collections.abc import Callable, Mapping
 from functools import lru_cache, partial
-from typing import Any, get_args
+from typing import Any
 from urllib.parse import unquote
 
+from aiohttp import web
 from msgspec import Struct, json
 
 from hearth.actions.messages.files.direct_uploads import ingest_referenced_uploads
@@ -26,10 +27,8 @@ from hearth.core.operations import (
     ANONYMOUS,
     OPERATIONS,
     UNSUPPORTED,
-    FileDownload,
     Operation,
     OperationResult,
-    PngImage,
     Principal,
 )
 from hearth.core.serialization import decode, encode
@@ -37,10 +36,8 @@ from hearth.net.compression.deflate import gzip_json
 from hearth.net.compression.policy import COMPRESSED_OPERATIONS
 from hearth.net.proxies import rate_limit_key
 from hearth.net.rest import oauth, versions
-from hearth.net.rest.bodies import Request, read_body, read_json, read_query
+from hearth.net.rest.bodies import read_body, read_query
 from hearth.net.rest.cached_documents import accepted_encodings
-from hearth.net.rest.fast_parser import FastRequest
-from hearth.net.rest.reference import DOCUMENT_PATHS
 from hearth.net.rest.responses import ApiResponse, rate_limit_headers
 from hearth.net.rest.router import Router, parse_path_params
 from hearth.net.rest.versions import MAX_AUDIT_REASON_LENGTH
@@ -84,8 +81,6 @@ class Route(Struct, frozen=True, gc=False, kw_only=True):
     """The parsed path parameters, or None if one is invalid."""
     context_params: tuple[str, ...]
     """Names of the extra parameters taken from the request, such as the client's IP address."""
-    is_json: bool
-    """Whether the response is always JSON or empty, which the fast path requires."""
     allows_cors: bool
     """Whether the response gets CORS headers."""
     version: int
@@ -105,8 +100,8 @@ class RestApi:
         self,
         runtime: Runtime,
         count_request: Callable[[Principal], None],
-        client_ip: Callable[[Request], str],
-        gateway_url: Callable[[Request], str],
+        client_ip: Callable[[web.BaseRequest], str],
+        gateway_url: Callable[[web.BaseRequest], str],
     ) -> None:
         self._runtime = runtime
         self._count_request = count_request
@@ -121,7 +116,7 @@ class RestApi:
             return self._resolve(method, path)
         return self._resolve_cached(method, path)
 
-    async def call(self, request: Request, route: Route) -> OperationResult:
+    async def call(self, request: web.BaseRequest, route: Route) -> OperationResult:
         """Authenticate the request and run its operation. Raises `ApiError`."""
         operation = route.operation
         if operation.scope.token_in_path:
@@ -148,7 +143,7 @@ class RestApi:
         return result
 
     async def build_response(
-        self, request: Request, route: Route, result: OperationResult
+        self, request: web.BaseRequest, route: Route, result: OperationResult
     ) -> ApiResponse:
         """Encode a JSON or empty result, with its rate limit headers."""
         operation = route.operation
@@ -179,14 +174,13 @@ class RestApi:
             raw_params=raw_params,
             params=params,
             context_params=_context_params_for(operation),
-            is_json=_always_returns_json(operation, path),
             allows_cors=oauth.allows_cors(operation),
             version=version,
             accepts_old_fields=versions.accepts_old_fields(version, operation),
             lists_threads=operation.name == "get_channel" and "/threads/" in path,
         )
 
-    async def _authenticate(self, request: Request, operation: Operation) -> Principal:
+    async def _authenticate(self, request: web.BaseRequest, operation: Operation) -> Principal:
         header = request.headers.get("Authorization")
         if header is not None:
             caller = await self._runtime.tokens.authenticate(header)
@@ -199,7 +193,7 @@ class RestApi:
             return ANONYMOUS
         raise ApiError(UNAUTHORIZED)
 
-    def _context_param(self, request: Request, name: str) -> str:
+    def _context_param(self, request: web.BaseRequest, name: str) -> str:
         if name == "address":
             return rate_limit_key(self._client_ip(request))
         if name == "gateway_url":
@@ -208,7 +202,7 @@ class RestApi:
 
     async def _read_request(
         self,
-        request: Request,
+        request: web.BaseRequest,
         route: Route,
         caller: Principal,
         params: dict[str, Any],
@@ -227,13 +221,10 @@ class RestApi:
             decoder = versions.LegacyDecoder(operation, request.rel_url.query, content).decode
         if operation.body is None:
             return content
-        if isinstance(request, FastRequest):
-            content.body = read_json(request, operation, decoder)
-        else:
-            uploader_id = operation.scope.uploader_id(caller, params)
-            content.body, content.uploads = await read_body(
-                runtime, uploader_id, request, operation, check, decoder
-            )
+        uploader_id = operation.scope.uploader_id(caller, params)
+        content.body, content.uploads = await read_body(
+            runtime, uploader_id, request, operation, check, decoder
+        )
         if runtime.files.presigner is not None:
             await ingest_referenced_uploads(runtime, caller.user_id, content.body)
         # The token may have been revoked during a long upload.
@@ -244,12 +235,12 @@ class RestApi:
         return content
 
 
-def _may_compress(request: Request, operation: Operation) -> bool:
+def _may_compress(request: web.BaseRequest, operation: Operation) -> bool:
     is_bot = request.headers.get("Authorization", "").startswith("Bot ")
     return operation.name in COMPRESSED_OPERATIONS and not is_bot
 
 
-async def _gzip_if_accepted(request: Request, body: bytes) -> bytes | None:
+async def _gzip_if_accepted(request: web.BaseRequest, body: bytes) -> bytes | None:
     if "gzip" not in accepted_encodings(request.headers.get("Accept-Encoding", "")):
         return None
     if len(body) > MAX_INLINE_GZIP_BYTES:
@@ -257,16 +248,9 @@ async def _gzip_if_accepted(request: Request, body: bytes) -> bytes | None:
     return gzip_json(body)
 
 
-def header_text(request: Request, name: str) -> str:
+def header_text(request: web.BaseRequest, name: str) -> str:
     """Return a header as text. Invalid UTF-8 becomes question marks."""
     return request.headers.get(name, "").encode(errors="replace").decode()
-
-
-def _always_returns_json(operation: Operation, path: str) -> bool:
-    if path in DOCUMENT_PATHS or path == oauth.AUTHORIZE_PATH or operation.returns is str:
-        return False
-    return_types = (operation.returns, *get_args(operation.returns))
-    return FileDownload not in return_types and PngImage not in return_types
 
 
 def _context_params_for(operation: Operation) -> tuple[str, ...]:

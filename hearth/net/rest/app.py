@@ -43,9 +43,6 @@ from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_conn
 from hearth.net.proxies import FORWARDED_FOR, TrustedProxies, is_local, normalize_ip, rate_limit_key
 from hearth.net.rest import companion, oauth, qr, unsubscribe
 from hearth.net.rest.api import RestApi, Route, header_text
-from hearth.net.rest.bodies import Request
-from hearth.net.rest.fast_connection import PendingResponse
-from hearth.net.rest.fast_parser import FastRequest, parse_fast_request
 from hearth.net.rest.files import FileRoutes, png_response
 from hearth.net.rest.http_server import ConnectionLimiter
 from hearth.net.rest.identity import IconRoutes
@@ -253,7 +250,7 @@ class HttpApp:
         except Exception as error:  # noqa: BLE001 - it is logged
             return await self._handle_error(request, error), name
 
-    async def _handle_error(self, request: Request, error: Exception) -> ApiResponse:
+    async def _handle_error(self, request: web.BaseRequest, error: Exception) -> ApiResponse:
         """Return the response to a request that has failed.
 
         Log errors that are not the client's.
@@ -266,7 +263,7 @@ class HttpApp:
         if isinstance(error, ApiError):
             await record_failed_request(self.runtime, request, error)
             return downgrade_error(request.path, error_response(error, wall()))
-        if isinstance(error, web.RequestPayloadError) and not isinstance(request, FastRequest):
+        if isinstance(error, web.RequestPayloadError):
             # Chunks or a Content-Encoding are invalid, so nothing after them can be read.
             request.content.feed_eof()
             return replace(error_response(ApiError(INVALID_JSON), wall()), closes_connection=True)
@@ -291,38 +288,11 @@ class HttpApp:
             path, request.headers, settings.direct_gifs, settings.identity, edit
         )
 
-    def client_ip(self, request: Request) -> str:
+    def client_ip(self, request: web.BaseRequest) -> str:
         """Return the address of the client, or "" for a Unix socket."""
         return self._proxies.client_ip(normalize_ip(request.remote), request.headers)
 
     # The API
-
-    def try_fast_path(self, data: bytes, peer: str, scheme: str) -> PendingResponse | None:
-        """Return a coroutine for the response if `data` qualifies for the fast path.
-
-        Otherwise return None, and aiohttp passes the request to `handle`.
-        """
-        request = parse_fast_request(data, peer, scheme)
-        if request is None or self.closing:
-            return None
-        try:
-            route = self._api.route(request.method, request.path)
-        except ApiError:
-            return None
-        return self._handle_fast_request(request, route) if route.is_json else None
-
-    async def _handle_fast_request(self, request: FastRequest, route: Route) -> ApiResponse:
-        api, now = self._api, self.runtime.clock.now
-        start = now()
-        try:
-            response = await api.build_response(request, route, await api.call(request, route))
-        except Exception as error:  # noqa: BLE001 - it is logged
-            response = await self._handle_error(request, error)
-        if route.allows_cors:
-            oauth.add_cors_headers(response)
-        response.closes_connection = self.draining
-        self.metrics.record_request(route.operation.name, response.status, now() - start)
-        return response
 
     async def _handle_api_request(
         self, request: web.BaseRequest, route: Route
@@ -342,7 +312,7 @@ class HttpApp:
     ) -> ApiResponse | web.StreamResponse:
         """Render a result of any type: JSON, file, image or text."""
         value = result.value
-        if route.is_json or not isinstance(value, FileDownload | PngImage | str):
+        if not isinstance(value, FileDownload | PngImage | str):
             return await self._api.build_response(request, route, result)
         headers = parse_headers(rate_limit_headers(result.limit, self.runtime.clock.wall()))
         if isinstance(value, FileDownload):
@@ -363,7 +333,7 @@ class HttpApp:
 
     # The gateway
 
-    def gateway_url(self, request: Request) -> str:
+    def gateway_url(self, request: web.BaseRequest) -> str:
         """Return the URL of the gateway for this caller, without a query."""
         return self._gateway_url(
             normalize_ip(request.remote), request.headers, request.scheme, request.host

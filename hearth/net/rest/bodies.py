@@ -12,13 +12,12 @@ from msgspec import Struct
 from multidict import MultiDict
 
 from hearth.actions.messages.files.attachments import receive_upload
-from hearth.core.errors import BODY_TOO_LARGE, ApiError, invalid_form
+from hearth.core.errors import ApiError, invalid_form
 from hearth.core.json_limits import MAX_TEXT_BYTES, too_large
 from hearth.core.messages.files.attachments import MAX_ATTACHMENTS, Upload
 from hearth.core.messages.files.blobs import CHUNK_BYTES
 from hearth.core.operations import Operation, RawBody
 from hearth.core.serialization import decode_query
-from hearth.net.rest.fast_parser import FastRequest
 from hearth.net.rest.multipart import BoundedMultipartReader, read_text
 from hearth.net.rest.responses import JSON
 from hearth.net.rest.urlencoded import parse_form
@@ -35,18 +34,8 @@ MAX_CACHED_QUERY_LENGTH = 64
 
 Uploads = tuple[Upload, ...]
 
-Request = web.BaseRequest | FastRequest
-
 Decoder = Callable[[Any, bytes], Any]
 """Decodes JSON into a form. It depends on the API version."""
-
-
-def read_json(request: FastRequest, operation: Operation, decode: Decoder) -> Any:
-    """Return the body of a fast-path request as the operation's form, as `read_body` does."""
-    form = operation.body
-    if len(request.body) > operation.body_bytes:
-        raise ApiError(BODY_TOO_LARGE)
-    return decode(form, request.body or (b"[]" if operation.body_is_list else b"{}"))
 
 
 async def read_body(
@@ -85,12 +74,10 @@ async def read_body(
     raise _content_type_error("Expected \"Content-Type\" header to be one of {'application/json'}.")
 
 
-def read_query(request: Request, operation: Operation) -> Any:
+def read_query(request: web.BaseRequest, operation: Operation) -> Any:
     """Return the request's query as the operation's form. Raises 50035."""
     assert operation.query is not None
-    text = (
-        request.query_text if isinstance(request, FastRequest) else request.rel_url.raw_query_string
-    )
+    text = request.rel_url.raw_query_string
     if operation.query.__struct_config__.frozen and len(text) <= MAX_CACHED_QUERY_LENGTH:
         return _decode_query_cached(operation.query, text)
     return decode_query(operation.query, request.rel_url.query)

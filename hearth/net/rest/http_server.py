@@ -7,7 +7,7 @@ tests/integration/rest/test_slow_clients.py and tests/sfu/test_tcp.py check that
 
 import asyncio
 import logging
-import math
+import select
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
@@ -17,14 +17,6 @@ from aiohttp import web
 from aiohttp.web_protocol import RequestHandler
 
 from hearth.net.proxies import normalize_ip, rate_limit_key
-from hearth.net.rest.fast_connection import (
-    KEEPALIVE_TIMEOUT_S,
-    WRITE_TIMEOUT_FACTOR,
-    FastConnection,
-    FastPathHandler,
-    is_readable,
-)
-from hearth.net.rest.fast_parser import API_PREFIXES, RequestTracker
 from hearth.util.shared_counters import SharedCounter
 
 logger = logging.getLogger(__name__)
@@ -32,11 +24,11 @@ logger = logging.getLogger(__name__)
 DRAIN_POLL_INTERVAL_S = 0.05
 """Polling interval for idle connections during shutdown."""
 
-FAST_PATH_STREAK = 16
-"""Consecutive API calls after which a connection leaves aiohttp.
+KEEPALIVE_TIMEOUT_S = 150.0
+"""Time that a connection can idle between two requests. Proxies close theirs earlier."""
 
-Switching there and back costs about as much as the fast path saves on that many calls.
-"""
+WRITE_TIMEOUT_FACTOR = 4
+"""Time to wait for a client that does not read its response, as a multiple of `head_timeout_s`."""
 
 
 def is_media(data: bytes) -> bool:
@@ -123,10 +115,6 @@ class HttpServer(web.Server):
         """Creates the protocol for a media connection, given a close callback."""
         self.upgrade: Callable[[asyncio.Transport, bytes], bool] | None = None
         """Tries to upgrade a connection to WebSocket directly, four times faster than aiohttp."""
-        self.fast_path: FastPathHandler | None = None
-        """Handles common API requests in 20% less time than aiohttp."""
-        self.fast_connections: dict[FastConnection, None] = {}
-        """The connections that are currently on this fast path."""
         self.new_connections: dict[_ProtocolSniffer, None] = {}
         """The connections that have sent nothing yet."""
 
@@ -138,18 +126,6 @@ class HttpServer(web.Server):
         """Return the protocol of a connection that sends HTTP."""
         return _AiohttpConnection(self, loop=self._loop, **self._kwargs)
 
-    def release(self, key: str) -> None:
-        """Stop counting a connection for its address."""
-        self.limiter.release(key)
-
-    def hand_to_aiohttp(
-        self, transport: asyncio.Transport, key: str, accepted_at: float, data: bytes
-    ) -> None:
-        """Give a connection to aiohttp, with the data of its next request."""
-        handler = self()
-        handler.key, handler.accepted_at = key, accepted_at
-        _switch_protocol(transport, handler, data)
-
     @property
     def has_new_connections(self) -> bool:
         """Whether a connection has sent no request so far."""
@@ -158,11 +134,10 @@ class HttpServer(web.Server):
             for handler in self._connections
         )
 
-    def clients(self) -> "list[_ProtocolSniffer | FastConnection | _AiohttpConnection]":
+    def clients(self) -> "list[_ProtocolSniffer | _AiohttpConnection]":
         """Return all open connections."""
         return [
             *self.new_connections,
-            *self.fast_connections,
             *cast("Iterable[_AiohttpConnection]", self._connections),
         ]
 
@@ -187,12 +162,9 @@ class HttpServer(web.Server):
 
     async def shutdown(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
         """Close all connections. Running requests get `timeout` seconds twice, as in aiohttp."""
-        self.fast_path = None  # A connection that left aiohttp now would miss the shutdown.
         for connection in list(self.new_connections):
             connection.abort()
-        deadline = math.inf if timeout is None else self._loop.time() + 2 * timeout
-        finishing = [connection.finish(deadline) for connection in self.fast_connections]
-        await asyncio.gather(super().shutdown(timeout), *finishing)
+        await super().shutdown(timeout)
 
     def sweep(self) -> None:
         """Close connections that are too slow."""
@@ -216,20 +188,18 @@ class _ProtocolSniffer(asyncio.Protocol):
     Its first bytes tell whether it belongs to the media server, the gateway or HTTP.
     """
 
-    __slots__ = ("_key", "_loop", "_peer", "_server", "_transport", "accepted_at")
+    __slots__ = ("_key", "_loop", "_server", "_transport", "accepted_at")
 
     def __init__(self, server: HttpServer, loop: asyncio.AbstractEventLoop) -> None:
         self._server = server
         self._loop = loop
         self._transport: asyncio.Transport | None = None
         self._key: str | None = None
-        self._peer = ""
         self.accepted_at = 0.0
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         server, self._transport = self._server, cast(asyncio.Transport, transport)
-        self._peer = _peer_address(transport)
-        self._key = server.limiter.acquire(self._peer)
+        self._key = server.limiter.acquire(_peer_address(transport))
         if self._key is None:
             server.rejected += 1
             self._transport.abort()
@@ -252,13 +222,9 @@ class _ProtocolSniffer(asyncio.Protocol):
         if server.upgrade is not None and server.upgrade(transport, data):
             server.limiter.release(key)
             return
-        if server.fast_path is None:
-            server.hand_to_aiohttp(transport, key, self.accepted_at, data)
-        else:
-            connection = FastConnection(
-                server, server.fast_path, transport, self._peer, key, self.accepted_at
-            )
-            _switch_protocol(transport, connection, data)
+        handler = server()
+        handler.key, handler.accepted_at = key, self.accepted_at
+        _switch_protocol(transport, handler, data)
 
     def connection_lost(self, exc: BaseException | None) -> None:
         if self._key is not None:
@@ -269,7 +235,7 @@ class _ProtocolSniffer(asyncio.Protocol):
     def close_if_idle(self, since: float) -> None:
         """Close the connection if it has been idle since `since` and has no unread data."""
         transport = self._transport
-        if self.accepted_at <= since and transport is not None and not is_readable(transport):
+        if self.accepted_at <= since and transport is not None and not _is_readable(transport):
             transport.close()
 
     def timeout_reason(self, now: float) -> str | None:
@@ -287,6 +253,16 @@ def _peer_address(transport: asyncio.BaseTransport) -> str:
     return normalize_ip(peer[0]) if isinstance(peer, tuple) and peer else ""  # pyright: ignore[reportUnknownArgumentType]
 
 
+def _is_readable(transport: asyncio.BaseTransport) -> bool:
+    """Return whether the socket has data that the event loop has not read yet."""
+    sock = transport.get_extra_info("socket")
+    if sock is None:
+        return True  # The TLS connection is closed, and its protocol is about to find out.
+    poll = select.poll()
+    poll.register(sock.fileno(), select.POLLIN)
+    return bool(poll.poll(0))
+
+
 def _switch_protocol(transport: asyncio.Transport, protocol: asyncio.Protocol, data: bytes) -> None:
     """Give a connection to `protocol`, with the first `data`."""
     transport.set_protocol(protocol)
@@ -298,13 +274,11 @@ class _AiohttpConnection(RequestHandler):
     """A connection that aiohttp serves, with its state at the last sweep."""
 
     __slots__ = (
+        "_head_started_at",
         "_last_request",
         "_received_at",
         "_request_seen_at",
         "_stalled_at",
-        "_started_at",
-        "_streak",
-        "_tracker",
         "_unsent_bytes",
         "accepted_at",
         "key",
@@ -315,48 +289,20 @@ class _AiohttpConnection(RequestHandler):
         self.accepted_at = 0.0
         self.key: str | None = None
         """The key for `ConnectionLimiter.release`."""
-        self._started_at = self._received_at = self._loop.time()
+        self._received_at = self._loop.time()
+        self._head_started_at: float | None = self._received_at
         self._last_request: web.BaseRequest | None = None
         self._request_seen_at = 0.0
         self._unsent_bytes = 0
         self._stalled_at = 0.0
-        self._streak = 0
-        self._tracker = RequestTracker()
 
     def data_received(self, data: bytes) -> None:
         self._received_at = self._loop.time()
-        self._streak = self._streak + 1 if data.startswith(API_PREFIXES) else 0
-        if self._streak <= FAST_PATH_STREAK or not self._return_to_fast_path(data):
-            self._tracker.feed(data)
-            super().data_received(data)
-
-    def _return_to_fast_path(self, data: bytes) -> bool:
-        """Leave aiohttp if it is idle and `data` is a fast-path request; return whether it was.
-
-        Browsers and reverse proxies mix API calls with pages and files on one connection.
-        """
-        server, transport, key = cast(HttpServer | None, self._manager), self.transport, self.key
-        if server is None or server.fast_path is None or transport is None or key is None:
-            return False
-        if not self._is_idle() or self._paused:
-            return False
-        if not self._tracker.is_at_boundary(self._request_count):
-            return False
-        peer = _peer_address(transport)
-        call = server.fast_path(data, peer, "http" if self.ssl_context is None else "https")
-        if call is None:
-            self._streak = 0
-            return False
-        # Without these two, aiohttp cleans up but the connection stays open and counted.
-        self.transport = self.key = None
-        self.connection_lost(None)
-        connection = FastConnection(
-            server, server.fast_path, transport, peer, key, self.accepted_at
-        )
-        transport.set_protocol(connection)
-        connection.connection_made(transport)
-        connection.start(call)
-        return True
+        super().data_received(data)
+        if self._messages:
+            self._head_started_at = None
+        elif data and self._head_started_at is None and self._is_idle():
+            self._head_started_at = self._received_at
 
     def _is_idle(self) -> bool:
         """Return whether aiohttp has written every response and waits for the next request."""
@@ -366,8 +312,9 @@ class _AiohttpConnection(RequestHandler):
         if self.key is not None and self._manager is not None:
             cast(HttpServer, self._manager).limiter.release(self.key)
             self.key = None
+        if self._current_request is not None and self._current_request.content.is_eof():
+            self._current_request = None  # aiohttp would discard the body, although it's complete.
         super().connection_lost(exc)
-        self._tracker.close()
         self._last_request = None
 
     def abort(self) -> None:
@@ -382,7 +329,7 @@ class _AiohttpConnection(RequestHandler):
         if transport is None or not self._is_idle():
             return
         answered = self._next_keepalive_close_time - KEEPALIVE_TIMEOUT_S
-        if max(answered, self._received_at) <= since and not is_readable(transport):
+        if max(answered, self._received_at) <= since and not _is_readable(transport):
             self.force_close()
 
     def timeout_reason(self, now: float) -> str | None:
@@ -390,8 +337,8 @@ class _AiohttpConnection(RequestHandler):
         server, transport = cast(HttpServer | None, self._manager), self.transport
         if server is None or transport is None:
             return None
-        if not self._request_count:
-            return "head" if now - self._started_at > server.head_timeout_s else None
+        if self._head_started_at is not None:
+            return "head" if now - self._head_started_at > server.head_timeout_s else None
         if self._paused:
             remaining = transport.get_write_buffer_size()
             if remaining != self._unsent_bytes or not self._stalled_at:

@@ -3,6 +3,8 @@
 import re
 from contextlib import suppress
 
+from aiohttp import web
+
 from hearth.actions.bots.interactions.responses import application_id_from_token
 from hearth.actions.bots.request_log import (
     find_application_by_revoked_token,
@@ -12,7 +14,6 @@ from hearth.actions.bots.request_log import (
 from hearth.core.bots.interactions.tokens import parse_claims
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.operations import ANONYMOUS, OPERATIONS
-from hearth.net.rest.bodies import Request
 from hearth.net.rest.oauth import authenticate_header
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.overload import is_overload_error
@@ -24,7 +25,7 @@ _SAFE_SEGMENT = re.compile(r"\d{1,20}|@?[a-z][a-z0-9_-]{0,31}|", re.ASCII)
 """Parts of a path that are IDs or words of the API. Tokens are longer."""
 
 
-async def record_failed_request(runtime: Runtime, request: Request, exc: ApiError) -> None:
+async def record_failed_request(runtime: Runtime, request: web.BaseRequest, exc: ApiError) -> None:
     """Record a rejected request if it has a token of an application or of its interactions."""
     if exc.error.status in (202, 503):  # 202 asks to wait. During a 503, nothing can be stored.
         return
@@ -60,7 +61,7 @@ async def _record_failed_callback(runtime: Runtime, token: str) -> None:
         await dispatch(runtime, OPERATIONS["note_refused_answer"], ANONYMOUS, params)
 
 
-def _subject(request: Request) -> str:
+def _subject(request: web.BaseRequest) -> str:
     """Return the method and path of a request, without tokens and without the query."""
     parts = request.path.split("/")
     path = "/".join(part if _SAFE_SEGMENT.fullmatch(part) else "…" for part in parts)

@@ -103,6 +103,7 @@ class _SingleWriteResponse(web.StreamResponse):
         if transport is None or transport.is_closing():
             raise ConnectionResetError("the client is gone")
         transport.write(bytes(self._response))
+        del self._response  # aiohttp keeps this object for as long as the connection idles.
         if protocol.writing_paused:
             await request.writer.drain()
         return None

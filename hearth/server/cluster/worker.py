@@ -64,7 +64,6 @@ async def serve_node_worker(
         client.isolation_hooks.append(gateway.request_reconnect)
         roles = RoleFilter(services.rest, config.cluster.roles, client)
         services.http.request_handler, services.http.upgrade = roles.handle, roles.upgrade
-        services.http.fast_path = roles.try_fast_path
         voice = NodeVoice(config, services, client)
         start_sweeps(runtime, gateway, services.http, client.evict_idle)
         runtime.tasks.start(_monitor(client, discovery, gateway), name="watch")
