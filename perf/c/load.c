@@ -14,7 +14,7 @@
  * irc n= [posters=4 window=64 wait=120]
  *     opens n members of #room and posters that stay outside (so #room must not be +n).
  * run requests= [conns=1 expect=0 count= | seconds= | rate= seconds=] [size=400 wait=30]
- *     [side= side_conns=0] [capture=] [times=] [sleeps=0] [seed=0] [shared=0]
+ *     [side= side_conns=0] [capture=] [sleeps=0] [seed=0] [shared=0]
  *     sends messages over `conns` keep-alive HTTP connections. `requests` is a file of lines
  *     "METHOD PATH AUTHORIZATION", used in turn; a POST carries a message whose content of `size`
  *     bytes begins with a mark. Closed loop (no rate): a connection sends its next when its last
@@ -24,7 +24,6 @@
  *     With a `seed`, messages come at random moments, like those of independent people.
  *     sleeps=1 leaves the core to others until something is due or arrives.
  *     shared=1 ignores deliveries, because other load generators post too.
- *     `times` is a file that gets the time of each answer in ns, one a line.
  *     `capture` stores one frame as delivered. "gaps" counts deliveries whose `s` did not follow
  *     the last one of their session (all of them with a floor, which never counts). With irc
  *     sessions `requests` is not given and `size` is the text of a message; `conns` of those that
@@ -33,8 +32,6 @@
  *     on the monotonic clock, in ns.
  * idle seconds=           reads and beats for so long
  * logout                  closes all gateway sessions with code 1000, so that none can resume
- * stall k= [bytes=4096] | unstall
- *     stops reading (and beating) the first k open sessions (receive buffer cut to `bytes`); reads them again.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -231,7 +228,6 @@ static void begin_run(void) {
     double seconds = number("seconds", 0);
     job.count = job.rate ? (int64_t)((double)job.rate * seconds) : (int64_t)number("count", 0);
     snprintf(job.capture, sizeof job.capture, "%s", word("capture", ""));
-    job.times = word("times", "")[0] ? fopen(word("times", ""), "w") : NULL;
     job.sent = job.acked = job.done = job.delivered = job.surplus = job.late = job.gaps = 0;
     job.side_next = 0;
     memset(&job.ack, 0, sizeof job.ack);
@@ -282,8 +278,6 @@ static void end_run(const char *error) {
     for (int i = 100; i < 600; i++)
         if (!error && i / 100 != 2 && job.status[i])
             error = "refused";
-    if (job.times)
-        fclose(job.times);
     finish(error);
     double seconds = (double)(job.last_done - job.begun) / 1e9;
     printf(",\"messages\":%ld,\"acked\":%ld,\"deliveries\":%ld,\"seconds\":%.6f,\"gaps\":%ld", job.sent,
@@ -313,31 +307,6 @@ static void end_run(const char *error) {
     mark_base += (uint32_t)job.sent;
 }
 
-static void stall(int k, int bytes) {
-    for (int i = 0; k > 0 && i < session_count; i++) {
-        conn *c = sessions[i];
-        if (c->state != LIVE || c->stalled)
-            continue;
-        k--;
-        c->stalled = 1;
-        setsockopt(c->fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
-        epoll_ctl(poller, EPOLL_CTL_DEL, c->fd, NULL);
-    }
-}
-
-static void unstall(void) {
-    int bytes = 1 << 20;
-    for (int i = 0; i < session_count; i++) {
-        conn *c = sessions[i];
-        if (!c->stalled)
-            continue;
-        c->stalled = 0;
-        setsockopt(c->fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes);
-        setsockopt(c->fd, IPPROTO_TCP, TCP_WINDOW_CLAMP, &bytes, sizeof bytes);
-        watch(c);
-    }
-}
-
 static void log_out(void) {
     static const char frame[] = "\x88\x82\0\0\0\0\x03\xe8"; /* close, a zero mask, code 1000 */
     for (int i = 0; i < session_count; i++)
@@ -363,16 +332,8 @@ static void begin(void) {
     } else if (!strncmp(command, "idle ", 5)) {
         job.what = IDLING;
         job.deadline = job.begun + (int64_t)(number("seconds", 1) * 1e9);
-    } else if (!strncmp(command, "stall ", 6)) {
-        stall((int)number("k", 1), (int)number("bytes", 4096));
-        finish(NULL);
-        printf("}\n");
     } else if (!strncmp(command, "logout", 6)) {
         log_out();
-        finish(NULL);
-        printf("}\n");
-    } else if (!strncmp(command, "unstall", 7)) {
-        unstall();
         finish(NULL);
         printf("}\n");
     } else {
@@ -388,7 +349,7 @@ static int64_t tick(void) {
         next_sweep = now + 100000000;
         for (int i = 0; i < session_count; i++) {
             conn *c = sessions[i];
-            if (c->kind == GATEWAY && c->state == LIVE && !c->stalled && c->next_beat <= now)
+            if (c->kind == GATEWAY && c->state == LIVE && c->next_beat <= now)
                 beat(c, now);
         }
     }

@@ -40,7 +40,6 @@ HEADLINES = {
 _WSS = "4 users posting to 1,000 sessions, with TLS and WebSockets"
 _OVERLOAD = "twice the capacity for 40 seconds, 500 online"
 _YEAR = "1 million messages, 10,000 files"
-_PACED = "600 guilds on {}, 20 messages/s per node"
 _COSTS = "CPU of leaders / workers / Cassandra / PostgreSQL / Valkey"
 _TUNNEL = "HTTPS only, {}: Chromium / Firefox"
 _PHONE = "9 Mbit/s, 170 ms, 4× CPU throttling"
@@ -66,23 +65,17 @@ METRICS = {
         "MB",
     ),
     "year.small.audio": MetricLabel(EVENING, "the same load", "audio lost", "packets"),
-    "year.small.delay": MetricLabel(EVENING, "the same load", "audio delay p99", "ms"),
-    "year.small.ack": MetricLabel(EVENING, "the same load", "ack p99", "ms"),
     "overload.goodput": MetricLabel(EVENING, _OVERLOAD, "messages accepted / at capacity", "×"),
     "overload.p99": MetricLabel(EVENING, _OVERLOAD, "delivery p99", "ms"),
     "overload.lost": MetricLabel(EVENING, _OVERLOAD, "acknowledged and lost", "messages"),
     "overload.memory": MetricLabel(EVENING, _OVERLOAD, "peak memory / at capacity", "×"),
     "overload.recovery": MetricLabel(EVENING, _OVERLOAD, "time until shedding ends afterward", "s"),
     "wss": MetricLabel(DELIVERY, _WSS, "deliveries per second / InspIRCd", "×"),
-    "wss.cpu": MetricLabel(DELIVERY, _WSS, "CPU per delivery / InspIRCd", "×"),
     "tls": MetricLabel(
         DELIVERY, "one message to 1,000 sessions with TLS", "CPU per delivery / plain TCP", "×"
     ),
     "fanout1000": MetricLabel(
         DELIVERY, "one message to 1,000 sessions", "CPU per delivery / C program", "×"
-    ),
-    "throughput": MetricLabel(
-        DELIVERY, "4 users posting to 1,000 sessions", "deliveries per second / InspIRCd", "×"
     ),
     "latency": MetricLabel(
         DELIVERY, "10 messages/s to 1,000 sessions", "delivery p99 / C program", "×"
@@ -144,20 +137,21 @@ METRICS = {
     "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),
     "valkey.message": MetricLabel(CLUSTER, "a message with one reader", "Valkey memory", "KB"),
     "outage.kill": MetricLabel(CLUSTER, "leader is killed", "chat downtime", "s"),
-    "outage.stop": MetricLabel(CLUSTER, "leader shuts down cleanly", "chat downtime", "s"),
     **{
         f"scaleout.{key}": MetricLabel(CLUSTER, *label)
         for key, *label in (
-            ("paced", _PACED.format("1 node"), "CPU per message, including idle work", "ms"),
-            ("growth6", _PACED.format("6 nodes"), "CPU per message / 1 node", "×"),
-            ("share6", _PACED.format("6 nodes"), "busiest node's share of CPU", "%"),
+            (
+                "growth6",
+                "600 guilds on 6 nodes, 20 messages/s each",
+                "CPU per message / 1 node",
+                "×",
+            ),
             ("post", "3 nodes at full load: a message with one reader", _COSTS, "ms"),
             ("spread", "6 nodes at full load: a message with a reader on each", _COSTS, "ms"),
             ("page", "3 nodes at full load: a page of 50 messages", _COSTS, "ms"),
             ("login", "3 nodes at full load: a first login", _COSTS, "ms"),
             ("change", "a presence change", "CPU / traffic / table, per node", "µs / B / B"),
-            ("guild", "100 sessions in a guild of 100,000", "worker heap", "MB"),
-            ("guild.full", "the same with a full replica", "worker heap", "MB"),
+            ("guild.full", "a full replica of a guild of 100,000", "worker heap", "MB"),
         )
     },
 }

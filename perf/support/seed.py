@@ -32,9 +32,6 @@ from hearth.store.secret_key import load_secret_key
 DATABASE = "metadata.db"
 """The metadata's file name in the data directory."""
 
-under: Path | None = None
-"""A data directory to build on (`run.py --year`)."""
-
 BOT_FLAGS = 1 << 13 | 1 << 15 | 1 << 19
 API = "/api/v10"
 
@@ -59,17 +56,14 @@ class SeededGuild:
     bot_token: str
 
 
-def create_guild(
-    data: Path, members: int, channels: int = 1, private: bool = False, age_s: int = 0
-) -> SeededGuild:
+def create_guild(data: Path, members: int, channels: int = 1, private: bool = False) -> SeededGuild:
     """Create a guild with `members` users, an owner and an administrator bot.
 
     If `private` is set, only role i sees channel i, and member j has role j modulo `channels`. So
-    each channel has members / channels listeners. Everything is `age_s` old. The guild is added to
-    the data in `under`, if that is set.
+    each channel has members / channels listeners.
     """
-    prepare_directory(data, under)
-    ids, wall_ms = SnowflakeGenerator(0), int((time.time() - age_s) * 1000)
+    prepare_directory(data, None)
+    ids, wall_ms = SnowflakeGenerator(0), int(time.time() * 1000)
 
     def new() -> int:
         return ids.generate(wall_ms)

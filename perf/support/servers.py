@@ -90,7 +90,7 @@ def c_baseline(frame: Path | None = None) -> Server:
 INSPIRCD_CONFIG = """
 <server name="irc.local" description="perf" network="perf" id="97K">
 <admin name="perf" nick="perf" email="perf@localhost">
-<bind address="127.0.0.1" port="{port}" type="clients" {hooks}>
+<bind address="127.0.0.1" port="{port}" type="clients" hook="websocket" sslprofile="perf">
 <connect allow="*" timeout="60" pingfreq="3600" threshold="100000" commandrate="1000000"
   fakelag="no" resolvehostnames="no" useident="no" hardsendq="64M" softsendq="64M" recvq="1M"
   localmax="100000" globalmax="100000" limit="100000" maxchans="10">
@@ -101,9 +101,6 @@ INSPIRCD_CONFIG = """
 <options defaultmodes="t" splitwhois="no" syntaxhints="no">
 <performance softlimit="100000" somaxconn="4096" netbuffersize="65534" quietbursts="yes">
 <limits maxline="512">
-"""
-
-INSPIRCD_WSS_CONFIG = """
 <module name="sha1">
 <module name="ssl_gnutls">
 <module name="websocket">
@@ -114,8 +111,8 @@ INSPIRCD_WSS_CONFIG = """
 """
 
 
-def inspircd(wss: bool = False) -> Server:
-    """Start inspircd without flood and address limits. `wss` adds its TLS and WebSocket modules."""
+def inspircd() -> Server:
+    """Start inspircd with its TLS and WebSocket modules, and without flood and address limits."""
     program = shutil.which("inspircd") or shutil.which("inspircd", path="/usr/sbin:/usr/bin")
     if program is None:
         raise BenchmarkError("inspircd is needed: apt-get install inspircd")
@@ -123,10 +120,9 @@ def inspircd(wss: bool = False) -> Server:
     place.mkdir(parents=True, exist_ok=True)
     (place / "motd").write_text("perf\n")
     config = place / "inspircd.conf"
-    hooks = 'hook="websocket" sslprofile="perf"' if wss else ""
-    text = INSPIRCD_CONFIG.format(port=port, hooks=hooks, motd=place / "motd", pid=place / "pid")
-    config.write_text(text + (INSPIRCD_WSS_CONFIG.format(pem=_create_certificate()) if wss else ""))
+    paths = {"motd": place / "motd", "pid": place / "pid", "pem": _create_certificate()}
+    config.write_text(INSPIRCD_CONFIG.format(port=port, **paths))
     command = [program, "--nofork", "--nolog", "--runasroot", f"--config={config}"]
     server = Server("inspircd", command, port, speaks=False)
-    server.uses_tls = wss
+    server.uses_tls = True
     return server

@@ -6,7 +6,7 @@ enum state { WAIT_101, WAIT_HELLO, WAIT_READY, LIVE, GONE };
 typedef struct conn {
     int fd;
     struct ssl_st *tls;
-    unsigned char kind, state, compress, stalled, posts;
+    unsigned char kind, state, compress, posts;
     int token, guilds, frames;   /* GATEWAY: line of its token; GUILD_CREATEs and frames seen */
     int64_t s, next_beat;
     char *stash;                 /* the beginning of what has not arrived whole */
@@ -123,7 +123,6 @@ static struct {
     int64_t status[600];
     int64_t side_next;
     char capture[512], trouble[256];
-    FILE *times;
 } job;
 
 static uint32_t mark_base; /* marks go on rising from run to run, so a late one is known as late */

@@ -39,8 +39,6 @@ static size_t on_answer(conn *c, char *in, size_t count) {
         m->acked = 1;
         job.acked++;
         note(&job.ack, now - m->since);
-        if (job.times)
-            fprintf(job.times, "%ld\n", now - m->since);
         if (job.rate)
             c->message = -1; /* open loop: free for the next that is due */
         if (m->left <= 0)

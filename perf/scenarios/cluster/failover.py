@@ -63,7 +63,7 @@ async def _pause_s(crowd: ClusterGuild, outage: Outage, place: int) -> float:
     return traffic.pause_s(node)
 
 
-@scenario("outage.kill", "outage.stop")
+@scenario("outage.kill")
 def outage(scale: Scale) -> list[Result]:
     found: dict[str, Values] = {key: [] for key in FAILURES}
     with run_cluster() as nodes:

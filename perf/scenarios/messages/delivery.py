@@ -78,24 +78,14 @@ def fanout1000(scale: Scale) -> list[Result]:
     ]
 
 
-@scenario("throughput")
-def throughput(scale: Scale) -> list[Result]:
-    return _compare_with_inspircd(scale, "throughput", 1.1, tls=False)
-
-
-@scenario("wss", "wss.cpu")
+@scenario("wss")
 def wss(scale: Scale) -> list[Result]:
-    return _compare_with_inspircd(scale, "wss", 1.5, tls=True)
-
-
-def _compare_with_inspircd(scale: Scale, key: str, goal: float, *, tls: bool) -> list[Result]:
     """Let four connections post 400 bytes each, after their last message reached everyone."""
     n, count = scale.of(1000, 200), scale.of(1200, 100)
     seeded = seed_guild(n)
-    start = support_servers.hearth_with_tls if tls else support_servers.hearth
     with (
-        server_with_load(start, seeded.data) as (_, hearth),
-        server_with_load(support_servers.inspircd, tls) as (_, irc),
+        server_with_load(support_servers.hearth_with_tls, seeded.data) as (_, hearth),
+        server_with_load(support_servers.inspircd) as (_, irc),
     ):
         hearth.open(n, seeded.tokens)
         irc.ask("irc", 120, n=n, posters=4)
@@ -119,8 +109,8 @@ def _compare_with_inspircd(scale: Scale, key: str, goal: float, *, tls: bool) ->
     dearer = ratios(cpu["hearth"], cpu["inspircd"])
     result = f"{format_spread(faster)}; {median(rate['hearth']):.0f} a second"
     return [
-        Result(key, result, f"≥ {goal}", median(faster) >= goal, rate),
-        Result(f"{key}.cpu", format_spread(dearer), "", None, cpu),
+        Result("wss", result, "≥ 1.5", median(faster) >= 1.5, rate),
+        Result("wss.cpu", format_spread(dearer), "", None, cpu),
     ]
 
 
@@ -161,7 +151,7 @@ def latency(scale: Scale) -> list[Result]:
 
 @scenario("idle.plain", rounds=1)
 def idle(scale: Scale) -> list[Result]:
-    n, seconds = scale.of(10_000, 500), scale.of(300, 5)
+    n, seconds = scale.of(10_000, 500), scale.of(120, 5)
     seeded = seed_guild(n)
     support_servers.hearth(seeded.data).stop()  # Compile the modules first.
     with server_with_load(support_servers.hearth, seeded.data) as (server, load):

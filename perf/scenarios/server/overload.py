@@ -19,13 +19,13 @@ from typing import Any
 
 import uvloop
 from msgspec import json
-from perf.support.evening import dataset, deployment
-from perf.support.evening.page import TIMEOUT_S, wait_for
-from perf.support.evening.wire import READ_BYTES, Connection, Link
 from websockets.frames import Opcode
 
 from hearth.server.http import raise_open_file_limit
 from perf.support import harness
+from perf.support.evening import dataset, deployment
+from perf.support.evening.page import TIMEOUT_S, wait_for
+from perf.support.evening.wire import READ_BYTES, Connection, Link
 from perf.support.harness import BenchmarkError, Server, progress
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import API

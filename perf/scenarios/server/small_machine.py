@@ -19,15 +19,15 @@ import uvloop
 
 from hearth.core.ids import first_id
 from perf.scenarios.server.year_of_data import copy_dataset, wait_indexed, write_posts
-from perf.scenarios.voice.capacity import (
+from perf.scenarios.voice.forwarding import AUDIO_BYTES, FRAME_PACKETS, FRAMES_PER_S, run_at_rate
+from perf.support import harness, phone_photos, seed, servers
+from perf.support.calls import (
     AUDIO_SLOTS,
     VIDEO_SLOTS,
     VoiceGuild,
     report_bandwidth,
     send_video,
 )
-from perf.scenarios.voice.forwarding import AUDIO_BYTES, FRAME_PACKETS, FRAMES_PER_S, run_at_rate
-from perf.support import harness, phone_photos, seed, servers
 from perf.support.harness import BenchmarkError, LoadGenerator, Server, median, progress
 from perf.support.memory_sampler import MemorySampler
 from perf.support.registry import Result, Scale, scenario
@@ -192,7 +192,7 @@ async def run_evening(
         return Outcome(expected, received, seconds, core_percent, ack_p99_ms, delays)
 
 
-@scenario("year.small.memory", "year.small.audio", "year.small.delay", "year.small.ack")
+@scenario("year.small.memory", "year.small.audio")
 def smallmachine(scale: Scale) -> list[Result]:
     """Measure peak memory and audio loss in one round, starting with a cold page cache."""
     progress("  one core of this machine, not a real Raspberry Pi")

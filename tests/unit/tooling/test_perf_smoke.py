@@ -51,27 +51,26 @@ def test_generated_data_can_be_opened(tmp_path: Path) -> None:
         assert server.ready_seconds > 0
 
 
-def test_load_test_data_can_extend_a_year_of_use(
+def test_a_copy_of_the_year_of_data_is_consistent(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("HEARTH_PERF_CACHE", str(tmp_path / "cache"))
     lived = year_dataset.load_or_create(quick=True)
     assert (lived.files, len(lived.channels), len(lived.users)) == (100, year_dataset.CHANNELS, 40)
     assert year_dataset.load_or_create(quick=True) == lived
-    monkeypatch.setattr(seed, "under", lived.data)
-    created = seed.create_guild(tmp_path / "world" / "data", 3, 2)
-    config = load_config(None, str(created.data), "127.0.0.1:0")
+    seed.prepare_directory(data := tmp_path / "data", lived.data)
+    config = load_config(None, str(data), "127.0.0.1:0")
 
     async def look() -> None:
         async with open_runtime(config) as runtime:
             assert await check_stores(runtime) == []
             assert runtime.search.index is not None
             assert (await runtime.search.index.progress()).built
-            assert await runtime.metadata.guild_ids() == sorted((created.guild, lived.guild))
+            assert await runtime.metadata.guild_ids() == [lived.guild]
             last = runtime.log.last_id(lived.channels[0])
             assert last is not None
 
     asyncio.run(look())
-    blobs = list((created.data / "blobs").glob("??/??/*"))
+    blobs = list((data / "blobs").glob("??/??/*"))
     assert len(blobs) >= lived.files
     assert {path.stat().st_nlink for path in blobs} == {2}
