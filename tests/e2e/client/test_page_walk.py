@@ -23,6 +23,13 @@ WRONG_CLOCK = "{ const now = Date.now; Date.now = () => now() + 26 * 3600e3; }"
 PANELS = ["Members", "Mentions", "Pinned messages", "Unread", "Threads", "Saved", "Members"]
 OUTAGES = [None, "resume", None, "identify", None]
 
+SEEMS_LARGE = """{
+  const parse = JSON.parse;
+  const grow = (_, v) => v?.member_count && v.roles ? { ...v, member_count: 999 } : v;
+  JSON.parse = (text, reviver = grow) => parse(text, reviver);
+}"""
+"""Makes the page set a focus. A guild that is really large also withholds members' new names."""
+
 VISIT_ONLY = re.compile(r"|new|.*new messages? since.*|Mark as read|.*(seconds? ago|now)", re.I)
 """Lines that depend on when the user arrived."""
 
@@ -65,8 +72,11 @@ async def differences(live: Page, fresh: Page, panel: str, *, ordered: bool) -> 
             return "\n".join(unified_diff(a, b, "open", "reloaded", n=2, lineterm=""))
 
 
+@pytest.mark.parametrize("is_large", [False, True], ids=["small", "large"])
 @pytest.mark.parametrize("seed", seeds(1, 12))
-async def test_an_open_page_equals_a_reloaded_one(server: Server, browser: Browser, clients, seed):
+async def test_an_open_page_equals_a_reloaded_one(
+    server: Server, browser: Browser, clients, seed, is_large
+):
     for name in ("cat", "dan"):
         server.create_user(name)
     users = [*map(clients, ("ann", "bob", "cat", "dan"))]
@@ -75,13 +85,14 @@ async def test_an_open_page_equals_a_reloaded_one(server: Server, browser: Brows
         user.id = int((await user.get("/users/@me")).body["id"])
         if user.name != "ann":
             server.join(guild, user.name)
+    probe = PROBE + SEEMS_LARGE * is_large
     walk, rng = Walk(seed, users, guild, home), random.Random(seed)
     await walk.prepare()
     # All messages fit, so that both pages render the same ones.
     viewport = {"width": 1400, "height": 4000}
-    live = await WebUser.open(browser, server, "bob", PROBE + WRONG_CLOCK, viewport=viewport)
+    live = await WebUser.open(browser, server, "bob", probe + WRONG_CLOCK, viewport=viewport)
     fresh = WebUser(await live.page.context.new_page())
-    await fresh.page.add_init_script(PROBE)
+    await fresh.page.add_init_script(probe)
     path = home_path = f"/channels/{guild}/{home}"
     failures = []
     for number in range(size(5, 20)):
@@ -126,5 +137,6 @@ async def test_an_open_page_equals_a_reloaded_one(server: Server, browser: Brows
         channel = rng.choice([walk.home, *ids])
         path = f"/channels/{'@me' if walk.channels[channel] in (DM, GROUP) else guild}/{channel}"
     print(*walk.log, sep="\n")  # noqa: T201
+    assert failures or await live.page.evaluate("walk.hasFocus") == is_large
     assert not failures, "\n\n".join(failures)
     assert not [fault for fault in live.faults if "Failed to load resource" not in fault]

@@ -5,6 +5,7 @@ window.walk = {
   /** Whether the next RESUME names an unknown session, so that the page has to identify. */
   forgetSession: false,
   socket: null,
+  hasFocus: false,
 
   disconnect(forgetSession) {
     Object.assign(this, { offline: true, forgetSession });
@@ -41,6 +42,7 @@ window.WebSocket = class extends WebSocket {
   }
 
   send(data) {
+    walk.hasFocus ||= data.includes('"focus":');
     super.send(walk.forgetSession ? data.replace(/"session_id":"\w+"/, '"session_id":"0"') : data);
   }
 };

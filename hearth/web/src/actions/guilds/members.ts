@@ -7,6 +7,11 @@ export function subscribe(guildId: Id, channelId: Id, ranges: [number, number][]
   command(14, { guild_id: guildId, typing: true, activities: true, threads: false, channels: { [channelId]: ranges } });
 }
 
+/** Stop the updates of a guild's member list. */
+export function unsubscribe(guildId: Id): void {
+  command(14, { guild_id: guildId, channels: {} });
+}
+
 /** Request members by the beginning of their name. They arrive as an event. */
 export function findMembers(guildId: Id, query: string, limit = 10): void {
   command(8, { guild_id: guildId, query, limit, presences: true });

@@ -1,13 +1,14 @@
 // Members who can see a channel: first by separately shown roles, then online, then offline.
 import { createEffect, createMemo, createSignal, For, type JSX, on, onCleanup, onMount, Show } from "solid-js";
-import { subscribe } from "../../actions/guilds/members.ts";
+import { subscribe, unsubscribe } from "../../actions/guilds/members.ts";
 import { P, resolve } from "../../core/guilds/permissions.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
-import { worldOf } from "../../store/guilds/channels.ts";
+import { channels, worldOf } from "../../store/guilds/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { type Item, listKey, lists } from "../../store/guilds/lists.ts";
+import { isDormant } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
 import { CustomStatus } from "../users/CustomStatus.tsx";
@@ -77,12 +78,17 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   const window = createMemo(() => items().slice(first(), last()));
 
   // For a large community, the server sends the part of the list that is on screen.
+  const followed = createMemo(() => large() && !isDormant() && session.connection === "ready" && guildId());
+  const listOf = (channel?: Channel) => channel && listKey(channel.guild_id as Id, channel.member_list_id ?? "everyone");
+  // Channels with the same list share a subscription.
+  const source = createMemo<Id>((last) => (last && listOf(channels[last]) === listOf(props.channel) ? last : props.channel.id));
+  createEffect(on(followed, (id) => id && onCleanup(() => unsubscribe(id))));
   createEffect(
-    on([large, () => props.channel.id, () => Math.floor(first() / STEP), () => session.connection], ([big, channel, step, connection]) => {
-      if (!big || connection !== "ready") return;
+    on([followed, source, createMemo(() => Math.floor(first() / STEP))], ([id, channel, step]) => {
+      if (!id) return;
       const ranges: [number, number][] = [[0, STEP - 1]];
       for (const at of [step, step + 1]) if (at > 0) ranges.push([at * STEP, at * STEP + STEP - 1]);
-      subscribe(guildId(), channel, ranges);
+      subscribe(id, channel, ranges);
     }),
   );
   onMount(() => {

@@ -1,6 +1,7 @@
 // Notifications, sounds and badges of an open page. Loaded after the first page is on screen.
 import { createEffect, createMemo, createRoot, createSignal, on, onCleanup } from "solid-js";
 import { hearPreferences, loadPreferences, renew } from "../../actions/notifications/push.ts";
+import { startFocus } from "../../actions/messages/focus.ts";
 import { worker } from "../../actions/shell/worker.ts";
 import { playAlert } from "../../actions/voice/sounds.ts";
 import { avatarUrl } from "../../core/api/cdn.ts";
@@ -297,6 +298,7 @@ export function startAlerts(): void {
   if (started) return;
   started = true;
   joinWindows();
+  startFocus();
   addStore({
     reducers: {
       READY: catchUp,

@@ -1,5 +1,6 @@
 // The menu items that mark channels and communities as read.
 import { readAll, readGuild } from "../../actions/messages/messages.ts";
+import { refreshHeads } from "../../actions/notifications/recount.ts";
 import type { Channel, Id } from "../../core/api/types.ts";
 import { shell } from "../../i18n/shell.ts";
 import { channels } from "../../store/guilds/channels.ts";
@@ -15,7 +16,7 @@ const item = (run: () => Promise<unknown>): MenuItem => ({ text: shell.channels.
 /** Return the menu item for these channels, or nothing if all are read. */
 export function readChannels(list: readonly Channel[]): MenuItem[] {
   const unread = list.filter(waits);
-  return unread.length ? [item(() => readAll(unread))] : [];
+  return unread.length ? [item(() => refreshHeads(unread).then(() => readAll(unread)))] : [];
 }
 
 /** Return the menu item for these communities, or nothing if all their channels are read. */

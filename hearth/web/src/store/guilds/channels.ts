@@ -10,6 +10,7 @@ import { type Channel, ChannelType, type Guild, type Id, type Message, MessageTy
 import { serverNow } from "../../core/time/serverClock.ts";
 import { shell } from "../../i18n/shell.ts";
 import type { Reducers } from "../events.ts";
+import { confirmedFocus } from "../messages/focus.ts";
 import { markStale } from "../notifications/stale.ts";
 import { guildList, guilds, memberOf, nameIn, roles } from "./guilds.ts";
 import { place } from "../shell/place.ts";
@@ -216,6 +217,18 @@ export function setChannelActivity({ id, last_message_id, message_count }: Unrea
   setChannels(id, { last_message_id, message_count: message_count ?? undefined });
 }
 
+/** Replace a channel's newest message with the server's. */
+export function setLastMessage(channelId: Id, messageId: Id | null): void {
+  previousIds.delete(channelId);
+  setChannels(channelId, "last_message_id", messageId);
+}
+
+/** Return whether all events of a channel arrive. They always do if its history cannot be fetched. */
+export function isLive(channelId: Id, focus = confirmedFocus()): boolean {
+  const channel = channels[channelId];
+  return (focus[channel?.guild_id ?? ""]?.channels.includes(channelId) ?? true) || !may(channel, "READ_MESSAGE_HISTORY");
+}
+
 /** A forum's newest message is its newest active post. */
 function checkForum(post: Pick<Channel, "id" | "parent_id">): void {
   const forum = channels[post.parent_id ?? ""];
@@ -269,6 +282,7 @@ function uncount(channelId: Id, ids: Id[]): void {
   uncounted = ids[0];
   if (!channel) return;
   if (isThread(channel)) setChannels(channelId, "message_count", (count = 0) => Math.max(0, count - gone));
+  else if (!isLive(channelId)) return; // The server sends its new head.
   const previous = (previousIds.get(channelId) ?? []).filter((id) => !id || !ids.includes(id));
   previousIds.set(channelId, previous);
   if (!ids.includes(channel.last_message_id ?? "")) return;

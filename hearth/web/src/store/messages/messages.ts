@@ -4,7 +4,7 @@ import { createStore, produce, unwrap } from "solid-js/store";
 import { countVote, withVotes } from "../../core/messages/polls.ts";
 import { compare } from "../../core/api/snowflake.ts";
 import { type Emoji, type Id, type Message, MessageFlag, type Reaction } from "../../core/api/types.ts";
-import { channels } from "../guilds/channels.ts";
+import { channels, isLive } from "../guilds/channels.ts";
 import type { Reducers } from "../events.ts";
 import { myId } from "../users/session.ts";
 import { learn } from "../users/users.ts";
@@ -42,6 +42,9 @@ const changed = new Map<Id, number>();
 /** The number of each channel's last new message that had no loaded part to join. */
 const skipped = new Map<Id, number>();
 
+/** The number at which each channel was last found to have missed events. */
+const gaps = new Map<Id, number>();
+
 /** Return the present moment, for a page that is requested now. */
 export const moment = (): number => events;
 
@@ -77,6 +80,7 @@ export function place(
   batch(() => {
     // Events that overtook the page had nothing to change yet.
     stale ||= (full.atEnd && (skipped.get(channelId) ?? 0) > since) || page.some(({ id }) => !messages[id] && !gone.has(id) && (changed.get(id) ?? 0) > since);
+    stale ||= (gaps.get(channelId) ?? 0) > since;
     // Events that arrived since the request are newer than the page.
     put(page.filter(({ id }) => !messages[id] || (changed.get(id) ?? 0) <= since));
     const ids = page.map((message) => message.id).filter((id) => !gone.has(id));
@@ -135,6 +139,13 @@ export function outdate(channelId: Id): void {
   const stretch = stretches[channelId];
   if (stretch && viewed.has(channelId)) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
   else drop(channelId);
+}
+
+/** Mark a history and the pages on their way as stale. It stays for offline reading. */
+export function noteGap(channelId: Id): void {
+  gaps.set(channelId, ++events);
+  const stretch = stretches[channelId];
+  if (stretch) setStretches(channelId, { stale: true, missed: stretch.ids.at(-1) });
 }
 
 function change(id: Id, how: (message: Message) => void): void {
@@ -216,7 +227,7 @@ export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {
     const stretch = stretches[d.channel_id];
     if (!stretch?.atEnd) skipped.set(d.channel_id, ++events);
-    if (!stretch?.atEnd || gone.has(d.id)) return;
+    if (!stretch?.atEnd || gone.has(d.id) || !(viewed.has(d.channel_id) || isLive(d.channel_id))) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];
     put([was ? { ...d, ...was } : d]);

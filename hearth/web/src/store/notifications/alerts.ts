@@ -1,4 +1,5 @@
 // Decides which new messages an open page notifies of. The server has the same rules for people who are away.
+import { createSignal } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
 import { hasKeyword, isQuiet, keywordTexts, type QuietHours } from "../../core/notifications/quiet.ts";
 import { isThread } from "../../core/threads/threads.ts";
@@ -33,13 +34,13 @@ const STANDARD: Preferences = {
 const [preferences, setPreferences] = createStore<Preferences>({ ...STANDARD });
 export { preferences };
 
-let changes = 0;
+const [changes, setChanges] = createSignal(0);
 /** Return how often the preferences were set. */
-export const preferenceChanges = (): number => changes;
+export const preferenceChanges = changes;
 
 export function notePreferences(next: Preferences): void {
-  changes += 1;
   setPreferences(reconcile(next));
+  setChanges((count) => count + 1);
 }
 
 /** Messages that the server writes about a call; the call itself rings. */

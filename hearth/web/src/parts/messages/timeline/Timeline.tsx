@@ -6,7 +6,7 @@ import { isApplePhone } from "../../../core/shell/browser.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as texts } from "../../../i18n/messages.ts";
-import { channels, hasMessageAccess, may } from "../../../store/guilds/channels.ts";
+import { channels, isLive, hasMessageAccess, may } from "../../../store/guilds/channels.ts";
 import { interacting, withEphemeral } from "../../../store/messages/ephemeral.ts";
 import { isIdle } from "../../../store/users/idle.ts";
 import { stretches, view } from "../../../store/messages/messages.ts";
@@ -299,7 +299,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
       const channel = channels[id];
       if (!channel || !hasNews(channel) || isKeptUnread(id)) return;
       // A part that is out of date may lack the newest messages.
-      if (stuck() && focused() && !isIdle() && stretch()?.atEnd && !stretch()?.stale) actions.read(id);
+      if (stuck() && focused() && !isIdle() && stretch()?.atEnd && !stretch()?.stale && isLive(id)) actions.read(id);
     });
     // Mark what comes while the person is elsewhere, and what somebody marked as unread here or on another device.
     createEffect(

@@ -1,0 +1,97 @@
+// @vitest-environment happy-dom
+import { beforeEach, expect, test, vi } from "vitest";
+import { GUILD, guild, logIn, M1, M2, M3, message, receive, storedChannel, TEXT } from "../../../tests/support/session.ts";
+import { isLive } from "../../store/guilds/channels.ts";
+import { moment, place, stretches } from "../../store/messages/messages.ts";
+import { notePreferences, preferences } from "../../store/notifications/alerts.ts";
+import { setPanel, setPlace } from "../../store/shell/place.ts";
+import { connectionIs } from "../../store/users/session.ts";
+import { refreshHeads } from "../notifications/recount.ts";
+import { startFocus } from "./focus.ts";
+
+const command = vi.hoisted(() => {
+  vi.useFakeTimers();
+  return vi.fn<(op: number, d: { focus: { nonce: number; guilds: object } }) => void>();
+});
+vi.mock("../users/session.ts", () => ({ command }));
+
+const sent = () => command.mock.lastCall?.[1].focus;
+const go = (channel: string | null) => setPlace({ guild: GUILD, channel, message: null });
+const load = (since?: number) => place(TEXT, [message(M1)], "newest", { atEnd: true }, false, since);
+
+function answer(quietMs = 0): void {
+  vi.advanceTimersByTime(1000);
+  receive("FOCUS_UPDATE", { nonce: sent()?.nonce, quiet_ms: { [TEXT]: quietMs } });
+}
+
+startFocus();
+
+beforeEach(() => {
+  logIn();
+  go(null);
+  setPanel("none");
+  connectionIs("ready");
+  notePreferences({ ...preferences, keywords: ["kiln"] });
+  load();
+  receive("GUILD_CREATE", guild(GUILD, { member_count: 251 }));
+  answer();
+});
+
+test("the focus follows notification settings, a hidden page and the inbox", () => {
+  expect(sent()).toMatchObject({ keywords: ["kiln"], guilds: { [GUILD]: { channels: [], notify: true } } });
+  receive("USER_GUILD_SETTINGS_UPDATE", { guild_id: GUILD, muted: true, channel_overrides: [] });
+  answer();
+  go(TEXT);
+  answer();
+  expect(sent()?.guilds).toEqual({ [GUILD]: { channels: [TEXT], notify: false, exceptions: [] } });
+  for (const state of ["hidden", "visible"] as const) {
+    vi.spyOn(document, "visibilityState", "get").mockReturnValue(state);
+    document.dispatchEvent(new Event("visibilitychange"));
+    vi.advanceTimersByTime(30_000);
+    answer();
+    expect(isLive(TEXT)).toBe(state === "visible");
+  }
+  setPanel("inbox");
+  answer();
+  expect(sent()?.guilds).toEqual({});
+});
+
+test.each([
+  [60_000, false],
+  [500, true],
+])("a cached history that was quiet for %i ms is stale: %s", (quietMs, stale) => {
+  go(TEXT);
+  answer(quietMs);
+  expect(stretches[TEXT]?.stale).toBe(stale);
+});
+
+test("a page that was requested before a missed event is stale", () => {
+  go(TEXT);
+  const since = moment();
+  answer(10);
+  load(since);
+  expect(stretches[TEXT]?.stale).toBe(true);
+});
+
+test("a history stays readable offline, without a gap before a mention", () => {
+  receive("MESSAGE_CREATE", message(M3));
+  expect(stretches[TEXT]).toMatchObject({ ids: [M1], stale: true });
+});
+
+test("marking as read asks for the head that the server did not repeat", async () => {
+  receive("CHANNEL_HEADS_UPDATE", { [TEXT]: M2 });
+  expect(storedChannel(TEXT).last_message_id).toBe(M2);
+  vi.stubGlobal("fetch", () => Promise.resolve(Response.json([{ id: TEXT, last_message_id: M3 }])));
+  await refreshHeads([storedChannel(TEXT)]);
+  expect(storedChannel(TEXT).last_message_id).toBe(M3);
+});
+
+test("a resume repeats a lost command, and an older node ends the focus", () => {
+  const confirmed = sent()?.nonce ?? 0;
+  go(TEXT);
+  vi.advanceTimersByTime(2000);
+  receive("RESUMED", { focus: confirmed });
+  expect(sent()?.nonce).toBe(confirmed + 2);
+  receive("RESUMED", {});
+  expect([isLive(TEXT), stretches[TEXT]?.stale]).toEqual([true, true]);
+});

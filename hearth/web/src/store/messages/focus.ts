@@ -1,0 +1,11 @@
+// The focus that the server has confirmed. `actions/messages/focus.ts` keeps it current.
+import { createSignal } from "solid-js";
+import type { Id } from "../../core/api/types.ts";
+
+/** The viewed channels of each filtered guild. Other guilds send every event. */
+export type Viewed = Record<Id, { channels: Id[] }>;
+
+export const [confirmedFocus, setConfirmedFocus] = createSignal<Viewed>({});
+
+/** Whether the page has been hidden for so long that it no longer follows what it shows. */
+export const [isDormant, setDormant] = createSignal(false);
