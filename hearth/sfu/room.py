@@ -190,6 +190,8 @@ class Room:
         """Detect active speakers, and in large rooms pick the loudest to forward."""
         for peer in self.peers:
             microphone = peer.microphone
+            if microphone.peak == SILENCE and not (peer.voice.score or peer.voice.speaking):
+                continue
             peak, microphone.peak = microphone.peak, SILENCE
             changed = peer.voice.update(peak if peer.permissions.audio_in else SILENCE, now)
             if changed and peer.bot is None:
@@ -411,9 +413,9 @@ class Peer:
             self.bot.tick(now)
         if (connection := self.connection) is not None:
             connection.tick(now)
-        for track in self.tracks():
-            if isinstance(track, VideoTrack):
-                track.tick(now)
+            for track in [*connection.tracks.values()]:
+                if isinstance(track, VideoTrack):
+                    track.tick(now)
 
     def close(self) -> None:
         """Leave the room. Idempotent."""

@@ -483,7 +483,7 @@ class WebRtcTransport:
                 self._fail(self._dtls.failed)
                 return
         checked = self._agent.checked_at if self._agent is not None else 0.0
-        silent = now - max(checked, self._media_at)
+        silent = now - (checked if checked > self._media_at else self._media_at)
         if silent > LOST_TIMEOUT_S:
             self._fail("silent")
             return
@@ -496,7 +496,9 @@ class WebRtcTransport:
                 self.send_rtcp(rtcp.nack(self.peer.ssrc, ssrc, missing))
         if self.unbound:
             self._release_unbound(now - UNBOUND_TTL_S)
-        self._pad(now)
+        if self.peer.bandwidth.probe is not None:
+            self._pad(now)
+        self._padded_at = now
         if now - self._feedback_at >= FEEDBACK_INTERVAL_S:
             self._feedback_at = now
             body = self.twcc.report()
@@ -509,7 +511,7 @@ class WebRtcTransport:
 
     def _pad(self, now: float) -> None:
         """Send padding during a bandwidth probe."""
-        elapsed, self._padded_at = min(now - self._padded_at, 0.2), now
+        elapsed = min(now - self._padded_at, 0.2)
         remaining = self.peer.bandwidth.padding(now) * elapsed / 8
         if remaining <= 0:
             return
