@@ -72,7 +72,7 @@ class _Ready(Struct):
 
 @dataclass
 class Recorder:
-    """What a group of pages has observed. `sizes` has the bytes of each event and route."""
+    """The observations of a group of pages. `sizes` has the bytes of each event and route."""
 
     delays_s: list[float] = field(default_factory=list[float])
     counts: Counter[str] = field(default_factory=Counter[str])
