@@ -6,7 +6,14 @@ import { isForum, isThread } from "../../core/threads/threads.ts";
 import { channels, isLive, setLastMessage } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
-import { confirmedFocus, isDormant, setConfirmedFocus, setDormant, type Viewed } from "../../store/messages/focus.ts";
+import {
+  confirmedFocus,
+  isDormant,
+  LARGE_GUILD_MEMBERS,
+  setConfirmedFocus,
+  setDormant,
+  type Viewed,
+} from "../../store/messages/focus.ts";
 import { noteGap, stretches } from "../../store/messages/messages.ts";
 import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
 import { preferenceChanges, preferences } from "../../store/notifications/alerts.ts";
@@ -17,7 +24,6 @@ import { session } from "../../store/users/session.ts";
 import { command } from "../users/session.ts";
 
 const SUBSCRIBE_GUILDS = 37;
-const LARGE_GUILD_MEMBERS = 250;
 /** The server's limits. */
 const MAX_GUILDS = 100;
 const MAX_FOCUS_BYTES = 15_000;

@@ -8,7 +8,7 @@ import { shell } from "../../i18n/shell.ts";
 import { channels, worldOf } from "../../store/guilds/channels.ts";
 import { colourIn, guilds, members, nameIn, rolesOf } from "../../store/guilds/guilds.ts";
 import { type Item, listKey, lists } from "../../store/guilds/lists.ts";
-import { isDormant } from "../../store/messages/focus.ts";
+import { isDormant, LARGE_GUILD_MEMBERS } from "../../store/messages/focus.ts";
 import { session } from "../../store/users/session.ts";
 import { statusOf } from "../../store/users/users.ts";
 import { CustomStatus } from "../users/CustomStatus.tsx";
@@ -54,7 +54,7 @@ function computed(channel: Channel): Item[] {
 
 export default function MemberList(props: { channel: Channel }): JSX.Element {
   const guildId = () => props.channel.guild_id as Id;
-  const large = () => (guilds[guildId()]?.member_count ?? 0) > Object.keys(members[guildId()] ?? {}).length;
+  const large = () => (guilds[guildId()]?.member_count ?? 0) > Math.min(LARGE_GUILD_MEMBERS, Object.keys(members[guildId()] ?? {}).length);
   const [top, setTop] = createSignal(0);
   const [height, setHeight] = createSignal(800);
   let scroller!: HTMLElement;

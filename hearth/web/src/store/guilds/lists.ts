@@ -56,6 +56,11 @@ export const reducers: Reducers = {
       else if (op.op === "DELETE") items.splice(op.index, 1);
       else for (let i = op.range[0]; i <= op.range[1] && i < items.length; i += 1) items[i] = undefined;
     }
+    // No operation updates a heading whose count has changed.
+    items.forEach((item, i) => {
+      const group = item && "group" in item && d.groups.find(({ id }) => id === item.group.id);
+      if (group) items[i] = { group };
+    });
     setLists(key, { groups: d.groups, items, memberCount: d.member_count, onlineCount: d.online_count });
   },
 };

@@ -2,6 +2,9 @@
 import { createSignal } from "solid-js";
 import type { Id } from "../../core/api/types.ts";
 
+/** Above this size, a guild sends presences only to subscribers, and the page sets a focus. */
+export const LARGE_GUILD_MEMBERS = 250;
+
 /** The viewed channels of each filtered guild. Other guilds send every event. */
 export type Viewed = Record<Id, { channels: Id[] }>;
 
