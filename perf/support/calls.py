@@ -75,12 +75,12 @@ async def _connect(stack: AsyncExitStack, voice: VoiceBot, channel: int, **peer:
 class VoiceGuild:
     """A running Hearth with a voice channel."""
 
-    def __init__(self, server: Server, made: Any) -> None:
-        url = f"http://{server.host}:{server.port}"
+    def __init__(self, server: Server, made: Any, scheme: str = "http") -> None:
+        url = f"{scheme}://{server.host}:{server.port}"
         self.server = server
         self.made = made
         self.api = cast(
-            test_harness.Server, SimpleNamespace(url=url, scheme="http", port=server.port)
+            test_harness.Server, SimpleNamespace(url=url, scheme=scheme, port=server.port)
         )
         self.tokens = Path(made.tokens).read_text().split()
         self.channel = 0

@@ -6,7 +6,6 @@ To profile this checkout alone, run `python -m perf.scenarios.server.evening --h
 import argparse
 import asyncio
 import os
-import resource
 import ssl
 import tempfile
 import time
@@ -22,7 +21,7 @@ from perf.support import comparison, harness
 from perf.support.evening import dataset, deployment
 from perf.support.evening.clients import BASELINE, BaselineClient, CurrentClient
 from perf.support.evening.crowd import RATES, Crowd, connect
-from perf.support.evening.page import Page
+from perf.support.evening.page import Page, p99_ms
 from perf.support.harness import Server, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.support.paths import ROOT
@@ -61,7 +60,7 @@ class Side:
 
     @property
     def p99_ms(self) -> float:
-        return 1000 * sorted(self.delays_s)[len(self.delays_s) * 99 // 100]
+        return p99_ms(self.delays_s)
 
     async def measure_slice(self, seconds: float) -> None:
         crowd, recorder = self.crowd, self.crowd.recorder
@@ -126,8 +125,6 @@ def measure(
     setups: Sequence[tuple[Path, int]], rounds: int, seconds: float, by_cause: bool = False
 ) -> list[Side]:
     """Run a server for each source tree and number of people, and alternate the load."""
-    _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
     harness.BUILD.mkdir(exist_ok=True)
     started: list[tuple[type[Page], dataset.Population, Server, ssl.SSLContext]] = []
     directories: list[Path] = []

@@ -16,11 +16,15 @@ from pathlib import Path
 
 import aiohttp
 import uvloop
+from msgspec import Struct
 
-from hearth.core.ids import first_id
-from perf.scenarios.server.year_of_data import copy_dataset, wait_indexed, write_posts
+from hearth.core.guilds.members import Member
+from hearth.core.ids import SnowflakeGenerator, first_id
+from hearth.core.users.models import User
+from hearth.store.metadata.store import SqlMetadataStore
+from perf.scenarios.server.year_of_data import copy_dataset
 from perf.scenarios.voice.forwarding import AUDIO_BYTES, FRAME_PACKETS, FRAMES_PER_S, run_at_rate
-from perf.support import harness, phone_photos, seed, servers
+from perf.support import harness, phone_photos, seed
 from perf.support.calls import (
     AUDIO_SLOTS,
     VIDEO_SLOTS,
@@ -28,7 +32,12 @@ from perf.support.calls import (
     report_bandwidth,
     send_video,
 )
-from perf.support.harness import BenchmarkError, LoadGenerator, Server, median, progress
+from perf.support.evening import deployment
+from perf.support.evening.clients import CurrentClient
+from perf.support.evening.crowd import Crowd, connect
+from perf.support.evening.dataset import Community, Population
+from perf.support.evening.page import p99_ms
+from perf.support.harness import BenchmarkError, Server, median, progress
 from perf.support.memory_sampler import MemorySampler
 from perf.support.registry import Result, Scale, scenario
 from perf.support.year_dataset import YEAR_S, YearDataset
@@ -38,6 +47,10 @@ from tests.support.voice_bot import VoiceBot
 GOAL_MB = 400
 SCREENS = SPEAKERS = 3
 MESSAGES_PER_S = 5
+STEP_S = 10
+ONLINE, CALLERS = (1000, 300), (25, 7)
+"""In a full and in a quick run."""
+
 UPLOADERS = 2
 PREVIEWS = ("width=1024&quality=preview", "width=2048", "width=4096")
 """The web client's requests for a photo: in the channel, in the viewer, and zoomed in."""
@@ -142,22 +155,36 @@ async def browse(http: aiohttp.ClientSession, year: YearDataset, rng: random.Ran
     ):
         async with http.get(seed.API + path) as response:
             await response.read()
+            if response.status != 200:
+                raise BenchmarkError("the search index isn't ready")
+
+
+async def add_members(data: Path, year: YearDataset, count: int) -> dict[int, str]:
+    """Add members to the year's community, and return their tokens by user ID."""
+    ids, wall_ms = SnowflakeGenerator(0), int(time.time() - 60) * 1000
+    tokens: dict[int, str] = {}
+    rows: list[Struct] = []
+    for number in range(count):
+        user = User(id=ids.generate(wall_ms), username=f"member{number}")
+        stored, tokens[user.id] = seed.create_token(user.id, wall_ms)
+        rows += user, stored, Member(guild_id=year.guild, user_id=user.id, joined_at_ms=wall_ms)
+    store = await SqlMetadataStore.open(data / seed.DATABASE)
+    await store.commit(rows, [])
+    await store.close()
+    return tokens
 
 
 async def run_evening(
-    server: Server, load: LoadGenerator, year: YearDataset, photos: list[Path], scale: Scale
+    server: Server, crowd: Crowd, year: YearDataset, photos: list[Path], scale: Scale
 ) -> Outcome:
     """Run all activities at once, until the chat is over and all photos are shared."""
-    callers = scale.of(25, 7)
-    readers = len(year.users) - callers
-    load.open(readers, year.tokens)
-    guild = VoiceGuild(server, year)
+    guild = VoiceGuild(server, year, "https")
     await guild.open()
     async with AsyncExitStack() as stack:
         slots = {"audio_slots": AUDIO_SLOTS, "video_slots": VIDEO_SLOTS}
         peers = [
-            await guild.join(stack, readers + n, camera=("",) if n < SCREENS else None, **slots)
-            for n in range(callers)
+            await guild.join(stack, n, camera=("",) if n < SCREENS else None, **slots)
+            for n in range(scale.of(*CALLERS))
         ]
         stack.callback(asyncio.create_task(report_bandwidth(peers)).cancel)
         call = Call(peers)
@@ -173,22 +200,21 @@ async def run_evening(
         await stack.enter_async_context(http)
         started_at, cpu_ns, rng = time.monotonic(), server.cpu_ns(), random.Random(7)
         async with asyncio.TaskGroup() as group:
-            posting = asyncio.to_thread(
-                load.run, requests=write_posts(year, year.open), conns=4, rate=MESSAGES_PER_S,
-                seconds=scale.of(60, 3), expect=readers, size=120, sleeps=1,
-            )  # fmt: skip
-            chat = group.create_task(posting)
             uploads = [
                 group.create_task(share_photos(http, year.open[0], photos[n::UPLOADERS]))
                 for n in range(UPLOADERS)
             ]
-            while not all(task.done() for task in (chat, *uploads)):
-                group.create_task(browse(http, year, rng))
-                await call.stream(2)
+            end = started_at + scale.of(60, 4)
+            plan = crowd.plan(STEP_S) | dict.fromkeys(("type", "post"), MESSAGES_PER_S * STEP_S)
+            while time.monotonic() < end or not all(task.done() for task in uploads):
+                group.create_task(crowd.act(STEP_S, plan))
+                for _ in range(STEP_S // 2):
+                    group.create_task(browse(http, year, rng))
+                    await call.stream(2)
         seconds = time.monotonic() - started_at
         core_percent = (server.cpu_ns() - cpu_ns) / 1e7 / seconds
         expected, received = await call.take_counts()
-        ack_p99_ms = chat.result()["ack"]["p99"]
+        ack_p99_ms = p99_ms(crowd.recorder.acks_s)
         return Outcome(expected, received, seconds, core_percent, ack_p99_ms, delays)
 
 
@@ -199,18 +225,24 @@ def smallmachine(scale: Scale) -> list[Result]:
     sizes = [12] if scale.quick else phone_photos.SIZES
     photos = [phone_photos.load_or_create(size, kind) for size in sizes for kind in ("jpg", "heic")]
     year, data = copy_dataset(scale)
+    veterans = [*zip(year.users, year.tokens.read_text().split(), strict=True)]
+    tokens = dict(veterans[scale.of(*CALLERS) :])
+    tokens |= asyncio.run(add_members(data, year, scale.of(*ONLINE) - len(veterans)))
+    population = Population(tokens, [Community(year.guild, year.open, [*tokens])])
     harness.evict_page_cache(data)
     os.sched_setaffinity(0, {harness.LOAD_CORE})
-    with (
-        servers.hearth(data) as server,
-        MemorySampler(server.pid) as memory,
-        LoadGenerator(server) as load,
-    ):
-        wait_indexed(server, year)
-        try:
-            outcome = uvloop.run(run_evening(server, load, year, photos, scale))
-        except ExceptionGroup as errors:
-            raise BenchmarkError(repr(errors)) from errors
+
+    async def run() -> tuple[Crowd, Outcome]:
+        async with connect(population, CurrentClient, [server.port], context) as crowd:
+            return crowd, await run_evening(server, crowd, year, photos, scale)
+
+    server, context = deployment.start(data)
+    # The callers are test clients, which use aiohttp's default context.
+    default_context = aiohttp.connector._SSL_CONTEXT_VERIFIED  # pyright: ignore[reportPrivateUsage]
+    default_context.load_verify_locations(cadata=context.get_ca_certs(binary_form=True)[0])
+    with server, MemorySampler(server.pid) as memory:
+        crowd, outcome = uvloop.run(run())
+    deployment.check_read_marks(data, crowd)
 
     expected, received = outcome.expected, outcome.received
     peak = max(memory.samples, key=lambda sample: sample.total())

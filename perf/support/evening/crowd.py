@@ -4,6 +4,7 @@ import asyncio
 import gc
 import math
 import random
+import resource
 import ssl
 import time
 from collections import defaultdict
@@ -171,6 +172,7 @@ class Crowd:
         for watcher in self._audiences[page.channel]:
             watcher.expected[nonce] = sent_at
         await page.post(text, nonce)
+        self.recorder.acks_s.append(time.time() - sent_at)
 
 
 @asynccontextmanager
@@ -178,6 +180,8 @@ async def connect(
     population: Population, client: type[Page], ports: Sequence[int], context: ssl.SSLContext | None
 ) -> AsyncGenerator[Crowd]:
     """Bring a population online, spread over the nodes at `ports`."""
+    _, max_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max_files, max_files))
     communities = defaultdict[int, list[Community]](list)
     for community in population.communities:
         for user_id in community.online:

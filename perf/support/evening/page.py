@@ -75,12 +75,17 @@ class Recorder:
     """The observations of a group of pages. `sizes` has the bytes of each event and route."""
 
     delays_s: list[float] = field(default_factory=list[float])
+    acks_s: list[float] = field(default_factory=list[float])
     counts: Counter[str] = field(default_factory=Counter[str])
     sizes: Counter[str] = field(default_factory=Counter[str])
 
     def count(self, kind: str, size: int) -> None:
         self.counts[kind] += 1
         self.sizes[kind] += size
+
+
+def p99_ms(durations_s: list[float]) -> float:
+    return 1000 * sorted(durations_s)[len(durations_s) * 99 // 100]
 
 
 async def wait_for(condition: Callable[[], object], what: str) -> None:
