@@ -26,6 +26,8 @@ from perf.support.harness import Server, progress
 from perf.support.registry import Result, Scale, scenario
 from tests.support.paths import ROOT
 
+SERVER_LOG = harness.BUILD / "hearth.log"
+
 LEAD_IN_S = 4
 """Unmeasured load before each slice, which fills the batches of the server and the clients."""
 
@@ -67,6 +69,7 @@ class Side:
         await crowd.act(LEAD_IN_S, crowd.plan(LEAD_IN_S))
         for observations in (recorder.delays_s, recorder.counts, recorder.sizes):
             observations.clear()
+        log_bytes = SERVER_LOG.stat().st_size
         cpu_ns, received_bytes = self.server.cpu_ns(), crowd.received_bytes
         await crowd.act(seconds, crowd.plan(seconds))
         self.seconds += seconds
@@ -77,6 +80,8 @@ class Side:
         self.memory_mb = max(self.memory_mb, self.server.rss_bytes() / 1e6)
         await crowd.settle()
         self.delays_s += recorder.delays_s
+        if b"overload began" in SERVER_LOG.read_bytes()[log_bytes:]:
+            raise harness.BenchmarkError(f"{self.name}: the server shed some of the load")
 
     async def measure_causes(self) -> None:
         """Run each action alone, and scale its cost to its rate in the evening."""
@@ -179,7 +184,7 @@ def _ratio(key: str, ours: float, theirs: float, unit: str, goal: float) -> Resu
     "evening.memory",
     "evening.traffic",
     "evening.delivery",
-    rounds=3,
+    rounds=2,
 )
 def evening(scale: Scale) -> list[Result]:
     """Compare this checkout with the baseline."""

@@ -8,27 +8,29 @@ from typing import Any, ClassVar
 import msgspec
 from msgspec import Raw
 
-from perf.support.evening.page import Page, wait_for
-from tests.support.paths import ROOT
+from perf.support.evening.page import Message, Page, wait_for
 
 BASELINE = "107eb605"
 
 MARK_DELAY_S, MIN_MARK_INTERVAL_S, QUIET_CHANNEL_S = 3, 1.5, 60
 HIDDEN_DELAY_S = 30
 
-_HAS_MARKS = (ROOT / "hearth/web/src/actions/notifications/readMarks.ts").exists()
-_HAS_FOCUS = "focus" in (ROOT / "hearth/core/users/subscriptions.py").read_text()
-
 
 class BaselineClient(Page):
     """The client of `BASELINE`."""
 
+    async def reconnect(self) -> None:
+        await super().reconnect()
+        await self.request("GET", "/")
+
     def _update_subscriptions(self) -> None:
         if self.guild.large and not self.is_phone:
-            self._subscribe_to_list()
+            self._subscribe_to_list([0, 99], [100, 199])
 
     def _on_members(self, guild_id: str, user_ids: set[str]) -> None:
-        if guild_id == self.guild.id and user_ids - self._members[guild_id]:
+        # An open member list requested itself again whenever the page learned of more members.
+        known = self._members[guild_id]
+        if guild_id == self.guild.id and known and user_ids - known:
             self._update_subscriptions()
         super()._on_members(guild_id, user_ids)
 
@@ -50,7 +52,6 @@ class CurrentClient(Page):
 
     GATEWAY = Page.GATEWAY + "&compress=deflate-dictionary"
     HEADERS: ClassVar[dict[str, str]] = {"X-Hearth-Lean": "1"}
-    PATHS_AFTER_RESUME = ("/", "/users/@me/server-config")
 
     def _reset(self) -> None:
         super()._reset()
@@ -87,8 +88,7 @@ class CurrentClient(Page):
             self._confirmed_mark_nonce = msgspec.json.decode(data)
         elif kind == "CHANNEL_HEADS_UPDATE":
             for channel, message_id in msgspec.json.decode(data).items():
-                self._newest[channel] = int(message_id or 0)
-                self._stale.add(channel)
+                self._note_head(channel, int(message_id or 0))
         elif kind == "FOCUS_UPDATE":
             update = msgspec.json.decode(data)
             self._confirmed_focus_nonce = update["nonce"]
@@ -97,6 +97,16 @@ class CurrentClient(Page):
                     self._stale.add(channel)
 
     # Focus
+
+    def _note_head(self, channel: str, message_id: int) -> None:
+        if message_id != self._newest[channel] and channel != self.channel:
+            self._cached.discard(channel)
+        self._newest[channel] = message_id
+
+    def _on_message(self, message: Message) -> None:
+        if self._guilds[message.channel_id].large:
+            self._note_head(message.channel_id, int(message.id))
+        super()._on_message(message)
 
     async def go_idle(self) -> None:
         await super().go_idle()
@@ -108,14 +118,12 @@ class CurrentClient(Page):
         await super().come_back()
 
     def _update_subscriptions(self) -> None:
-        if not _HAS_FOCUS:
-            return BaselineClient._update_subscriptions(self)  # type: ignore
         if not self.is_ready:
-            return None
+            return
         if self._viewed:
             self._left_at[self._viewed] = time.monotonic()
         self._viewed = self.channel if self.is_watching and self.guild.large else None
-        focus: dict[str, Any] = {
+        guilds: dict[str, Any] = {
             guild.id: {
                 "channels": [self._viewed] if self._viewed and guild is self.guild else [],
                 "notify": not guild.default_message_notifications,
@@ -124,16 +132,16 @@ class CurrentClient(Page):
             for guild in self._guilds.values()
             if guild.large
         }
-        if focus != self._focus:
+        options = {"keywords": [], "notify_interval_s": 30, "hidden": not self.is_watching}
+        if (focus := {"guilds": guilds, **options}) != self._focus:
             self._focus, self._focus_nonce = focus, self._focus_nonce + 1
-            body = {"nonce": self._focus_nonce, "guilds": focus, "notify_interval_s": 30}
-            self.send(37, {"subscriptions": {}, "focus": {**body, "keywords": []}})
+            self.send(37, {"subscriptions": {}, "focus": {"nonce": self._focus_nonce, **focus}})
         listed = self.guild.id if self._viewed and not self.is_phone else None
         if listed != self._listed_guild:
             if self._listed_guild:
                 self.send(14, {"guild_id": self._listed_guild, "channels": {}})
             if listed:
-                self._subscribe_to_list()
+                self._subscribe_to_list([0, 99])
             self._listed_guild = listed
 
     async def _show_channel(self) -> None:
@@ -146,8 +154,6 @@ class CurrentClient(Page):
     # Read marks
 
     def _send_mark(self, is_mention: bool) -> None:
-        if not _HAS_MARKS:
-            return BaselineClient._send_mark(self, is_mention)  # type: ignore
         channel, now = self.channel, time.time()
         if is_mention or now - self._marked_at.get(channel, 0) > QUIET_CHANNEL_S:
             self._set_timer(self._flush_marks, self._marks_sent_at + MIN_MARK_INTERVAL_S - now)

@@ -45,9 +45,14 @@ class _Entity(Struct, gc=False):
 
 class Guild(Struct):
     id: str
-    large: bool
+    member_count: int
     default_message_notifications: int
     channels: list[_Entity]
+
+    @property
+    def large(self) -> bool:
+        """Whether READY omits most members."""
+        return self.member_count > 250
 
 
 class Message(Struct):
@@ -106,7 +111,6 @@ class Page(ABC):
 
     GATEWAY: ClassVar[str] = "/gateway?v=10&encoding=json"
     HEADERS: ClassVar[dict[str, str]] = {}
-    PATHS_AFTER_RESUME: ClassVar[tuple[str, ...]] = ("/",)
 
     def __init__(
         self, link: Link, token: str, is_phone: bool, tasks: asyncio.TaskGroup, recorder: Recorder
@@ -218,7 +222,6 @@ class Page(ABC):
         self._update_subscriptions()
         if self._has_sent_presence:
             self._send_presence()
-        await asyncio.gather(*(self.request("GET", path) for path in self.PATHS_AFTER_RESUME))
 
     def close(self) -> None:
         self._disconnect()
@@ -315,9 +318,9 @@ class Page(ABC):
             3, {"status": "online", "since": 0, "activities": [], "afk": not self.is_watching}
         )
 
-    def _subscribe_to_list(self) -> None:
+    def _subscribe_to_list(self, *ranges: list[int]) -> None:
         options = {"typing": True, "activities": True, "threads": False}
-        channels = {self.channel: [[0, 99], [100, 199]]}
+        channels = {self.channel: ranges}
         self.send(14, {"guild_id": self.guild.id, **options, "channels": channels})
 
     def _set_timer(self, callback: Callable[[], None], delay_s: float) -> None:
