@@ -83,12 +83,14 @@ class Focus(Struct, frozen=True, kw_only=True):
     """The guilds in which a session wants only the messages that it shows or notifies of.
 
     After a message that was sent only for `notify`, the next waits for `notify_interval_s`.
+    A `hidden` page gets no typing events from any guild, and presences and unread marks late.
     """
 
     nonce: Annotated[int, Meta(ge=0, le=2**31 - 1)] = 0
     guilds: Annotated[dict[Snowflake, GuildFocus], Meta(max_length=MAX_GUILDS_PER_COMMAND)] = {}
     keywords: Annotated[tuple[Keyword, ...], Meta(max_length=MAX_KEYWORDS)] = ()
     notify_interval_s: Annotated[int, Meta(ge=0, le=300)] = 0
+    hidden: bool = False
 
 
 class SubscribeGuilds(Struct, frozen=True, kw_only=True):

@@ -8,7 +8,7 @@ from hearth.core.events.base import CONTENT_INTENT, USER_INTENTS, Event
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.permissions import resolve_permissions
-from hearth.core.users.events import FriendPresence, TypingStart
+from hearth.core.users.events import FriendPresence, PresenceUpdate, TypingStart
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
@@ -197,6 +197,9 @@ class EventRouter:
                 if session.is_user and any(session in cohort.sessions for cohort in cohorts):
                     sessions.append(session)
         sessions += focused
+        if isinstance(event, TypingStart):
+            sessions = [session for session in sessions if session not in self._focus.hidden]
+        can_wait = self._focus.hidden if isinstance(event, PresenceUpdate) else ()
         if not sessions:
             return
         payload: Payload | None = None
@@ -222,7 +225,10 @@ class EventRouter:
                 continue
             if payload is None:
                 payload = _encode_event(event, event.data(aggregate))
-            self._pump.send(session, payload)
+            if session in can_wait:
+                self._pump.send_later(session, payload)
+            else:
+                self._pump.send(session, payload)
 
     def send_all(
         self, sessions: Iterable[Session], events: Sequence[Event], aggregate: Aggregate

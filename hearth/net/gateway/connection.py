@@ -461,6 +461,8 @@ class GatewayConnection(WebSocketConnection):
             session, seq = self.session, output.seq
             if session is None or seq is None or session.acknowledge(seq):
                 self.send_control(HEARTBEAT_ACK, b"null")
+                if session is not None and session.unsent:
+                    self.gateway.hub.pump.mark_dirty(session)
             else:
                 self.close(protocol.INVALID_SEQ)
         elif isinstance(output, ReadMarks):
@@ -559,6 +561,7 @@ class GatewayConnection(WebSocketConnection):
             shard=request.shard,
             client=ready.client_type(request.properties),
         )
+        session.is_restored = False
         session.large_threshold = request.large_threshold
         presence = request.presence or ONLINE
         if request.compress and self.coding is PLAIN:
@@ -684,6 +687,9 @@ class GatewayConnection(WebSocketConnection):
         announced = self._attach(session)
         focus = hub.focus.sessions.get(session)
         extra = b"" if focus is None else b',"focus":%d' % focus.nonce
+        if self.coding is PACKED and not session.is_restored:
+            # This spares the web client its requests for the time, the config and a newer version.
+            extra += b',"now":%d' % gateway.runtime.wall_ms()
         session.push(Payload.from_json("RESUMED", b'{"_trace":["hearth"]%b}' % extra))
         hub.subscriptions.on_resume(session)
         hub.pump.flush(session)

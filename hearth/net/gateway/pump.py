@@ -33,6 +33,9 @@ LARGE_BACKLOG = 64
 CATCH_UP_S = 0.05
 """Under overload, such sessions share a step of this length, or their backlogs would only grow."""
 
+MAX_DELAYED_EVENTS = 32
+"""Maximum events that `send_later` holds back for a session."""
+
 MIN_WAIT_S, MAX_WAIT_S = 0.001, 0.005
 """Bounds on how long a large fan-out pauses for messages that are being stored.
 
@@ -69,6 +72,7 @@ class WritePump:
         self.is_overloaded: Callable[[], bool] = lambda: False
         self._begin_round: Callable[[], None] = self._step_or_wait
         self._pumping = False
+        self._max_delayed = MAX_DELAYED_EVENTS
         self._rounds = 0
         """Counts rounds. A round ends when sessions have left `dirty` and are written to."""
         self._budget_s = MAX_WAIT_S
@@ -88,6 +92,13 @@ class WritePump:
             session.dirty = True
             self.dirty.append(session)
             self.wake()
+
+    def send_later(self, session: Session, event: Payload) -> None:
+        """Append an event that can wait for the session's next write or heartbeat."""
+        if session.unsent < self._max_delayed:
+            session.push(event)
+        else:
+            self.send(session, event)
 
     def send_to_users(self, cohort: Cohort, event: Payload) -> None:
         """Append an event to the users of a cohort. Call `wake` later."""
@@ -115,6 +126,7 @@ class WritePump:
     def defer_to(self, on_dirty: Callable[[], None]) -> None:
         """Stop writing. After `on_dirty`, the caller must use `take_dirty` and `write_run`."""
         self._begin_round, self.flush = on_dirty, self.mark_dirty
+        self._max_delayed = 0  # The journal must see every event in its own round.
 
     def mark_dirty(self, session: Session) -> None:
         """Include a session in the next round."""

@@ -170,6 +170,7 @@ class Session:
         "hiding",
         "id",
         "intents",
+        "is_restored",
         "is_user",
         "large_threshold",
         "presence",
@@ -198,6 +199,8 @@ class Session:
         self.intents = intents
         self.is_user = not bot
         """Users receive all visible events, and bots only those of their intents."""
+        self.is_restored = True
+        """Whether the session may have begun in another process."""
         self.shard = shard
         self.client = client
         self.cohorts: tuple[Cohort, ...] = ()

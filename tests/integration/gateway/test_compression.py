@@ -1,5 +1,7 @@
 """Users get compressed events and responses, with the same content as plain ones."""
 
+import asyncio
+
 from msgspec.json import encode
 
 from hearth.net.gateway.websocket.codec import Payload
@@ -24,6 +26,26 @@ async def test_frequent_events_shrink_to_a_third(guild_env: GuildEnv) -> None:
         payload = Payload.from_json(name, encode(event))
         assert len(payload.pack()[1]) < payload.size / 3
     await packed.close()
+
+
+async def test_resumed_has_the_time_unless_the_server_has_restarted(guild_env: GuildEnv) -> None:
+    server, gateway = guild_env.server, await guild_env.ann.connect()
+    resume = {"token": guild_env.ann.token, "session_id": gateway.session_id}
+
+    async def has_time(query: str) -> bool:
+        nonlocal gateway
+        old, gateway = gateway, await Gateway.open(server, query)
+        await gateway.send(6, {**resume, "seq": old.seq})
+        resumed = await gateway.event("RESUMED")
+        await old.close()
+        return "now" in resumed
+
+    assert not await has_time("")
+    assert await has_time("?compress=deflate-dictionary")
+    await asyncio.to_thread(server.stop)
+    await asyncio.to_thread(server.start)
+    assert not await has_time("?compress=deflate-dictionary")
+    await gateway.close()
 
 
 async def test_pages_are_compressed_for_users_who_accept_gzip(guild_env: GuildEnv) -> None:

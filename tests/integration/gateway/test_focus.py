@@ -21,9 +21,9 @@ class Scene:
     def __init__(self, env, bob):
         self.env, self.bob, self.hub = env, bob, bob.gateway.hub
 
-    async def focus(self, keywords=(), interval=0, **guild):
+    async def focus(self, keywords=(), interval=0, hidden=False, **guild):
         focus = {"guilds": {GUILD_ID: guild}, "keywords": keywords, "notify_interval_s": interval}
-        self.bob.say((37, {"subscriptions": {}, "focus": focus}))
+        self.bob.say((37, {"subscriptions": {}, "focus": focus | {"hidden": hidden}}))
         return await self.events()
 
     async def events(self):
@@ -166,6 +166,19 @@ async def test_timers_send_marks_and_end_the_notify_interval(scene, monkeypatch)
     assert await scene.say() == FULL
     await wait_until(lambda: scene.hub.focus.guilds[GUILD_ID].listeners(TEXT))
     assert await scene.say() == FULL
+
+
+async def test_a_hidden_page_gets_no_typing_and_presences_with_its_heartbeat(scene):
+    await scene.focus(hidden=True, channels=[TEXT])
+    assert await scene.do("trigger_typing_indicator") == []
+    cat = await scene.env.connect(f"token{CAT}")
+    assert await scene.events() == {}
+    scene.bob.say((1, None))
+    assert (await scene.events())["PRESENCE_UPDATE"]["status"] == "online"
+    cat.goodbye(1000)
+    assert await scene.events() == {}
+    assert [*await scene.focus(channels=[TEXT])] == ["PRESENCE_UPDATE", "FOCUS_UPDATE"]
+    assert await scene.do("trigger_typing_indicator", who=CAT) == ["TYPING_START"]
 
 
 async def test_member_counts_wait_unless_rows_change(scene, monkeypatch):

@@ -58,7 +58,8 @@ class FocusFilter:
         self._by_user = by_user
         self.sessions: dict[Session, Focus] = {}
         self.guilds: dict[int, FocusIndex] = {}
-        self.heads = HeadBatcher(runtime, send)
+        self.hidden: set[Session] = set()
+        self.heads = HeadBatcher(runtime, send, self.hidden)
         self._keywords = KeywordIndex[Session]()
         self._paused = SessionTimers(self._listen)
         """Sessions within their `notify_interval_s`."""
@@ -117,6 +118,10 @@ class FocusFilter:
         old = self.sessions.get(session, Focus())
         guilds = {i: focus.guilds[i] for i in focus.guilds.keys() & session.guilds}
         self.sessions[session] = msgspec.structs.replace(focus, guilds=guilds)
+        if focus.hidden:
+            self.hidden.add(session)
+        else:
+            self.hidden.discard(session)
         for guild_id in old.guilds.keys() | guilds.keys():
             before, after = old.guilds.get(guild_id), guilds.get(guild_id)
             if before != after:

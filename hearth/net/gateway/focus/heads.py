@@ -2,7 +2,7 @@
 
 import asyncio
 import random
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from math import ceil, inf
 
 import msgspec
@@ -18,6 +18,9 @@ MAX_DELAY_S = 1.0
 
 BACKGROUND_INTERVAL_S = 15.0
 """Minimum interval between a session's marks for guilds that aren't on its screen."""
+
+HIDDEN_INTERVAL_S = 60.0
+"""The same for a hidden page, which shows only whether anything is unread."""
 
 SLOT_S = 0.05
 """Sessions that are due within this time share an event loop iteration."""
@@ -69,7 +72,10 @@ def can_read(session: Session, aggregate: Aggregate, channel_id: int) -> bool:
 class HeadBatcher:
     """Sends CHANNEL_HEADS_UPDATE, with the IDs and the permissions of the moment of sending."""
 
-    def __init__(self, runtime: Runtime, send: Callable[[Session, Payload], None]) -> None:
+    def __init__(
+        self, runtime: Runtime, send: Callable[[Session, Payload], None], hidden: Container[Session]
+    ) -> None:
+        self._hidden = hidden
         self._runtime = runtime
         self._send = send
         self._pending: dict[Session, dict[int, int]] = {}
@@ -86,7 +92,8 @@ class HeadBatcher:
         if urgent or session not in self._timers:
             when = asyncio.get_running_loop().time()
             if not urgent:
-                when = max(when, self._sent_at.get(session, -inf) + BACKGROUND_INTERVAL_S)
+                interval_s = HIDDEN_INTERVAL_S if session in self._hidden else BACKGROUND_INTERVAL_S
+                when = max(when, self._sent_at.get(session, -inf) + interval_s)
             self._timers.start(session, when + random.random() * MAX_DELAY_S)  # noqa: S311
 
     def flush(self, session: Session) -> None:

@@ -40,12 +40,14 @@ _encode = msgspec.json.Encoder().encode
 class GuildSubscriptions:
     """One guild's tracker and flush timer."""
 
-    __slots__ = ("counts", "flushed_at", "steps", "timer", "tracker")
+    __slots__ = ("counts", "flushed_at", "last_sync", "steps", "timer", "tracker")
 
     def __init__(self, guild_id: int) -> None:
         self.tracker = MemberListTracker(guild_id)
         self.counts: dict[str, dict[Session, Payload]] = {}
         """The delayed updates, by list."""
+        self.last_sync: Payload | None = None
+        """The next session often gets the same rows, which then needn't be compressed again."""
         self.flushed_at = 0.0
         self.timer: asyncio.TimerHandle | None = None
         self.steps: Iterator[None] | None = None
@@ -232,6 +234,10 @@ class SubscriptionManager:
         payload = Payload.from_json(update.name, _encode(update.d))
         list_id = update.d["id"] if update.name == LIST_UPDATE else ""
         can_wait = list_id and not update.d["ops"]
+        if list_id and not can_wait and update.d["ops"][-1]["op"] == "SYNC":
+            if guild.last_sync is not None and guild.last_sync.tail == payload.tail:
+                payload = guild.last_sync
+            guild.last_sync = payload
         for session in update.to:
             if can_wait and session in self._focused:
                 if not guild.counts:

@@ -73,6 +73,10 @@ export const userRows: Table = {
       keeps(robert, () => session.me);
       sets({ ...ann, username: "anna" }, () => session.me?.username, "anna");
     },
+    RESUMED({ sets }) {
+      sets({ now: 1 }, () => session.isSameProcess, true);
+      sets({}, () => session.isSameProcess, false);
+    },
     AUTH_SESSION_CHANGE({ sets, keeps }) {
       sets({ auth_session_id_hash: "hash" }, () => session.authSessionHash, "hash");
       keeps({}, () => session.authSessionHash);

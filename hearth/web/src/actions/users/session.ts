@@ -56,6 +56,7 @@ function start(token: string): void {
       if (name === "READY" || name === "RESUMED") resyncClock();
       // The version is the server's time. Mutes and statuses need it before the first response arrives.
       if (name === "READY") sampleClock((d as { read_state?: { version: number } }).read_state?.version ?? NaN, MAX_READY_AGE_MS);
+      if (name === "RESUMED") sampleClock((d as { now?: number }).now ?? NaN, MAX_READY_AGE_MS);
       // In one step: files that come back must find the message that waits for them.
       batch(() => {
         if (name === "READY") outbox.restore((d as { user: { id: string } }).user.id);
@@ -64,7 +65,7 @@ function start(token: string): void {
       });
       if (name === "READY" || name === "RESUMED") flush();
       // Sessions survive a restart, which may have changed the config file.
-      if (name === "RESUMED") request("GET", "/users/@me/server-config").then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
+      if (name === "RESUMED" && !store.session.isSameProcess) request("GET", "/users/@me/server-config").then((config) => apply("SERVER_CONFIG_UPDATE", config), () => {});
     },
     state(state) {
       store.connectionIs(state);

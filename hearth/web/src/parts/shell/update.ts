@@ -55,9 +55,14 @@ export function reload(): void {
   if (!renew()) location.reload();
 }
 
-const look = async () => void setNewer(await newerClient());
+let hasLooked = false;
 
-/** Look for a newer client at each connection, and when a part of this one is no longer on the server. */
+async function look(): Promise<void> {
+  setNewer(await newerClient());
+  hasLooked = true;
+}
+
+/** Look for a newer client when the server may have restarted, and when a part of this one is no longer on the server. */
 export function watchUpdates(): void {
   const [hidden, setHidden] = createSignal(document.visibilityState === "hidden");
   document.addEventListener("visibilitychange", () => setHidden(document.visibilityState === "hidden"));
@@ -76,7 +81,9 @@ export function watchUpdates(): void {
   });
   createRoot(() => {
     createEffect(() => {
-      if (session.connection === "ready") (window.requestIdleCallback ?? setTimeout)(() => void look().catch(() => {}));
+      if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
+      hasLooked = false;
+      (window.requestIdleCallback ?? setTimeout)(() => void look().catch(() => {}));
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;

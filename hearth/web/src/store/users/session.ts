@@ -17,6 +17,8 @@ interface Session {
   me: OwnUser | null;
   sessionId: string | null;
   authSessionHash: string | null;
+  /** Whether the session was resumed where it began, so that neither the server's version nor its config file has changed. */
+  isSameProcess: boolean;
 }
 
 const [session, setSession] = createStore<Session>({
@@ -27,6 +29,7 @@ const [session, setSession] = createStore<Session>({
   me: null,
   sessionId: null,
   authSessionHash: null,
+  isSameProcess: false,
 });
 
 export { session };
@@ -79,8 +82,10 @@ export const reducers: Reducers = {
       me: d.user,
       sessionId: d.session_id,
       authSessionHash: d.auth_session_id_hash ?? null,
+      isSameProcess: false,
     });
   },
+  RESUMED: (d: { now?: number }) => setSession("isSameProcess", d.now !== undefined),
   USER_UPDATE(d: OwnUser) {
     if (d.id === session.me?.id) setSession("me", (was) => ({ ...(was as OwnUser), ...d }));
   },
