@@ -19,7 +19,7 @@ function start(token: string): Early {
   const path: string = location.pathname === "/" ? kept("places")?.[""] : location.pathname;
   const [, channelId] = /^\/channels\/[^/]+\/(\d+)\/?$/.exec(path) ?? [];
   if (!channelId) return { token, opened: { socket, frames } };
-  const options = { headers: { Authorization: token }, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const options = { headers: { Authorization: token, "X-Hearth-Lean": "1" }, signal: AbortSignal.timeout(TIMEOUT_MS) };
   const reply = fetch(`/api/v10/channels/${channelId}/messages?limit=${PAGE}`, options)
     .then((answer) => (answer.ok ? answer.json() : null))
     .catch(() => null);

@@ -83,6 +83,7 @@ function buildFocus(rules: [Id, NotifyRule][]) {
       guilds: Object.fromEntries(rules.slice(0, count).map(([id, rule]) => [id, { channels: viewedIn(id), ...rule }])),
       keywords: [...preferences.keywords],
       notify_interval_s: wanted() ? 0 : SOUND_INTERVAL_S,
+      hidden: isDormant(),
     };
     if (!count || new TextEncoder().encode(JSON.stringify(focus)).length <= MAX_FOCUS_BYTES) return focus;
   }

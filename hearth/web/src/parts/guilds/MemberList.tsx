@@ -82,12 +82,14 @@ export default function MemberList(props: { channel: Channel }): JSX.Element {
   const listOf = (channel?: Channel) => channel && listKey(channel.guild_id as Id, channel.member_list_id ?? "everyone");
   // Channels with the same list share a subscription.
   const source = createMemo<Id>((last) => (last && listOf(channels[last]) === listOf(props.channel) ? last : props.channel.id));
+  // The next range loads half a range before it scrolls into view.
+  const lastStep = createMemo(() => Math.floor(first() / STEP) + Number((first() % STEP) + height() / ROW_PX > STEP / 2));
   createEffect(on(followed, (id) => id && onCleanup(() => unsubscribe(id))));
   createEffect(
-    on([followed, source, createMemo(() => Math.floor(first() / STEP))], ([id, channel, step]) => {
+    on([followed, source, createMemo(() => Math.floor(first() / STEP)), lastStep], ([id, channel, step, end]) => {
       if (!id) return;
       const ranges: [number, number][] = [[0, STEP - 1]];
-      for (const at of [step, step + 1]) if (at > 0) ranges.push([at * STEP, at * STEP + STEP - 1]);
+      for (const at of new Set([step, end])) if (at > 0) ranges.push([at * STEP, at * STEP + STEP - 1]);
       subscribe(id, channel, ranges);
     }),
   );
