@@ -60,7 +60,7 @@ METRICS = {
     ),
     "year.small.memory": MetricLabel(
         EVENING,
-        "one core (no real Raspberry Pi): 1,000 online over TLS, 25 in voice, 3 screens, photo uploads",
+        "one core (no real Raspberry Pi): 1,000 online over TLS, 25 in voice, 3 screens, photos",
         "peak PSS of all processes",
         "MB",
     ),

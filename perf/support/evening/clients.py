@@ -110,6 +110,7 @@ class CurrentClient(Page):
 
     async def go_idle(self) -> None:
         await super().go_idle()
+        self._flush_marks()
         self._set_timer(self._update_subscriptions, HIDDEN_DELAY_S)
 
     async def come_back(self) -> None:
@@ -132,7 +133,7 @@ class CurrentClient(Page):
             for guild in self._guilds.values()
             if guild.large
         }
-        options = {"keywords": [], "notify_interval_s": 30, "hidden": not self.is_watching}
+        options = {"keywords": (), "notify_interval_s": 30, "hidden": not self.is_watching}
         if (focus := {"guilds": guilds, **options}) != self._focus:
             self._focus, self._focus_nonce = focus, self._focus_nonce + 1
             self.send(37, {"subscriptions": {}, "focus": {"nonce": self._focus_nonce, **focus}})
@@ -167,9 +168,11 @@ class CurrentClient(Page):
         }
 
     def _flush_marks(self) -> None:
+        if not self._unsent_marks:
+            return
         body = {"read_states": [*self._unsent_marks.values()]}
         self._unsent_marks, self._marks_sent_at = {}, time.time()
-        if self.is_ready:
+        if self.is_ready and self.is_watching:
             self._mark_nonce += 1
             self.send(100, {"nonce": self._mark_nonce, **body})
         else:

@@ -165,7 +165,8 @@ class Page(ABC):
         self._reset()
         self.channel, self.is_watching = channel, True
         early_page = self.request("GET", f"/channels/{channel}/messages?limit=50")
-        await asyncio.gather(self._connect(), early_page)
+        _, body = await asyncio.gather(self._connect(), early_page)
+        self._cache_page(channel, body)
         self._update_subscriptions()
         paths = "notification-preferences", "cases", "scheduled-messages"
         await asyncio.gather(
@@ -284,6 +285,9 @@ class Page(ABC):
 
     async def _fetch_messages(self, channel: str, query: str = "") -> list[Message]:
         body = await self.request("GET", f"/channels/{channel}/messages?limit=50{query}")
+        return self._cache_page(channel, body)
+
+    def _cache_page(self, channel: str, body: bytes) -> list[Message]:
         page, guild = msgspec.json.decode(body, type=list[Message]), self._guilds[channel]
         self._cached.add(channel)
         unknown = {message.author.id for message in page} - self._members[guild.id] - {self.user_id}
