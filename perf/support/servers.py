@@ -123,6 +123,8 @@ def inspircd() -> Server:
     paths = {"motd": place / "motd", "pid": place / "pid", "pem": _create_certificate()}
     config.write_text(INSPIRCD_CONFIG.format(port=port, **paths))
     command = [program, "--nofork", "--nolog", "--runasroot", f"--config={config}"]
+    # InspIRCd enables core dumps, and can crash when it stops.
+    command = ["prlimit", "--core=0", *command]
     server = Server("inspircd", command, port, speaks=False)
     server.uses_tls = True
     return server
