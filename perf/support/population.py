@@ -72,7 +72,7 @@ class Population:
         nodes = self.frontends
         for place, node in enumerate(nodes):
             server: Any = node
-            server.name = node.data.name
+            server.name, server.uses_tls = node.data.name, False
             self._loads[node] = self._stack.enter_context(LoadGenerator(server, *CORES))
             users = self.people[place :: len(nodes)]
             paths = [(f"{API}/channels/{i}/messages", p.token) for p in users for i in p.channels]
