@@ -10,7 +10,7 @@ import ssl
 import tempfile
 import time
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack, ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -87,27 +87,28 @@ class Side:
         """Run each action alone, and scale its cost to its rate in the evening."""
         crowd, causes = self.crowd, self.causes
 
-        async def run(plan: dict[str, int]) -> tuple[float, float]:
+        async def run(load: Awaitable[None]) -> float:
             cpu_ns, start = self.server.cpu_ns(), time.monotonic()
-            await crowd.act(CAUSE_S, plan, seed=0)
+            await load
             await crowd.settle()
             await asyncio.sleep(CAUSE_TAIL_S)
-            return (self.server.cpu_ns() - cpu_ns) / 1e6, time.monotonic() - start
+            background_ms = causes.get("background", 0) * (time.monotonic() - start)
+            return (self.server.cpu_ns() - cpu_ns) / 1e6 - background_ms
 
-        async def cost(kind: str) -> float:
+        async def replay(marks: list[tuple[float, Callable[[], None]]]) -> None:
+            start = time.monotonic()
+            for at, send in marks:
+                await asyncio.sleep(start + at - marks[0][0] - time.monotonic())
+                send()
+
+        causes["background"] = await run(asyncio.sleep(CAUSE_S)) / (CAUSE_S + CAUSE_TAIL_S)
+        for kind, rate in RATES.items():
             count = max(crowd.plan(CAUSE_S)[kind], MIN_CAUSE_ACTIONS)
-            cpu_ms, seconds = await run({kind: count})
-            action_ms = (cpu_ms - causes["background"] * seconds) / count
-            return action_ms * RATES[kind] * len(crowd.people)
-
-        cpu_ms, seconds = await run({})
-        causes["background"] = cpu_ms / seconds
-        with_marks = await cost("post")
-        for kind in RATES:
-            for person in crowd.people:
-                person.page.sends_marks = kind != "post"
-            causes[kind] = await cost(kind)
-        causes["read marks"] = with_marks - causes["post"]
+            runs_per_s = rate * len(crowd.people) / count
+            crowd.recorder.held_marks = [] if kind == "post" else None
+            causes[kind] = await run(crowd.act(CAUSE_S, {kind: count})) * runs_per_s
+            if marks := crowd.recorder.held_marks:
+                causes["read marks"] = await run(replay(marks)) * runs_per_s
 
     def describe_causes(self) -> str:
         ranked = sorted(self.causes.items(), key=lambda item: -item[1])

@@ -79,6 +79,7 @@ class Crowd:
             for person in watchers:
                 await person.page.load(person.previous)
                 await self._navigate(person.page, partial(person.page.switch, person.channel))
+                person.page.trim_connections()
 
         await asyncio.gather(*(self._tasks.create_task(work()) for _ in range(CONCURRENT_LOGINS)))
 
@@ -86,10 +87,8 @@ class Crowd:
         """Return how often each action happens in so long."""
         return {kind: round(rate * len(self.people) * seconds) for kind, rate in RATES.items()}
 
-    async def act(self, seconds: float, plan: Mapping[str, int], seed: int | None = None) -> None:
+    async def act(self, seconds: float, plan: Mapping[str, int]) -> None:
         """Start the planned actions at random times, however slowly the server responds."""
-        if seed is not None:
-            self._rng.seed(seed)
         start, rng = time.monotonic(), self._rng
         moments = [(rng.uniform(0, seconds), kind) for kind in plan for _ in range(plan[kind])]
         for offset, kind in sorted(moments):

@@ -27,6 +27,8 @@ TIMEOUT_S = 60
 RECONNECT_DELAY_S = 0.25
 MAX_OFFLINE_CHANNELS = 10
 MAX_CONNECTIONS = 6
+MAX_IDLE_S = 140
+"""The server is about to close an older connection. A browser would retry its request."""
 
 _MEMBER_ID = re.compile(r'"user":\{"id":"(\d+)"')
 
@@ -83,6 +85,8 @@ class Recorder:
     acks_s: list[float] = field(default_factory=list[float])
     counts: Counter[str] = field(default_factory=Counter[str])
     sizes: Counter[str] = field(default_factory=Counter[str])
+    held_marks: list[tuple[float, Callable[[], None]]] | None = None
+    """If set, read marks wait here with their times, so that they can be measured alone."""
 
     def count(self, kind: str, size: int) -> None:
         self.counts[kind] += 1
@@ -117,7 +121,6 @@ class Page(ABC):
     ) -> None:
         self.link, self.token, self.is_phone = link, token, is_phone
         self.is_watching = self.is_ready = False
-        self.sends_marks = True
         self.user_id = self.channel = ""
         self.expected: dict[str, float] = {}
         """The send times of the messages that have yet to arrive, by nonce."""
@@ -224,6 +227,11 @@ class Page(ABC):
         if self._has_sent_presence:
             self._send_presence()
 
+    def trim_connections(self) -> None:
+        """Skip the minutes until the extra connections of a page load time out."""
+        while len(self._pool) > 1:
+            self._pool.pop(0).close()
+
     def close(self) -> None:
         self._disconnect()
         while self._timers:
@@ -259,6 +267,8 @@ class Page(ABC):
             headers["If-None-Match"] = self._etags[path]
         self._request_count += 1
         async with self._slots, asyncio.timeout(TIMEOUT_S):
+            while self._pool and time.time() - self._pool[0].arrived_at > MAX_IDLE_S:
+                self._pool.pop(0).close()
             self._pool = [connection for connection in self._pool if connection.is_open]
             connection = self._pool.pop() if self._pool else await Connection.open(self.link)
             target = path if path == "/" else API + path
@@ -306,9 +316,15 @@ class Page(ABC):
         channel, newest = self.channel, self._newest[self.channel]
         if self.is_watching and channel in self._cached and newest > self._read.get(channel, 0):
             self._read[channel] = newest
-            if self.sends_marks:
+
+            def send() -> None:
                 self.marks[channel] = newest
                 self._send_mark(is_mention)
+
+            if self._recorder.held_marks is None:
+                send()
+            else:
+                self._recorder.held_marks.append((time.monotonic(), send))
 
     # Gateway
 
