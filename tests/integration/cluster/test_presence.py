@@ -123,14 +123,14 @@ async def test_contacts_see_each_other_until_the_moment_of_a_block(workers: Goss
     await env.call("delete_relationship", BOB, user_id=CAT)
     await show(workers, cat, "dnd")
     assert received_statuses(bob, CAT) == ["dnd"], "the DM is still open"
-    slow_query = CallBarrier(env, "presence_watchers")
+    slow_query = CallBarrier(env, "presence_watchers", skip=1)  # The block itself reads them too.
     await env.call("create_relationship", CAT, {"type": 2}, user_id=BOB)
     await slow_query.reached.wait()
     cat.say((3, {"status": "online"}))
     await wait_until(lambda: env.runtime.presence.get(CAT).status == "online")
     slow_query.open()
     await show(workers, cat, "idle")
-    assert received_statuses(bob, CAT) == []
+    assert received_statuses(bob, CAT) == ["offline"]
 
 
 async def test_sessions_on_several_workers_merge(workers: GossipWorkers) -> None:

@@ -36,7 +36,7 @@ def test_every_setting_with_a_path_is_checked_or_public() -> None:
         for field in msgspec.structs.fields(kind)
         if "pathlib" in repr(field.type)
     }
-    assert paths == {*KEY_FILES, "server.data", "tls.certificate", "tls.acme_root"}
+    assert paths == {*KEY_FILES, "server.data", "server.icon", "tls.certificate", "tls.acme_root"}
 
 
 @pytest.mark.parametrize(

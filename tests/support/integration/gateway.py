@@ -347,18 +347,28 @@ class CallBarrier:
     """Holds all calls of a metadata store method, or only the first, until it is opened.
 
     It holds back the results. With `before`, it holds the calls before they run.
+    It lets `skip` calls pass first.
     """
 
     def __init__(
-        self, gateway_env: GatewayEnv, name: str, *, first: bool = False, before: bool = False
+        self,
+        gateway_env: GatewayEnv,
+        name: str,
+        *,
+        first: bool = False,
+        before: bool = False,
+        skip: int = 0,
     ) -> None:
         self.reached = asyncio.Event()
         self._open = asyncio.Event()
         real = getattr(gateway_env.directory, name)
 
         async def held(*args: Any) -> Any:
+            nonlocal skip
             value = None if before else await real(*args)
-            if not first or not self.reached.is_set():
+            if skip:
+                skip -= 1
+            elif not first or not self.reached.is_set():
                 self.reached.set()
                 await self._open.wait()
             return await real(*args) if before else value
