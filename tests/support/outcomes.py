@@ -46,6 +46,13 @@ def _enforce_programs(config: pytest.Config, report: Report) -> Report:
     return report
 
 
+def pytest_report_teststatus(report: Report) -> tuple[str, str, str] | None:
+    """Name a failed test at once, because a run that is cut off prints no summary."""
+    if report.failed and report.when == "call":
+        return "failed", f"F {report.nodeid}\n", "FAILED"
+    return None
+
+
 def _skip_reason(report: Report) -> str:
     return report.longrepr[2].removeprefix("Skipped: ")
 

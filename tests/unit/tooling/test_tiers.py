@@ -168,3 +168,29 @@ def test_an_exclusive_test_waits_for_all_other_workers(tmp_path: Path) -> None:
     )
     _, output = run(tmp_path, *options, source=EXCLUSIVE_SAMPLE)
     assert "5 passed" in output
+
+
+HUNG = """
+import asyncio, time
+import pytest
+
+@pytest.fixture
+def stuck():
+    yield
+    time.sleep(20)
+
+def test_fails(stuck): assert False
+
+def test_blocks_the_loop():
+    async def main():
+        asyncio.get_running_loop().call_soon(time.sleep, 10)
+        await asyncio.sleep(20)
+    asyncio.run(main())
+"""
+
+
+def test_timeouts_end_a_hung_teardown_and_a_blocked_loop(tmp_path: Path) -> None:
+    options = "-p", "pytest_timeout", "-p", "tests.support.timeouts", "--timeout=3", "--tb=line"
+    _, output = run(tmp_path, *options, source=HUNG)
+    assert output.startswith(f"F {FILE}::test_fails\n")
+    assert "2 failed, 1 error" in output
