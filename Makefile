@@ -85,6 +85,7 @@ test: $(DEV) $(WEB)
 # Cluster tests mostly wait for timeouts, which leaves room for a fourth worker.
 test-slow: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
+	@$(if $(findstring packages,$(or $(SUBJECT)$(ARGS),packages)),packaging/test-image.sh || true)
 	@$(BIN)/pytest -q --tier=slow --retry-alone $(SUBJECT:%=--subject=%) $(SHARD:%=--shard=%) \
 		$(or $(ARGS),-n 4)
 

@@ -66,6 +66,7 @@ find_missing() {
     [ "$tier" = slow ] || return 0
     want age age
     want apache2-bin apache2
+    want buildah buildah
     want caddy caddy
     want chromium "${HEARTH_TEST_CHROMIUM:-/usr/bin/chromium}" "$browsers"/chromium-*/*/chrome
     want coturn turnserver
@@ -81,6 +82,7 @@ find_missing() {
     want libopus0 /usr/lib/*/libopus.so.0
     want minisign minisign
     want miniupnpd-nftables miniupnpd # Only the program: the package miniupnpd has the service.
+    want mmdebstrap mmdebstrap
     want nftables nft
     want nginx-light nginx
     want openbox openbox

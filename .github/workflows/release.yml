@@ -58,22 +58,8 @@ jobs:
           path: dist/
           if-no-files-found: error
 
-  dockerfile:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v5
-        with:
-          persist-credentials: false
-      - name: Build the Dockerfile and try every setup choice
-        run: |
-          sudo apt-get update
-          sudo apt-get install --yes buildah pebble python3-venv skopeo
-          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-          sudo make quick ARGS='tests/packages/test_setup_choices.py --tier=soak --require-programs'
-
   draft:
-    needs: [test, build, dockerfile]
+    needs: [test, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -5,10 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.packages.chroot import Chroot, Release, output, require_programs
+from tests.packages.chroot import Chroot, Release
 from tests.support.packages.formats import deb, executable, image, use
 from tests.support.packages.setup_choices import try_every_choice
 from tests.support.paths import ROOT
+from tests.support.requirements import missing, probe
 
 INSTALLATIONS = {
     "From source": (None, ""),
@@ -33,18 +34,15 @@ async def test_every_choice_works(request: pytest.FixtureRequest, place: Path, m
 
 @pytest.fixture
 def dockerfile_release(tmp_path: Path) -> Release:
-    """Build the Dockerfile, which downloads its base image and all dependencies."""
-    require_programs("buildah")
-    release, id_file = Release(tmp_path, ""), tmp_path / "id"
-    options = "--format=docker", "--isolation=chroot", f"--iidfile={id_file}"
-    output("buildah", "build", *options, "--file", ROOT / "packaging/Dockerfile", ROOT)
-    image_id = id_file.read_text().removeprefix("sha256:")
-    output("buildah", "push", image_id, f"oci-archive:{release.file('.oci.tar')}")
-    output("buildah", "rmi", image_id)
+    """Return the image that `make test-slow` has built. The build needs the network."""
+    probe("building container images", "unshare", "--mount", "--uts", "true")
+    built, release = ROOT / ".cache/dockerfile.oci.tar", Release(tmp_path, "")
+    if not built.exists():
+        missing("The image of packaging/test-image.sh")
+    release.file(".oci.tar").symlink_to(built)
     return release
 
 
-@pytest.mark.soak
 async def test_the_dockerfile_builds_a_working_image(dockerfile_release: Release, place: Path):
     await use(image(dockerfile_release, Chroot(place / "user/root")))
     await try_every_choice(image(dockerfile_release, unprivileged_root(place)), "bridge", place)

@@ -79,11 +79,9 @@ SOAK_TESTS = {
     "test_broken_uploads_get_an_answer_and_leave_nothing",
     "test_kills_at_random_times_lose_nothing",
     "test_many_rounds",
-    "test_memory_returns_after_5000_visits",
     "test_mutated_packets_cause_no_errors",
     "test_random_failures",
     "test_red_works_for_an_hour",
-    "test_the_dockerfile_builds_a_working_image",
 }
 """The only tests that may be marked `soak`. Each has a short variant that CI runs."""
 

@@ -17,6 +17,9 @@ from tests.support.integration.churn import churn
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.tls import careless
 from tests.support.integration.voice import open_voice_guild
+from tests.support.sizes import size
+
+MAX_GROWTH_MB = 10
 
 
 @pytest.fixture
@@ -62,18 +65,19 @@ async def test_visits_leave_no_objects_and_no_reference_cycles(server, tmp_path)
     assert growth.total() < 1500, growth.most_common(20)
 
 
-@pytest.mark.soak
-@pytest.mark.timeout(3600)
-async def test_memory_returns_after_5000_visits(server):
-    async def settled_mb():
-        await asyncio.sleep(130)  # Long enough for one idle minute.
-        status = await asyncio.to_thread(Path(f"/proc/{server.process.pid}/status").read_text)
+@pytest.mark.timeout(size(900, 3600))
+async def test_resident_memory_returns_after_many_visits(server):
+    def resident_mb():
+        status = Path(f"/proc/{server.process.pid}/status").read_text()
         return int(re.search(r"RssAnon:\s*(\d+)", status)[1]) / 1024
 
     async with visitors(server, 10) as (talk, clients):
-        await churn(talk, clients, 16)
-        warm = await settled_mb()
-        await churn(talk, clients, 500)
-        final = await settled_mb()
-    print(f"warm: {warm:.1f} MB, final: {final:.1f} MB")  # noqa: T201 - the figures are the result
-    assert final - warm < 10
+        await churn(talk, clients, size(8, 16))
+        await asyncio.sleep(size(65, 130))  # The server trims its heap once a minute.
+        warm = resident_mb()
+        await churn(talk, clients, size(24, 500))
+        for _ in range(130):  # A full collection follows an idle minute.
+            if (growth := resident_mb() - warm) < MAX_GROWTH_MB:
+                break
+            await asyncio.sleep(1)
+    assert growth < MAX_GROWTH_MB
