@@ -151,7 +151,7 @@ def test_a_server_answers_the_requests_outside_the_api(usage, tmp_path):
 def test_the_server_sends_every_handled_event(usage):
     # The gateway builds these for one session, so they are not declared as events.
     gateway = ROOT / "hearth/net/gateway"
-    source = (gateway / "ready.py").read_text() + (gateway / "commands.py").read_text()
+    source = "".join(path.read_text() for path in gateway.rglob("*.py"))
     sent = {*EVENTS, LIST_UPDATE, *re.findall(r'Payload\.from_json\("(\w+)"', source)}
     # The client derives this one from MESSAGE_CREATE.
     assert {name for _, name in usage["handlers"]} - sent == {"EPHEMERAL_MESSAGE_CREATE"}

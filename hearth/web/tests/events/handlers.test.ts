@@ -7,13 +7,14 @@ import { eventHandlers } from "../support/apiUsage.ts";
 import { logIn, receive } from "../support/session.ts";
 import { botRows } from "./bots.ts";
 import { channelRows } from "./channels.ts";
+import { focusRows } from "./focus.ts";
 import { guildRows } from "./guilds.ts";
 import { messageRows } from "./messages.ts";
 import { notificationRows } from "./notifications.ts";
 import { userRows } from "./users.ts";
 import { voiceRows } from "./voice.ts";
 
-const rows = [botRows, channelRows, guildRows, messageRows, userRows, voiceRows, notificationRows]
+const rows = [botRows, channelRows, guildRows, messageRows, userRows, voiceRows, notificationRows, focusRows]
   .flatMap((table) => Object.entries(table))
   .flatMap(([file, events]) => Object.entries(events).map(([event, row]) => [file, event, row] as const));
 

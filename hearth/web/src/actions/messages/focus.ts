@@ -133,37 +133,39 @@ function reset(): void {
   setLastSent("");
 }
 
-const reducers = {
-  READY: reset,
-  RESUMED(d: { focus?: number }) {
-    if (d.focus !== confirmedNonce) {
-      // An older node has taken over the session, without its pending unread marks.
-      for (const id of Object.keys(channels)) if (!isLive(id)) markStale(id);
-      reset();
-    } else if (pending()) {
-      setPending();
-      setLastSent("");
-    }
-  },
-  FOCUS_UPDATE(d: { nonce: number; quiet_ms: Record<Id, number> }) {
-    const next = pending();
-    if (!next || d.nonce !== nonce) return;
-    confirmedNonce = nonce;
-    confirm(next, d.quiet_ms);
-  },
-  CHANNEL_HEADS_UPDATE(d: Record<Id, Id | null>) {
-    for (const [id, last] of Object.entries(d)) {
-      const channel = channels[id];
-      // A viewed channel's head comes from its messages, which may still be on their way.
-      if (!channel || isLive(id)) continue;
-      if ((channel.last_message_id ?? null) !== last) {
-        missed(id);
-        if (isThread(channel)) markStale(id, "user");
+const store = {
+  reducers: {
+    READY: reset,
+    RESUMED(d: { focus?: number }) {
+      if (d.focus !== confirmedNonce) {
+        // An older node has taken over the session, without its pending unread marks.
+        for (const id of Object.keys(channels)) if (!isLive(id)) markStale(id);
+        reset();
+      } else if (pending()) {
+        setPending();
+        setLastSent("");
       }
-      setLastMessage(id, last);
-    }
+    },
+    FOCUS_UPDATE(d: { nonce: number; quiet_ms: Record<Id, number> }) {
+      const next = pending();
+      if (!next || d.nonce !== nonce) return;
+      confirmedNonce = nonce;
+      confirm(next, d.quiet_ms);
+    },
+    CHANNEL_HEADS_UPDATE(d: Record<Id, Id | null>) {
+      for (const [id, last] of Object.entries(d)) {
+        const channel = channels[id];
+        // A viewed channel's head comes from its messages, which may still be on their way.
+        if (!channel || isLive(id)) continue;
+        if ((channel.last_message_id ?? null) !== last) {
+          missed(id);
+          if (isThread(channel)) markStale(id, "user");
+        }
+        setLastMessage(id, last);
+      }
+    },
+    MESSAGE_CREATE: (d: Message) => missed(d.channel_id),
   },
-  MESSAGE_CREATE: (d: Message) => missed(d.channel_id),
 };
 
 function watchVisibility(): void {
@@ -179,7 +181,7 @@ function watchVisibility(): void {
 
 /** Keep the focus current for as long as the page is open. Call this once. */
 export function startFocus(): void {
-  addStore({ reducers });
+  addStore(store);
   watchVisibility();
   createRoot(() => {
     const rules = createMemo(notifyRules);
