@@ -206,7 +206,7 @@ def evening(scale: Scale) -> list[Result]:
 @scenario("evening.scale", rounds=2)
 def evening_scale(scale: Scale) -> list[Result]:
     """Compare the cost per person with ten times the people, in ten times the communities."""
-    online = scale.of(1000, 100)
+    online = scale.of(1000, 200)
     small, large = measure([(ROOT, online), (ROOT, 10 * online)], scale.rounds, scale.of(15, 5))
     unit = f"% of a core per {online} people"
     return [_ratio("evening.scale", large.core_percent / 10, small.core_percent, unit, 1.5)]
