@@ -2,12 +2,14 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import { GUILD, guild, logIn, M1, M2, M3, message, receive, storedChannel, TEXT } from "../../../tests/support/session.ts";
 import { isLive } from "../../store/guilds/channels.ts";
+import { setDormant } from "../../store/messages/focus.ts";
 import { moment, place, stretches } from "../../store/messages/messages.ts";
 import { notePreferences, preferences } from "../../store/notifications/alerts.ts";
 import { setPanel, setPlace } from "../../store/shell/place.ts";
 import { connectionIs } from "../../store/users/session.ts";
 import { refreshHeads } from "../notifications/recount.ts";
 import { startFocus } from "./focus.ts";
+import { around } from "./messages.ts";
 
 const command = vi.hoisted(() => {
   vi.useFakeTimers();
@@ -94,4 +96,34 @@ test("a resume repeats a lost command, and an older node ends the focus", () => 
   expect(sent()?.nonce).toBe(confirmed + 2);
   receive("RESUMED", {});
   expect([isLive(TEXT), stretches[TEXT]?.stale]).toEqual([true, true]);
+});
+
+test("a page that lost its last large guild while hidden reports its return", () => {
+  setDormant(true);
+  answer();
+  receive("GUILD_DELETE", { id: GUILD });
+  answer();
+  setDormant(false);
+  answer();
+  expect(sent()).toMatchObject({ hidden: false });
+});
+
+test("an open inbox lifts an outdated focus that a resume has restored", () => {
+  const outdated = sent()?.nonce ?? 0;
+  setPanel("inbox");
+  answer();
+  receive("RESUMED", { focus: outdated });
+  answer();
+  expect([sent()?.nonce, sent()?.guilds]).toEqual([outdated + 2, {}]);
+});
+
+test.each([
+  [3, true],
+  [25, false],
+])("with an outdated head, %i unread messages reach the end: %s", async (length, atEnd) => {
+  receive("CHANNEL_HEADS_UPDATE", { [TEXT]: M2 });
+  const unread = Array.from({ length }, (_, i) => message(String(BigInt(M1) + BigInt(length - i))));
+  vi.stubGlobal("fetch", () => Promise.resolve(Response.json([...unread, message(M1)])));
+  await around(TEXT, M1);
+  expect(stretches[TEXT]?.atEnd).toBe(atEnd);
 });

@@ -6,14 +6,7 @@ import { isForum, isThread } from "../../core/threads/threads.ts";
 import { channels, isLive, setLastMessage } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
-import {
-  confirmedFocus,
-  isDormant,
-  LARGE_GUILD_MEMBERS,
-  setConfirmedFocus,
-  setDormant,
-  type Viewed,
-} from "../../store/messages/focus.ts";
+import { isDormant, LARGE_GUILD_MEMBERS, setConfirmedFocus, setDormant, type Viewed } from "../../store/messages/focus.ts";
 import { noteGap, stretches } from "../../store/messages/messages.ts";
 import { messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
 import { preferenceChanges, preferences } from "../../store/notifications/alerts.ts";
@@ -27,7 +20,7 @@ const SUBSCRIBE_GUILDS = 37;
 /** The server's limits. */
 const MAX_GUILDS = 100;
 const MAX_FOCUS_BYTES = 15_000;
-/** The gateway closes a connection after 120 commands in a minute. */
+/** The gateway closes a connection that sends too many commands. */
 const MIN_INTERVAL_MS = 1000;
 const DORMANT_AFTER_MS = 30_000;
 /** A device that shows no notifications needs only enough messages to play a sound now and then. */
@@ -126,21 +119,21 @@ function missed(id: Id): void {
   ages.delete(id);
 }
 
-function reset(): void {
+function reset(serverNonce?: number): void {
+  confirmedNonce = serverNonce;
   confirm({});
   ages.clear();
-  confirmedNonce = undefined;
   setLastSent("");
 }
 
 const store = {
   reducers: {
-    READY: reset,
+    READY: () => reset(),
     RESUMED(d: { focus?: number }) {
       if (d.focus !== confirmedNonce) {
         // An older node has taken over the session, without its pending unread marks.
         for (const id of Object.keys(channels)) if (!isLive(id)) markStale(id);
-        reset();
+        reset(d.focus);
       } else if (pending()) {
         setPending();
         setLastSent("");
@@ -194,7 +187,7 @@ export function startFocus(): void {
       if (session.connection !== "ready" || pending() || isThrottled() || !preferenceChanges()) return;
       // The inbox shows messages of all channels.
       const focus = buildFocus(panel() === "inbox" && !isDormant() ? [] : rules());
-      const isNeeded = Object.keys({ ...focus.guilds, ...confirmedFocus() }).length > 0;
+      const isNeeded = confirmedNonce !== undefined || Object.keys(focus.guilds).length > 0;
       if (isNeeded && JSON.stringify(focus) !== lastSent()) untrack(() => send(focus));
     });
   });

@@ -5,7 +5,7 @@ import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
 import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag, type User } from "../../core/api/types.ts";
-import { channels, noteThreads } from "../../store/guilds/channels.ts";
+import { channels, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
 import { messages, moment, place, reactAtOnce, type Stretch, stretches } from "../../store/messages/messages.ts";
@@ -148,7 +148,9 @@ export function around(channelId: Id, messageId: Id): Promise<void> {
     const found = await page(channelId, { around: messageId });
     if (!found.length) return;
     const newest = channels[channelId]?.last_message_id;
-    const atEnd = !newest || compare((found[0] as Message).id, newest) >= 0;
+    // Without events, `newest` may be only the first of many unread messages.
+    const mayContinue = !isLive(channelId) && found.filter(({ id }) => compare(id, messageId) > 0).length >= PAGE / 2;
+    const atEnd = !mayContinue && (!newest || compare((found[0] as Message).id, newest) >= 0);
     place(channelId, found, "around", { atStart: false, atEnd }, false, since);
   });
 }

@@ -76,7 +76,7 @@ function world(most: number): string {
 function keptOf(id: Id): Known["channels"] {
   const stretch = stretches[id];
   if (!channels[id]) return [];
-  if (!stretch?.atEnd) return [left.get(id) ?? []].flat();
+  if (!stretch || (!stretch.atEnd && left.has(id))) return [left.get(id) ?? []].flat();
   const ids = stretch.ids.slice(-MOST_MESSAGES);
   const atStart = stretch.atStart && ids.length === stretch.ids.length;
   return [{ id, atStart, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];

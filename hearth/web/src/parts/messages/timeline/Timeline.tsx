@@ -307,9 +307,12 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
         () => [unseen(), isKeptUnread(id)] as const,
         ([fresh, kept], before) => {
           const channel = channels[id];
-          if (channel && ((fresh && before?.[0] === false && !isBeingRead(id)) || (kept && before?.[1] === false))) {
+          // A delayed unread mark arrives after the channel has opened, but before its events do.
+          const isLate = !isLive(id);
+          if (channel && ((fresh && before?.[0] === false && (isLate || !isBeingRead(id))) || (kept && before?.[1] === false))) {
             setNewAfter(lastRead(channel));
             setKnows(false);
+            if (isLate) queueMicrotask(look);
           } else if (!fresh && before?.[0] && !isBeingRead(id)) setKnows(true);
         },
       ),
