@@ -4,11 +4,14 @@ from collections.abc import Iterable, Mapping, Sequence
 
 import msgspec
 
+from hearth.core.commits import Commit
 from hearth.core.events.base import CONTENT_INTENT, USER_INTENTS, Event
+from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.models import Snapshot
 from hearth.core.messages.events import MessageAck, MessageCreate
 from hearth.core.permissions import resolve_permissions
 from hearth.core.users.events import FriendPresence, PresenceUpdate, TypingStart
+from hearth.core.users.models import User
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
@@ -229,6 +232,19 @@ class EventRouter:
                 self._pump.send_later(session, payload)
             else:
                 self._pump.send(session, payload)
+
+    def send_profiles(self, commit: Commit, aggregate: Aggregate, guild: GuildSessions) -> None:
+        """Send a large guild's new names and avatars to the sessions that have set a focus."""
+        assert aggregate.snapshot is not None
+        if aggregate.snapshot.member_count <= LARGE_GUILD_THRESHOLD:
+            return
+        user_ids = {entity.id for entity in commit.save if isinstance(entity, User)}
+        for event in commit.events:
+            if isinstance(event, GuildMemberUpdate) and event.user_id in user_ids:
+                readers = (s for cohort in guild.recipients(event) for s in cohort.sessions)
+                sessions = self._focus.sessions.keys() & readers
+                sessions.difference_update(self._by_user.get(event.user_id, ()))
+                self.send_all(sessions, [event], aggregate)
 
     def send_all(
         self, sessions: Iterable[Session], events: Sequence[Event], aggregate: Aggregate

@@ -632,6 +632,7 @@ class GatewayConnection(WebSocketConnection):
         self.reader.limit_bytes = (
             protocol.MAX_BOT_MESSAGE_BYTES if bot else protocol.MAX_USER_MESSAGE_BYTES
         )
+        self.protocol.rate_limit = gateway.max_messages * (1 if bot else protocol.USER_RATE_FACTOR)
         self.session = session
         session.coding = self.coding
         session.write = None if self._paused else trace.wrap_writer(session, self.transport.write)

@@ -321,6 +321,7 @@ class Hub:
             self._suspend_stranded_bots(aggregate, aggregate.snapshot, commit)
             self._update_visibility(aggregate, guild, commit)
             scheduled_events.send_moves(self.router, aggregate, guild, commit)
+            self.router.send_profiles(commit, aggregate, guild)
 
     def _remove_former_members(self, aggregate: Aggregate, commit: Commit) -> None:
         for entity in commit.delete:

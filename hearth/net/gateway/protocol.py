@@ -23,6 +23,9 @@ HEARTBEAT_TIMEOUT_S = HEARTBEAT_INTERVAL_S * 1.5
 RATE_LIMIT, RATE_WINDOW_S = 120, 60.0
 """Maximum messages of one connection per window, and the length of the window."""
 
+USER_RATE_FACTOR = 4
+"""Users may send more than bots, because one switch of guilds takes up to six commands."""
+
 MAX_BOT_MESSAGE_BYTES = 4096
 MAX_USER_MESSAGE_BYTES = 15 * 1024
 """Maximum size of one message."""

@@ -28,7 +28,7 @@ SEEMS_LARGE = """{
   const grow = (_, v) => v?.member_count && v.roles ? { ...v, member_count: 999 } : v;
   JSON.parse = (text, reviver = grow) => parse(text, reviver);
 }"""
-"""Makes the page set a focus. A guild that is really large also withholds members' new names."""
+"""Makes the page set a focus. A guild that is really large also withholds nicknames and roles."""
 
 VISIT_ONLY = re.compile(r"|new|.*new messages? since.*|Mark as read|.*(seconds? ago|now)", re.I)
 """Lines that depend on when the user arrived."""

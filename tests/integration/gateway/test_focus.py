@@ -6,6 +6,7 @@ from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.guilds.members import Member
 from hearth.core.guilds.roles import Role
 from hearth.core.permissions import P
+from hearth.net.gateway import audience
 from hearth.net.gateway.focus import heads
 from hearth.net.gateway.member_lists import subscriptions
 from tests.support.harness import wait_until
@@ -191,3 +192,25 @@ async def test_member_counts_wait_unless_rows_change(scene, monkeypatch):
     assert "GUILD_MEMBER_LIST_UPDATE" not in await scene.events()
     scene.hub.subscriptions._send_counts(guild)
     assert (await scene.events())["GUILD_MEMBER_LIST_UPDATE"]["online_count"] == 2
+
+
+@pytest.mark.parametrize("threshold", [1, 250], ids=["large", "small"])
+async def test_a_new_name_arrives_once(scene, monkeypatch, threshold):
+    monkeypatch.setattr(audience, "LARGE_GUILD_THRESHOLD", threshold)
+    unfocused = await scene.env.connect(f"token{CAT}", gateway=1)
+    for who in (ANN, BOB):
+        await scene.env.call("update_my_user", who, {"global_name": "New"})
+    await scene.env.settle()
+    users = [d["user"] for name, d in scene.bob.take() if name == "GUILD_MEMBER_UPDATE"]
+    assert [(int(u["id"]), u["global_name"]) for u in users] == [(ANN, "New"), (BOB, "New")]
+    assert ("GUILD_MEMBER_UPDATE" in unfocused.names()) == (threshold == 250)
+
+
+async def test_a_user_may_switch_guilds_every_second(scene):
+    scene.env.gateways[0].rescale(1)
+    cat = await scene.env.connect(f"token{CAT}")
+    transport = cat.gateway.by_session[cat.session.id].transport
+    cat.say(*[(1, None)] * 6 * 60)
+    assert not transport.is_closing()
+    cat.say(*[(1, None)] * 120)
+    assert transport.is_closing()
