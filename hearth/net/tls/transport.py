@@ -29,6 +29,12 @@ _RECORD_BYTES = 1 << 14
 _RECORDS_PER_STEP = 16
 """Limits reads and writes per event loop iteration, so that other connections are not starved."""
 
+_MAX_MESSAGES_PER_STEP = 8 * _RECORDS_PER_STEP
+"""More messages in one step are a flood. OpenSSL reports two or three for each record."""
+
+_set_message_callback = cast(Any, ssl)._SSLContext._msg_callback.__set__
+"""Bypasses the wrapper in `SSLContext`, which converts each argument to an enum."""
+
 _WOULD_BLOCK = (ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
@@ -70,6 +76,39 @@ def _clear_openssl_errors() -> None:
     """
     with suppress(ssl.SSLError):
         _scratch_context().set_ciphers("")
+
+
+class _FloodGuard:
+    """Ends a connection that keeps OpenSSL reading records without data, such as key updates.
+
+    OpenSSL doesn't return while those keep arriving, which would block the event loop. Only its
+    message callback runs meanwhile. That is set just for reads, because it would slow down fan-out.
+    """
+
+    __slots__ = ("_messages", "_socket", "_tls")
+
+    def __init__(self, sock: ssl.SSLSocket) -> None:
+        self._socket, self._tls, self._messages = sock, cast(Any, sock)._sslobj, 0
+
+    def __enter__(self) -> None:
+        self._set_callback(self._count)
+
+    def __exit__(self, *_: object) -> None:
+        self._set_callback(None)
+
+    def _set_callback(self, callback: Callable[..., None] | None) -> None:
+        _set_message_callback(context := self._tls.context, callback)
+        self._tls.context = context  # This copies the callback to the connection.
+
+    def _count(self, *_: object) -> None:
+        self._messages += 1
+        if self._messages == _MAX_MESSAGES_PER_STEP:
+            # OpenSSL still uses the descriptor, so it can't be closed yet.
+            with suppress(OSError):
+                socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+            with suppress(OSError):
+                while os.read(self._socket.fileno(), _RECORD_BYTES):
+                    pass
 
 
 class TlsTransport(asyncio.Transport):
@@ -203,13 +242,14 @@ class TlsTransport(asyncio.Transport):
             if self._handshake is not None:
                 self._socket.do_handshake()
                 finished_handshake, self._handshake = self._handshake, None
-            while record := self._socket.recv(_RECORD_BYTES):
-                records.append(record)
-                if len(records) == _RECORDS_PER_STEP:
-                    self._renew_poll()
-                    break
-            else:
-                self._input = "ended"
+            with _FloodGuard(self._socket):
+                while record := self._socket.recv(_RECORD_BYTES):
+                    records.append(record)
+                    if len(records) == _RECORDS_PER_STEP:
+                        self._renew_poll()
+                        break
+                else:
+                    self._input = "ended"
         except _WOULD_BLOCK as error:
             self._poll(_awaited_event(error), self._write_event)
         except OSError:
@@ -313,7 +353,8 @@ class TlsTransport(asyncio.Transport):
         Closing while it still sends would reset the connection, and destroy the last response.
         """
         try:
-            self._socket.unwrap()
+            with _FloodGuard(self._socket):
+                self._socket.unwrap()
         except ssl.SSLWantWriteError:
             self._poll(0, EVENT_WRITE)
             return

@@ -323,7 +323,7 @@ async def test_a_large_upload_and_download(rig):
 
 @pytest.mark.skipif(not shutil.which("openssl"), reason="openssl is missing")
 @with_rig
-async def test_keys_can_be_updated_during_a_download_but_not_renegotiated(rig):
+async def test_keys_can_be_updated_during_a_download_but_not_endlessly_or_renegotiated(rig):
     can_update = rig.context.maximum_version == ssl.TLSVersion.TLSv1_3
     options = ["-brief", "-no_ign_eof", "-tls1_3" if can_update else "-tls1_2"]
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), asyncio.subprocess.PIPE)
@@ -343,6 +343,13 @@ async def test_keys_can_be_updated_during_a_download_but_not_renegotiated(rig):
             await client.stderr.readuntil(b"KEYUPDATE")
         client.stdin.write(b"after\n")
         await wait_until(lambda: server.data == b"after\n")
+
+        server.transport.pause_reading()
+        for _ in range(200):  # A flood, which OpenSSL would consume in a single call.
+            client.stdin.write(b"k\n")
+            await client.stderr.readuntil(b"KEYUPDATE")
+        server.transport.resume_reading()
+        await server.wait_lost()
     finally:
         client.stdin.close()
         await asyncio.wait_for(client.communicate(), 10)
