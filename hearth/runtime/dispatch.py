@@ -121,7 +121,7 @@ async def dispatch(
         aggregate_id = _spread(call)
     leader = runtime.placement.leader_for(aggregate_id)
     if leader is not None:
-        result = await _dispatch_in_worker(call, leader, read)
+        result = await _dispatch_in_worker(call, leader, aggregate_id, read)
         if read is None and isinstance(result.value, Raw):
             result.value = decode_value(operation, result.value)
         return result
@@ -305,7 +305,7 @@ def _spread(call: _Call) -> int:
 
 
 async def _dispatch_in_worker(
-    call: _Call, leader: RpcClient, read: RequestReader | None
+    call: _Call, leader: RpcClient, routing_id: int, read: RequestReader | None
 ) -> OperationResult:
     if read is not None:
         try:
@@ -320,8 +320,15 @@ async def _dispatch_in_worker(
         and len(runtime.placement.leaders()) > 1
         and (aggregate_id := await affinity(runtime, call.params, call.content.body))
     ):
-        leader = runtime.placement.leader_for(aggregate_id) or leader
-    if not call.operation.anywhere or runtime.is_leader:
+        leader, routing_id = runtime.placement.leader_for(aggregate_id) or leader, aggregate_id
+    if not (call.needs_admission and is_sheddable(call.operation)):
+        return await _serve_or_forward(call, leader)
+    with runtime.shedder.forwarding(runtime.placement, routing_id):
+        return await _serve_or_forward(call, leader)
+
+
+async def _serve_or_forward(call: _Call, leader: RpcClient) -> OperationResult:
+    if not call.operation.anywhere or call.runtime.is_leader:
         return await _forward(call, leader)
     result = await _run_on_replica(call, leader)
     if result is None:

@@ -7,14 +7,16 @@ docs/develop/design/overload.md explains the design.
 import asyncio
 import logging
 import random
-from collections import deque
-from collections.abc import Callable, Hashable
+from collections import Counter, deque
+from collections.abc import Callable, Generator, Hashable
+from contextlib import contextmanager
 from itertools import islice
 from time import thread_time
 from typing import Literal
 
 from hearth.core.errors import ApiError, rate_limited
 from hearth.core.operations import Operation
+from hearth.core.ports.workers import Placement
 
 logger = logging.getLogger(__name__)
 
@@ -73,6 +75,8 @@ class LoadShedder:
     def __init__(self) -> None:
         self.running = 0
         """Admitted calls, except those that wait for their client's body."""
+        self.forwarded = Counter[object]()
+        """Those that wait for another process, by its leader key."""
         self.shed = {"typing": 0, "presence": 0, "request": 0}
         self._samples = deque[bool](maxlen=WINDOW_SAMPLES)
         self._recovery_samples = 0
@@ -102,11 +106,8 @@ class LoadShedder:
             return False
         queued = len(self._queue)
         if queued >= MAX_QUEUED or queued + self.running >= MAX_RUNNING:
-            self.shed["request"] += 1
             self.report_behind()
-            # Libraries retry a 429, but not all of them a 503. Jitter spreads the retries out.
-            retry_after = round(random.uniform(*RETRY_AFTER_S), 3)  # noqa: S311
-            raise rate_limited(retry_after, headers={_SCOPE_HEADER: "shared"})
+            raise self._refuse()
         if self._recovery_samples or queued:
             loop = asyncio.get_running_loop()
             if not queued:
@@ -114,6 +115,29 @@ class LoadShedder:
             self._queue.append(turn := loop.create_future())
             await turn
         return True
+
+    @contextmanager
+    def forwarding(self, placement: Placement, aggregate_id: int) -> Generator[None]:
+        """Count an admitted call against its leader, or raise a 429.
+
+        Each of several leaders gets half of the slots that the others leave, in case it stalls.
+        """
+        leader = placement.leader_key(aggregate_id)
+        if self.forwarded[leader] > MAX_RUNNING - self.running and len(placement.leaders()) > 1:
+            raise self._refuse()
+        self.forwarded[leader] += 1
+        try:
+            yield
+        finally:
+            self.forwarded[leader] -= 1
+            if not self.forwarded[leader]:
+                del self.forwarded[leader]
+
+    def _refuse(self) -> ApiError:
+        self.shed["request"] += 1
+        # Libraries retry a 429, but not all of them a 503. Jitter spreads the retries out.
+        retry_after = round(random.uniform(*RETRY_AFTER_S), 3)  # noqa: S311
+        return rate_limited(retry_after, headers={_SCOPE_HEADER: "shared"})
 
     def _start_calls(self) -> None:
         for _ in range(min(CALLS_PER_STEP, len(self._queue))):

@@ -152,6 +152,24 @@ async def test_calls_at_a_stalled_leader_are_bounded(gateway_env, monkeypatch):
     assert [*await calls, await request(worker, POST)] == [None] * 3
 
 
+async def test_a_stalled_leader_leaves_room_for_the_others(gateway_env, monkeypatch):
+    monkeypatch.setattr(overload, "MAX_RUNNING", 4)
+    worker = worker_runtime(gateway_env.runtime)
+    placement, calls = worker.placement, []
+    placement.leaders = lambda: [placement] * 2
+    placement.responding.clear()
+    for leader in ["stalled"] * 4 + ["healthy"]:
+        placement.leader_key = lambda _, leader=leader: leader
+        calls.append(asyncio.create_task(request(worker, POST)))
+        await wait_until(
+            lambda: len(placement.responding._waiters) == sum(not call.done() for call in calls)
+        )
+    placement.responding.set()
+    statuses = [error and error.error.status for error in await asyncio.gather(*calls)]
+    assert statuses == [None, None, 429, 429, None]
+    assert not worker.shedder.forwarded
+
+
 async def test_the_steps_of_a_running_operation_are_never_refused(gateway_env):
     gateway_env.runtimes.append(worker := worker_runtime(gateway_env.runtime))
     gateway_env.runtime.shedder.running = overload.MAX_RUNNING
