@@ -9,7 +9,7 @@ import struct
 import zlib
 from typing import Final
 
-from hearth.net.compression.policy import find_secrets
+from hearth.net.compression.policy import Spans, find_secrets
 
 _MAX_STORED_BYTES: Final = 0xFFFF
 _SMALL_BYTES: Final = 2048
@@ -27,22 +27,27 @@ def stored_header(length: int) -> bytes:
     return struct.pack("<xHH", length, length ^ 0xFFFF)
 
 
-def deflate_json(data: bytes, dictionary: bytes = b"") -> bytes | None:
-    """Return a raw deflate stream, or None if `data` should be sent as it is."""
-    secrets = find_secrets(data)
-    if secrets is None or any(end - start > _MAX_STORED_BYTES for start, end in secrets):
-        return None
-    level, window_bits, memory = (6, 13, 5) if len(data) < _SMALL_BYTES else (2, 15, 7)
-    compressor = zlib.compressobj(level, wbits=-window_bits, memLevel=memory, zdict=dictionary)
+def deflate_blocks(compressor: "zlib._Compress", data: bytes, secrets: Spans) -> bytes:  # pyright: ignore[reportPrivateUsage]
+    """Compress everything but the secrets. The caller must flush `compressor`."""
     pieces: list[bytes] = []
     done = 0
     for start, end in secrets:
         pieces += compressor.compress(data[done:start]), compressor.flush(zlib.Z_SYNC_FLUSH)
-        pieces += stored_header(end - start), data[start:end]
-        compressor.compress(bytes(end - start))
-        compressor.flush(zlib.Z_SYNC_FLUSH)
+        for offset in range(start, end, _MAX_STORED_BYTES):
+            block = data[offset : min(offset + _MAX_STORED_BYTES, end)]
+            pieces += stored_header(len(block)), block
+        if end < len(data):
+            compressor.compress(bytes(end - start))
+            compressor.flush(zlib.Z_SYNC_FLUSH)
         done = end
-    stream = b"".join((*pieces, compressor.compress(data[done:]), compressor.flush()))
+    return b"".join((*pieces, compressor.compress(data[done:])))
+
+
+def deflate_json(data: bytes, dictionary: bytes = b"") -> bytes | None:
+    """Return a raw deflate stream, or None if `data` should be sent as it is."""
+    level, window_bits, memory = (6, 13, 5) if len(data) < _SMALL_BYTES else (2, 15, 7)
+    compressor = zlib.compressobj(level, wbits=-window_bits, memLevel=memory, zdict=dictionary)
+    stream = deflate_blocks(compressor, data, find_secrets(data)) + compressor.flush()
     return stream if len(stream) < len(data) else None
 
 

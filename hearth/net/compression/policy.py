@@ -6,8 +6,11 @@ exempts parts of those. See docs/develop/design/compression.md before you add on
 """
 
 import re
+from collections.abc import Sequence
 from itertools import islice
-from typing import Final
+from typing import Final, TypeAlias
+
+Spans: TypeAlias = Sequence[tuple[int, int]]
 
 COMPRESSED_EVENTS: Final = frozenset(
     {
@@ -114,15 +117,15 @@ _LINK = re.compile(rb'/([^ "]{6,}+)')
 """A link after its first slash. It may have a signature, an invite code or a webhook token."""
 
 
-def find_secrets(data: bytes) -> list[tuple[int, int]] | None:
-    """Return the sorted, disjoint spans of the secrets in compact JSON, or None for too many."""
+def find_secrets(data: bytes) -> Spans:
+    """Return the sorted, disjoint spans of secrets in compact JSON. Too many make all of it one."""
     found = [
         match.span(1)
         for pattern in (_FIELD, _LINK)
         for match in islice(pattern.finditer(data), MAX_SECRETS + 1)
     ]
     if len(found) > MAX_SECRETS:
-        return None
+        return [(0, len(data))]
     spans: list[tuple[int, int]] = []
     for start, end in sorted(found):
         if not spans or start >= spans[-1][1]:  # Otherwise it is a link in a secret field.

@@ -16,6 +16,7 @@ from hearth.core.operations import OPERATIONS, Principal
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.users.presence import PresencePut
 from hearth.core.users.ready import ReadyData
+from hearth.net.compression.zstd import ZstdStream
 from hearth.net.gateway import protocol, ready, ready_user, request_log, trace
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.commands import handle_command, read_body
@@ -49,7 +50,6 @@ from hearth.net.gateway.websocket.codec import (
     ZLIB_STREAM,
     Compression,
     Payload,
-    ZstdStream,
     encode_control,
 )
 from hearth.net.gateway.websocket.connection import WebSocketConnection

@@ -13,7 +13,7 @@ _IMAGE_HASHES = {b"avatar", b"banner", b"discovery_splash", b"icon", b"image", b
 def exposed_fields(value: object) -> set[bytes]:
     """Return the names of the fields with random text that would be compressed."""
     data = encode(value)
-    secrets = find_secrets(data) or []
+    secrets = find_secrets(data)
     return {
         match[1]
         for match in _RANDOM_FIELD.finditer(data)

@@ -143,7 +143,7 @@ def test_compressed_blocks_do_not_depend_on_earlier_data() -> None:
     codec.encode_frame(shared, 1, ZLIB_STREAM)
     blocks = shared.deflated
     for before in ([], [MESSAGE], [data_of(40_000), MESSAGE]):
-        payloads = [*(Payload.from_json("X", d) for d in before), shared]
+        payloads = [*(Payload.from_json("READY", d) for d in before), shared]
         stream, _ = codec.encode_frames(payloads, 1, ZLIB_STREAM, 1 << 20)
         last = read(hello(ZLIB_STREAM) + stream, ZLIB_STREAM)[-1]
         assert last == dispatch(len(payloads), "MESSAGE_CREATE", MESSAGE)
@@ -227,6 +227,20 @@ def test_a_zstd_stream_is_flushed_after_each_message() -> None:
             dispatch(s + i, "MESSAGE_CREATE", payload.d) for i, payload in enumerate(expected)
         ]
         s += count
+
+
+@pytest.mark.parametrize("loses_state", [False, True])
+def test_a_zstd_stream_is_readable_around_secrets(loses_state: bool, monkeypatch) -> None:
+    if loses_state:
+        monkeypatch.setattr("hearth.net.compression.zstd._is_stateless", lambda _: False)
+    coding = ZstdStream()
+    decompress = zstandard.ZstdDecompressor().decompressobj().decompress
+    for size in (*SIZES, *range(0, 3000, 37)):
+        d = b'[%b,{"token":"%b"},%b]' % (MESSAGE, b"x" * size, MESSAGE)
+        for name in ("INTERACTION_CREATE", "READY"):
+            frame = codec.encode_frame(Payload.from_json(name, d), 1, coding)
+            assert read_zstd(frame, decompress) == [dispatch(1, name, d)]
+    assert (len(frame) > len(d)) == loses_state
 
 
 def test_zstd_streams_use_earlier_messages_and_a_small_window() -> None:

@@ -14,7 +14,15 @@ from hearth.core.operations import OPERATIONS
 from hearth.net.compression.deflate import gzip_json
 from hearth.net.compression.dictionary import DICTIONARY
 from hearth.net.compression.policy import COMPRESSED_EVENTS, COMPRESSED_OPERATIONS, MAX_SECRETS
-from hearth.net.gateway.websocket.codec import PACKED, PLAIN, Payload, encode_frame
+from hearth.net.gateway.websocket.codec import (
+    PACKED,
+    PLAIN,
+    ZLIB,
+    ZLIB_STREAM,
+    Payload,
+    ZstdStream,
+    encode_frame,
+)
 
 assert MODULES
 
@@ -52,6 +60,20 @@ def test_a_right_guess_makes_no_event_smaller(place):
         assert (len(right) < 500) == (name in COMPRESSED_EVENTS)
 
 
+@pytest.mark.parametrize("encoding", [ZLIB, ZLIB_STREAM, "zstd"])
+def test_a_right_guess_makes_no_event_of_a_bot_smaller(encoding):
+    def sizes(secret):
+        coding = ZstdStream() if encoding == "zstd" else encoding
+        events = [("INTERACTION_CREATE", {"value": "@"}), *(("READY", place) for place in PLACES)]
+        return [
+            len(encode_frame(Payload.from_json(name, document(place, secret)), 1, coding))
+            for name, place in events
+        ]
+
+    assert sizes(GUESS) == sizes(OTHER)
+    assert max(sizes(GUESS)[1:]) < 500
+
+
 @given(st.sampled_from(PLACES), TEXT)
 def test_no_text_exposes_a_secret_or_breaks_a_response(place, text):
     right, wrong = (document(place, secret, text + GUESS) for secret in (GUESS, OTHER))
@@ -73,13 +95,12 @@ def test_only_reads_without_credentials_are_compressed():
         assert not re.search("auth|invite|webhook|console|voice|export", OPERATIONS[name].path)
 
 
-def test_too_many_or_too_large_secrets_prevent_compression():
+def test_too_many_secrets_prevent_compression():
     many = [{"token": "a", "text": "b" * 200}] * MAX_SECRETS
-    large = {"token": "a" * (0xFFFF - 2), "text": "b" * 200}
+    large = {"token": "a" * 70_000, "text": "b" * 200}
     for data in map(encode, (many, large)):
         assert gzip.decompress(gzip_json(data)) == data
     assert gzip_json(encode(many + many[:1])) is None
-    assert gzip_json(encode(large | {"token": large["token"] + "a"})) is None
 
 
 def test_the_dictionary_ends_with_its_only_newline():

@@ -26,9 +26,10 @@ from typing import Final, Protocol, TypeAlias
 
 from msgspec import Struct
 
-from hearth.net.compression.deflate import deflate_json, stored_header
+from hearth.net.compression.deflate import deflate_blocks, deflate_json, stored_header
 from hearth.net.compression.dictionary import DICTIONARY
-from hearth.net.compression.policy import COMPRESSED_EVENTS
+from hearth.net.compression.policy import COMPRESSED_EVENTS, Spans, find_secrets
+from hearth.net.compression.zstd import ZstdStream
 from hearth.net.gateway.websocket.frames import BINARY, TEXT, binary_frame, frame_header, text_frame
 
 
@@ -73,15 +74,23 @@ _STORED_BELOW_BYTES: Final = 128
 _STORED_S: Final = stored_header(len(_BEFORE_S) + _S_BYTES) + _BEFORE_S
 
 
-def _deflate(data: bytes, level: int = zlib.Z_BEST_SPEED) -> bytes:
+def _event_name(tail: bytes) -> str:
+    return tail[len(_BEFORE_T) : tail.index(_BEFORE_D)].decode()
+
+
+def _event_secrets(tail: bytes) -> Spans:
+    return find_secrets(tail) if _event_name(tail) in COMPRESSED_EVENTS else [(0, len(tail))]
+
+
+def _deflate(data: bytes, secrets: Spans = (), level: int = zlib.Z_BEST_SPEED) -> bytes:
     """Return blocks with `data` that refer to nothing before them and end with `_FLUSH`."""
     if len(data) < _STORED_BELOW_BYTES:
         return stored_header(len(data)) + data + _FLUSH
     compressor = zlib.compressobj(level, zlib.DEFLATED, -zlib.MAX_WBITS)
-    return compressor.compress(data) + compressor.flush(zlib.Z_FULL_FLUSH)
+    return deflate_blocks(compressor, data, secrets) + compressor.flush(zlib.Z_FULL_FLUSH)
 
 
-_DICTIONARY_FRAME: Final = binary_frame(_deflate(DICTIONARY, zlib.Z_BEST_COMPRESSION))
+_DICTIONARY_FRAME: Final = binary_frame(_deflate(DICTIONARY, level=zlib.Z_BEST_COMPRESSION))
 
 
 class Payload(Struct, gc=False, eq=False):
@@ -115,7 +124,7 @@ class Payload(Struct, gc=False, eq=False):
     @property
     def t(self) -> str:
         """The event's name."""
-        return self.tail[len(_BEFORE_T) : self.tail.index(_BEFORE_D)].decode()
+        return _event_name(self.tail)
 
     @property
     def d(self) -> bytes:
@@ -124,7 +133,7 @@ class Payload(Struct, gc=False, eq=False):
 
     def deflate(self) -> tuple[bytes, bytes]:
         """Create `deflated` and return it."""
-        tail = _deflate(self.tail)
+        tail = _deflate(self.tail, _event_secrets(self.tail))
         head = frame_header(BINARY, len(_STORED_S) + _S_BYTES + len(tail)) + _STORED_S
         self.deflated = head, tail
         return self.deflated
@@ -161,38 +170,6 @@ class Encodable(Protocol):
         ...
 
 
-_ZSTD_PARAMETERS: Final = {
-    "window_log": 14,
-    "hash_log": 12,
-    "chain_log": 6,
-    "search_log": 1,
-    "min_match": 6,
-    "target_length": 1,
-    "strategy": 1,
-    "write_content_size": False,
-}
-"""Fast, with a window of 16 KiB. A connection takes about 75 KiB (measured)."""
-
-
-class ZstdStream:
-    """The endless zstd stream of one connection, flushed after every message."""
-
-    __slots__ = ("_compressor", "_flush_mode")
-
-    def __init__(self) -> None:
-        import zstandard
-
-        parameters = zstandard.ZstdCompressionParameters(**_ZSTD_PARAMETERS)
-        self._compressor = zstandard.ZstdCompressor(compression_params=parameters).compressobj()
-        self._flush_mode = zstandard.COMPRESSOBJ_FLUSH_BLOCK
-
-    def message(self, payload: bytes) -> bytes:
-        """Return the WebSocket frame of the next message."""
-        compressor = self._compressor
-        data = compressor.compress(payload) + compressor.flush(self._flush_mode)
-        return binary_frame(data)
-
-
 Compression: TypeAlias = Encoding | ZstdStream
 """The encoding of one connection."""
 
@@ -207,7 +184,9 @@ def _head_and_tail(payload: Encodable, encoding: Encoding) -> tuple[bytes, bytes
 def encode_frame(payload: Encodable, s: int, coding: Compression) -> bytes:
     """Return the frame of one event with the sequence number `s` (below 10 ** 10)."""
     if isinstance(coding, ZstdStream):
-        return coding.message(b"%b%10d%b" % (_BEFORE_S, s, payload.plain[1]))
+        head, tail = b"%b%10d" % (_BEFORE_S, s), payload.plain[1]
+        secrets = [(len(head) + start, len(head) + end) for start, end in _event_secrets(tail)]
+        return binary_frame(coding.compress(head + tail, secrets))
     if coding is ZLIB:
         return _zlib_frame(payload, s)
     head, tail = _head_and_tail(payload, coding)
@@ -325,7 +304,7 @@ def encode_control(op: int, d: bytes, coding: Compression, *, first: bool = Fals
     """
     payload = b'{"s":null,"op":%d,"t":null,"d":%b}' % (op, d)
     if isinstance(coding, ZstdStream):
-        return coding.message(payload)
+        return binary_frame(coding.compress(payload))
     if first and coding is PACKED:
         return text_frame(payload) + _DICTIONARY_FRAME
     if coding is not ZLIB_STREAM:
