@@ -41,8 +41,8 @@ def ready_seconds(program: Path) -> float:
     port = free_port()
     args = ["serve", "--data", str(OUTPUT_DIR / "data"), "--listen", f"127.0.0.1:{port}"]
     environment = os.environ | {"HEARTH_UNPACKED": str(OUTPUT_DIR / "programs")}
-    options = {"env": environment, "stderr": subprocess.DEVNULL}
-    with Server("hearth", [str(program), *args], port, **options) as server:
+    command = [str(program), *args]
+    with Server("hearth", command, port, env=environment, stderr=subprocess.DEVNULL) as server:
         return server.ready_seconds
 
 

@@ -266,7 +266,7 @@ operator_log_entry = OperatorLogEntry(
     summary="Read messages of #text in Den",
     refused=True,
 )
-read_state = ReadState(user_id=ANN, channel_id=CHANNEL, last_message_id=500)
+read_state = ReadState(user_id=ANN, channel_id=CHANNEL, last_message_id=500, unread_at_ms=EPOCH_MS)
 mention = Mention(channel_id=CHANNEL, message_id=501, target_id=ANN, author_id=BOB)
 friend = Relationship(user_id=ANN, other_id=BOB, type=1, since_ms=EPOCH_MS, nickname="Bo")
 note = UserNote(user_id=ANN, other_id=BOB, note="owes me a book")

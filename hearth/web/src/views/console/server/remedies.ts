@@ -39,6 +39,7 @@ const OF_ALERT: Record<string, Remedy[]> = {
   "retention": [{ words: "retention", page: "retention" }],
   "undo-period": [{ words: "settings", page: "settings" }],
   "expiry-clock": [{ words: "guide", guide: "clock", manual: "operate/deletion.md#wrong-clocks-and-downtime" }],
+  "orphaned-messages": [{ words: "guide", guide: "orphans", manual: "operate/restore.md#orphaned-messages" }],
   "compaction": [checks],
   "file-move": [checks],
   "mail": [mail],
