@@ -22,6 +22,7 @@ from hearth.core.operations import OPERATIONS
 from hearth.core.permissions import P
 from hearth.store.metadata.schema import TABLES
 from hearth.store.sql.database import SqlConnection
+from tests.support.actions import exports
 from tests.support.actions.app import BACKGROUND_TABLES
 from tests.support.sweeps.id_exceptions import IGNORED, NOT_SWEPT, REFERENCES, SHARED
 from tests.support.sweeps.recipes import CHANNELS, RECIPES
@@ -200,6 +201,7 @@ class Sweep:
 
     async def _observe(self, request: Request, values: Mapping[Slot, object]) -> Outcome:
         """Send a request. If it has effects, start over with new objects."""
+        await exports.made(self.app)  # An earlier sample may have started one.
         before = await self._read_rows()
         self.app.commits.clear()
         try:

@@ -26,7 +26,7 @@ def folder(app: AppHarness, tmp_path: Path) -> Path:
 async def made(app: AppHarness) -> None:
     """Wait until no export is being created."""
     await asyncio.sleep(0)
-    while any(task.get_name() == "export" for task in asyncio.all_tasks()):  # noqa: ASYNC110
+    while any(task.get_name().endswith("export") for task in asyncio.all_tasks()):  # noqa: ASYNC110
         await asyncio.sleep(0.001)
     app.take_events()
 
