@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { type Box, besideBox, pointBox, type Side, type Size } from "./beside.ts";
+import { type Box, pointBox } from "./beside.ts";
+import { besideBox, type Side, type Size } from "./placement.ts";
 
 const page = { width: 1000, height: 700 };
 const button: Box = { left: 400, top: 300, right: 440, bottom: 330 };

@@ -4,7 +4,7 @@ import { request } from "../../api/client.ts";
 import { PAGE, takePage } from "../../core/api/early.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { compare } from "../../core/api/snowflake.ts";
-import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag, type User } from "../../core/api/types.ts";
+import { type Channel, type Emoji, type Id, isWebhook, type Message, MessageFlag } from "../../core/api/types.ts";
 import { channels, isLive, noteThreads } from "../../store/guilds/channels.ts";
 import { guilds, memberOf } from "../../store/guilds/guilds.ts";
 import { apply } from "../../store/index.ts";
@@ -162,7 +162,7 @@ export async function present(channelId: Id): Promise<void> {
   place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, false, since);
 }
 
-const path = (message: Pick<Message, "id" | "channel_id">) =>
+export const path = (message: Pick<Message, "id" | "channel_id">) =>
   `/channels/${message.channel_id}/messages/${message.id}`;
 
 /** Return one message, which the timeline may not have. */
@@ -199,11 +199,6 @@ export async function pin(message: Message, on: boolean): Promise<void> {
   apply("MESSAGE_UPDATE", { id, channel_id, pinned: on });
 }
 
-export async function listPins(channelId: Id): Promise<Message[]> {
-  const reply = await request<{ items: { message: Message }[] }>("GET", `/channels/${channelId}/messages/pins`);
-  return reply.items.map((item) => item.message);
-}
-
 /** Return the newest messages of a channel, the newest first, without showing them in it. */
 export async function newest(channelId: Id, limit: number): Promise<Message[]> {
   const found = await page(channelId, { limit });
@@ -211,25 +206,7 @@ export async function newest(channelId: Id, limit: number): Promise<Message[]> {
   return found;
 }
 
-/** Return the latest messages that mention the person, the newest first. */
-export async function listMentions(filter: { guild_id?: Id; roles: boolean; everyone: boolean }, count: number): Promise<Message[]> {
-  const found: Message[] = [];
-  while (found.length < count) {
-    const limit = Math.min(100, count - found.length);
-    const page = await request<Message[]>("GET", "/users/@me/mentions", { query: { ...filter, limit, before: found.at(-1)?.id } });
-    found.push(...page);
-    if (page.length < limit) break;
-  }
-  for (const message of found) learn(message.author);
-  return found;
-}
-
-/** Remove a message from the list of mentions. */
-export async function dismissMention(messageId: Id): Promise<void> {
-  await request("DELETE", `/users/@me/mentions/${messageId}`);
-}
-
-const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
+export const emojiPath = (emoji: Emoji) => encodeURIComponent(emoji.id ? `${emoji.name}:${emoji.id}` : (emoji.name ?? ""));
 
 /** Add or remove a reaction. It shows at once, and is undone if the server refuses. */
 export async function react(message: Message, emoji: Emoji, on: boolean): Promise<void> {
@@ -241,24 +218,6 @@ export async function react(message: Message, emoji: Emoji, on: boolean): Promis
     reactAtOnce(message.id, emoji, !on);
     throw error;
   }
-}
-
-/** Remove another user's reaction. */
-export async function removeReaction(message: Message, emoji: Emoji, userId: Id): Promise<void> {
-  await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/${userId}`);
-}
-
-/** Remove everyone's reactions with one emoji, or with any. */
-export async function clearReactions(message: Message, emoji?: Emoji): Promise<void> {
-  if (emoji) await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}`);
-  else await request("DELETE", `${path(message)}/reactions`);
-}
-
-/** Return people who reacted with an emoji, by ID. */
-export async function listReactors(message: Message, emoji: Emoji, query: { limit: number; after?: Id }): Promise<User[]> {
-  const found = await request<User[]>("GET", `${path(message)}/reactions/${emojiPath(emoji)}`, { query });
-  found.forEach(learn);
-  return found;
 }
 
 /** Show other people that the person is typing. */

@@ -2,7 +2,7 @@
 import { endOf, type Mute } from "../../core/notifications/mutes.ts";
 import type { Id } from "../../core/api/types.ts";
 import { serverNow } from "../../core/time/serverClock.ts";
-import { changeNotifications } from "../users/social.ts";
+import { changeNotifications } from "./guildSettings.ts";
 
 /** Mute a channel, or the whole community without one. Null ends the mute. */
 export async function mute(guildId: Id | undefined, channelId: Id | undefined, how: Mute | null): Promise<void> {

@@ -1,7 +1,8 @@
 // Push notifications of this device: the service worker, the subscription, and the devices that the server knows.
 import { unwrap } from "solid-js/store";
 import { request } from "../../api/client.ts";
-import { browserOf, isApplePhone } from "../../core/shell/browser.ts";
+import { browserOf } from "../../core/shell/browser.ts";
+import { isApplePhone } from "../../core/shell/ios.ts";
 import { keepPerson } from "../../core/notifications/person.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import type { Id } from "../../core/api/types.ts";

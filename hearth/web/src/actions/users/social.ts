@@ -1,10 +1,9 @@
-// Actions on DMs, friends, blocked users and notification settings.
+// Actions on DMs, friends and blocked users.
 import { request } from "../../api/client.ts";
 import { Refusal } from "../../core/api/refusal.ts";
 import { type Channel, ChannelType, type Id, type User } from "../../core/api/types.ts";
 import { channels, noteChannel } from "../../store/guilds/channels.ts";
 import { apply } from "../../store/index.ts";
-import { leaving } from "../../store/shell/place.ts";
 
 type Told = Channel & { recipients: User[] };
 
@@ -57,11 +56,6 @@ export async function sendDm(userId: Id, content: string, nonce: string): Promis
   await request("POST", `/channels/${await openDm([userId])}/messages`, { body: { content, nonce, enforce_nonce: true } });
 }
 
-export async function closeDm(channelId: Id): Promise<void> {
-  leaving(channelId);
-  await request("DELETE", `/channels/${channelId}`);
-}
-
 export async function addFriendByName(username: string): Promise<void> {
   await request("POST", "/users/@me/relationships", { body: { username } });
 }
@@ -78,11 +72,6 @@ export async function block(userId: Id): Promise<void> {
 /** Remove a friend, a friend request or a block. */
 export async function unfriend(userId: Id): Promise<void> {
   await request("DELETE", `/users/@me/relationships/${userId}`);
-}
-
-/** Change the notification settings of a guild, or of DMs with "@me". */
-export async function changeNotifications(guildId: Id | "@me", change: Record<string, unknown>): Promise<void> {
-  await request("PATCH", `/users/@me/guilds/${guildId}/settings`, { body: change });
 }
 
 /** Save a note about a person. An empty note is deleted. */

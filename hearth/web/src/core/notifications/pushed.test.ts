@@ -1,6 +1,7 @@
 // Tests of the addresses in notifications, and of the names of browsers.
 import { expect, test } from "vitest";
-import { browserOf, isApplePhone } from "../shell/browser.ts";
+import { browserOf } from "../shell/browser.ts";
+import { isApplePhone } from "../shell/ios.ts";
 import { messageOf, pathOf } from "./pushed.ts";
 
 const HERE = "https://chat.example.org/";

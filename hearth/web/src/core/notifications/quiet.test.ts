@@ -1,6 +1,7 @@
 // Tests of quiet hours and keywords.
 import { expect, test } from "vitest";
-import { hasKeyword, isQuiet } from "./quiet.ts";
+import { isQuiet } from "./quiet.ts";
+import { hasKeyword } from "./keywords.ts";
 
 const NIGHT = [{ days: [0, 1, 2, 3, 4], start: "22:00", end: "07:00" }];
 const at = (text: string) => Date.parse(text);

@@ -24,8 +24,3 @@ const first = (list: [RegExp, string][], agent: string): string => list.find(([p
 export function browserOf(agent: string): { browser: string; system: string } {
   return { browser: first(BROWSERS, agent), system: first(SYSTEMS, agent) };
 }
-
-/** Return whether this is an iPhone or iPad. Newer iPads call themselves Macs, but have a touch screen. */
-export function isApplePhone(agent: string, touchPoints: number): boolean {
-  return /iPhone|iPad/.test(agent) || (/Macintosh/.test(agent) && touchPoints > 1);
-}

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { commandOf, DEFAULTS, GROUPS, pressed, problemOf } from "./keys.ts";
+import { commandOf, DEFAULTS, GROUPS, pressed } from "./keys.ts";
+import { problemOf } from "./keyConflicts.ts";
 
 const press = (key: string, held = "", code = "") => ({
   key, code, ctrlKey: held.includes("c"), metaKey: held.includes("m"), altKey: held.includes("a"), shiftKey: held.includes("s"),

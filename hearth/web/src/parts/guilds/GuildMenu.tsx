@@ -1,6 +1,6 @@
 // The menu of the community on screen.
 import type { JSX } from "solid-js";
-import { changeNotifications } from "../../actions/users/social.ts";
+import { changeNotifications } from "../../actions/notifications/guildSettings.ts";
 import type { Guild } from "../../core/api/types.ts";
 import { guildMenu } from "../../i18n/guildMenu.ts";
 import { shell } from "../../i18n/shell.ts";

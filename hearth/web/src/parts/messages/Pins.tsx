@@ -1,7 +1,7 @@
 // The panel with the pinned messages of a channel.
 import { type JSX, Show } from "solid-js";
 import { createResource } from "../../ui/loading/resource.ts";
-import { listPins } from "../../actions/messages/messages.ts";
+import { listPins } from "../../actions/messages/lists.ts";
 import type { Channel } from "../../core/api/types.ts";
 import { messages as words } from "../../i18n/messages.ts";
 import { channels, may } from "../../store/guilds/channels.ts";

@@ -11,7 +11,8 @@ import { type Channel, ChannelType, type Id, type Message } from "../../core/api
 import { serverNow } from "../../core/time/serverClock.ts";
 import { notifications as text } from "../../i18n/notifications.ts";
 import { callSound, messageSound, wanted } from "../../store/notifications/alertPrefs.ts";
-import { alertOf, isHeldBack, preferences } from "../../store/notifications/alerts.ts";
+import { preferences } from "../../store/notifications/alerts.ts";
+import { alertOf, isHeldBack } from "../../store/notifications/alertRules.ts";
 import { channelName, channels, isPrivate } from "../../store/guilds/channels.ts";
 import { setReplyingTo } from "../../store/messages/targets.ts";
 import { authorName, guilds } from "../../store/guilds/guilds.ts";

@@ -1,6 +1,7 @@
 // The questions before something is deleted or left. Each names the thing and what happens.
 import { deleteChannel, deleteGuild, deleteRole, leaveGuild } from "../../actions/guilds/guilds.ts";
-import { closeDm, removeFromGroup } from "../../actions/users/social.ts";
+import { removeFromGroup } from "../../actions/users/social.ts";
+import { closeDm } from "../../actions/users/closeDm.ts";
 import { deleteSticker } from "../../actions/messages/stickers.ts";
 import { type Channel, ChannelType, type Emoji, type Guild, type Id, type Role, type Sticker } from "../../core/api/types.ts";
 import { dialogs } from "../../i18n/dialogs.ts";

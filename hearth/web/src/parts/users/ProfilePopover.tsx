@@ -1,7 +1,8 @@
 // Holds a profile: in a popover beside the clicked name, or in a bottom sheet on touch screens.
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { backCloses } from "../../ui/back.ts";
-import { type Box, putBeside } from "../../ui/beside.ts";
+import type { Box } from "../../ui/beside.ts";
+import { putBeside } from "../../ui/placement.ts";
 import { touch } from "../../ui/media.ts";
 import { BottomSheet } from "../../ui/menus/BottomSheet.tsx";
 import { hideProfile } from "./profile.ts";

@@ -4,7 +4,8 @@ import { voiceQuality } from "../../i18n/voiceQuality.ts";
 import { callStatus } from "../../store/voice/status.ts";
 import { own } from "../../store/voice/voice.ts";
 import { encryption } from "../../store/voice/voiceRoom.ts";
-import { boxOf, putBeside } from "../../ui/beside.ts";
+import { boxOf } from "../../ui/beside.ts";
+import { putBeside } from "../../ui/placement.ts";
 import { EncryptionDetails, EncryptionLock } from "./Encryption.tsx";
 import styles from "./Quality.module.css";
 

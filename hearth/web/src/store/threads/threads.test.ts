@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Channel, Message } from "../../core/api/types.ts";
-import { alertOf } from "../notifications/alerts.ts";
+import { alertOf } from "../notifications/alertRules.ts";
 import { channels, may, noteThreads } from "../guilds/channels.ts";
 import { apply } from "../index.ts";
 import { setPlace } from "../shell/place.ts";

@@ -1,6 +1,7 @@
 // A menu for the mouse. Submenus open beside their item.
 import { createSignal, type JSX, onCleanup, onMount, Show } from "solid-js";
-import { boxOf, putBeside } from "../beside.ts";
+import { boxOf } from "../beside.ts";
+import { putBeside } from "../placement.ts";
 import styles from "../Menu.module.css";
 import type { MenuItem, Spot } from "../Menu.tsx";
 import { MenuList, type MenuProps } from "./MenuList.tsx";

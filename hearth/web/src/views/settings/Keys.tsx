@@ -1,6 +1,7 @@
 // The page that changes keyboard shortcuts.
 import { createSignal, For, type JSX, onCleanup, Show } from "solid-js";
-import { type Command, FIXED, GROUPS, type Problem, pressed, problemOf } from "../../core/shell/keys.ts";
+import { type Command, FIXED, GROUPS, pressed } from "../../core/shell/keys.ts";
+import { type Problem, problemOf } from "../../core/shell/keyConflicts.ts";
 import { keys as text } from "../../i18n/keys.ts";
 import { KeyCaps } from "../../parts/shell/keyboard/KeyCaps.tsx";
 import { keyNames } from "../../parts/shell/keyboard/keyWords.ts";

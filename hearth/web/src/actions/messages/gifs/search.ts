@@ -1,6 +1,7 @@
 // Finds GIFs at the server's provider, and in the messages of a community or DM.
 import { request } from "../../../api/client.ts";
-import { type Gif, gifsIn, uniqueGifs } from "../../../core/messages/gifs/gif.ts";
+import type { Gif } from "../../../core/messages/gifs/gif.ts";
+import { gifsIn, uniqueGifs } from "../../../core/messages/gifs/collect.ts";
 import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel, Message } from "../../../core/api/types.ts";
 import { messages, stretches } from "../../../store/messages/messages.ts";

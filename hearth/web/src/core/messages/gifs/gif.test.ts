@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { hostedUrl } from "../../api/cdn.ts";
-import { gifsIn, isOnlyMediaLink, uniqueGifs } from "./gif.ts";
+import { isOnlyMediaLink } from "./gif.ts";
+import { gifsIn, uniqueGifs } from "./collect.ts";
 import { masonry, neighbor } from "./masonry.ts";
 
 const LINK = "https://gifs.example/view/cat";

@@ -1,6 +1,6 @@
 // Finds the GIFs in messages, and tells when two are the same.
 import { hostedUrl } from "../../api/cdn.ts";
-import { fileName, isSpoiler } from "../media/files.ts";
+import { fileName } from "../media/files.ts";
 import { isAnimated } from "../media/preview.ts";
 import type { Attachment, Embed, EmbedPicture, Message } from "../../api/types.ts";
 import type { DirectGifsObject } from "../../api/schema.ts";
@@ -27,7 +27,7 @@ export interface GifLibrary {
   provider: string | null;
 }
 
-function gifOf(media: Attachment | EmbedPicture, title = ""): Gif {
+export function gifOf(media: Attachment | EmbedPicture, title = ""): Gif {
   const src = media.proxy_url ?? media.url;
   return { src, url: null, title, width: media.width ?? 300, height: media.height ?? 200, video: false };
 }
@@ -41,14 +41,6 @@ export function isBareMedia(embed: Embed): boolean {
   return embed.type === "image" || embed.type === "gifv";
 }
 
-/** Return one of an embed's images, or its video, if it is a GIF that this server has. */
-export function embedGif(embed: Embed, media: EmbedPicture | undefined): Gif | undefined {
-  if (!media || !hostedUrl(media.proxy_url ?? media.url)) return undefined;
-  const video = media === embed.video;
-  if (video ? !isBareMedia(embed) : !isAnimated(media)) return undefined;
-  return { ...gifOf(media, embed.title), video, url: (isBareMedia(embed) && embed.url) || null };
-}
-
 export function linkedGif(url: string): Gif {
   return { ...gifOf({ url }), url, video: isVideoUrl(url) };
 }
@@ -59,18 +51,6 @@ export function directGif(embed: Embed, provider: DirectGifsObject | null): Gif 
   return url && isBareMedia(embed) && isProviderGif(provider, url) ? linkedGif(url) : undefined;
 }
 
-/** Return the GIFs of a message, except spoilers. */
-export function gifsIn(
-  message: Pick<Message, "content" | "attachments" | "embeds">,
-  provider: DirectGifsObject | null = null,
-): Gif[] {
-  const embeds = message.content.includes("||") ? [] : message.embeds.filter(isBareMedia);
-  return [
-    ...message.attachments.filter((file) => !isSpoiler(file)).map(attachmentGif),
-    ...embeds.map((embed) => directGif(embed, provider) ?? embedGif(embed, embed.video) ?? embedGif(embed, embed.thumbnail)),
-  ].filter((gif) => gif !== undefined);
-}
-
 /** Return whether a message's text is only the link of an image or GIF that it displays. */
 export function isOnlyMediaLink(
   { content, embeds }: Pick<Message, "content" | "embeds">,
@@ -79,15 +59,4 @@ export function isOnlyMediaLink(
   const embed = embeds?.[0];
   if (!embed || !isBareMedia(embed) || embed.url !== content.trim()) return false;
   return Boolean(directGif(embed, provider) ?? hostedUrl(embed.video?.url) ?? hostedUrl(embed.thumbnail?.url));
-}
-
-export function isSameGif(a: Gif, b: Gif): boolean {
-  if (a.url || b.url) return a.url === b.url;
-  // A reposted upload has a new URL.
-  if (a.size && b.size) return a.size === b.size && a.width === b.width && a.height === b.height;
-  return a.src.split("?")[0] === b.src.split("?")[0];
-}
-
-export function uniqueGifs(gifs: Gif[]): Gif[] {
-  return gifs.filter((gif, index) => gifs.findIndex((other) => isSameGif(gif, other)) === index);
 }

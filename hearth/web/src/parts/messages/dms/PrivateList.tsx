@@ -1,7 +1,7 @@
 // Direct messages and groups, and the link to the friends page.
 import { createSignal, For, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
-import { closeDm } from "../../../actions/users/social.ts";
+import { closeDm } from "../../../actions/users/closeDm.ts";
 import { type Channel, ChannelType } from "../../../core/api/types.ts";
 import { shell } from "../../../i18n/shell.ts";
 import { channelName, privateList } from "../../../store/guilds/channels.ts";

@@ -3,7 +3,7 @@ import { createSignal, type JSX, Show, Suspense } from "solid-js";
 import { lazy } from "../../../ui/loading/lazy.ts";
 import { hostedUrl } from "../../../core/api/cdn.ts";
 import { displaySize, embedImageUrl, isSmall } from "../../../core/messages/embeds/images.ts";
-import { embedGif } from "../../../core/messages/gifs/gif.ts";
+import { embedGif } from "../../../core/messages/gifs/collect.ts";
 import { safeUrl } from "../../../core/messages/markup/markdown.ts";
 import { isAnimated } from "../../../core/messages/media/preview.ts";
 import type { Embed, EmbedPicture } from "../../../core/api/types.ts";

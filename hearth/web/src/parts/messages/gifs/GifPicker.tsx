@@ -2,7 +2,8 @@
 import { createEffect, createMemo, createSignal, For, type JSX, Match, on, Show, Switch } from "solid-js";
 import { clearRecent, loadLibrary, syncLibrary } from "../../../actions/messages/gifs/library.ts";
 import { sharedGifs } from "../../../actions/messages/gifs/search.ts";
-import { type Gif, uniqueGifs } from "../../../core/messages/gifs/gif.ts";
+import type { Gif } from "../../../core/messages/gifs/gif.ts";
+import { uniqueGifs } from "../../../core/messages/gifs/collect.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { fold } from "../../../core/text/words.ts";

@@ -1,7 +1,8 @@
 // Pages through the provider's results for a query that changes as the user types.
 import { type Accessor, batch, createEffect, createMemo, createSignal, on, onCleanup } from "solid-js";
 import { searchGifs } from "../../../actions/messages/gifs/search.ts";
-import { type Gif, uniqueGifs } from "../../../core/messages/gifs/gif.ts";
+import type { Gif } from "../../../core/messages/gifs/gif.ts";
+import { uniqueGifs } from "../../../core/messages/gifs/collect.ts";
 import { reasonOf } from "../../../core/api/refusal.ts";
 
 const DEBOUNCE_MS = 400;

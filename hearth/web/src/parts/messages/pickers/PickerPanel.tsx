@@ -1,7 +1,8 @@
 // The popover around every picker.
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { backCloses } from "../../../ui/back.ts";
-import { anchorOf, type Box, putBeside } from "../../../ui/beside.ts";
+import { anchorOf, type Box } from "../../../ui/beside.ts";
+import { putBeside } from "../../../ui/placement.ts";
 import { touch } from "../../../ui/media.ts";
 import styles from "./PickerPanel.module.css";
 

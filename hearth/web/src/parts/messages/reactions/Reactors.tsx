@@ -1,6 +1,6 @@
 // The people who reacted to a message, by emoji.
 import { createEffect, createSignal, For, type JSX, on, Show } from "solid-js";
-import { listReactors, removeReaction } from "../../../actions/messages/messages.ts";
+import { listReactors, removeReaction } from "../../../actions/messages/lists.ts";
 import type { Emoji, Message, User } from "../../../core/api/types.ts";
 import { messages as menu } from "../../../i18n/messages.ts";
 import { reactions as words } from "../../../i18n/reactions.ts";

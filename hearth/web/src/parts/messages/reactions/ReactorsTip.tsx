@@ -1,13 +1,14 @@
 // The bubble above a reaction: the first names, and the number of other people. A click on it lists all.
 import { type JSX, onCleanup, onMount } from "solid-js";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { listReactors } from "../../../actions/messages/messages.ts";
+import { listReactors } from "../../../actions/messages/lists.ts";
 import type { Message, Reaction } from "../../../core/api/types.ts";
 import { language } from "../../../i18n/index.ts";
 import { reactions as words } from "../../../i18n/reactions.ts";
 import { nameIn } from "../../../store/guilds/guilds.ts";
 import { myId } from "../../../store/users/session.ts";
-import { type Box, putBeside } from "../../../ui/beside.ts";
+import type { Box } from "../../../ui/beside.ts";
+import { putBeside } from "../../../ui/placement.ts";
 import { openDialog } from "../../shell/dialogs.ts";
 import styles from "./Reactors.module.css";
 

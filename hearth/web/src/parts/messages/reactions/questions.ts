@@ -1,5 +1,5 @@
 // The confirmation before a moderator removes many reactions at once.
-import { clearReactions } from "../../../actions/messages/messages.ts";
+import { clearReactions } from "../../../actions/messages/lists.ts";
 import type { Emoji, Message } from "../../../core/api/types.ts";
 import { reactions } from "../../../i18n/reactions.ts";
 import { confirm } from "../../shell/dialogs.ts";

@@ -2,7 +2,7 @@
 import { createEffect, createMemo, createSelector, createSignal, type JSX, mapArray, on, onCleanup, onMount, Show, untrack } from "solid-js";
 import { unwrap } from "solid-js/store";
 import * as actions from "../../../actions/messages/messages.ts";
-import { isApplePhone } from "../../../core/shell/browser.ts";
+import { isApplePhone } from "../../../core/shell/ios.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as texts } from "../../../i18n/messages.ts";

@@ -2,7 +2,7 @@
 import { createMemo, createSignal, type JSX, Show } from "solid-js";
 import { createStore } from "solid-js/store";
 import { createResource } from "../../../ui/loading/resource.ts";
-import { dismissMention, listMentions } from "../../../actions/messages/messages.ts";
+import { dismissMention, listMentions } from "../../../actions/messages/lists.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { later } from "../../../i18n/later.ts";
 import { standsOut } from "../../../store/notifications/reads.ts";

@@ -1,7 +1,7 @@
 // Notification settings of a community, a channel or direct messages.
 import { type JSX, Show } from "solid-js";
 import { mute } from "../../../actions/notifications/mutes.ts";
-import { changeNotifications } from "../../../actions/users/social.ts";
+import { changeNotifications } from "../../../actions/notifications/guildSettings.ts";
 import { MUTES } from "../../../core/notifications/mutes.ts";
 import { isThread } from "../../../core/threads/threads.ts";
 import { ChannelType, type Id } from "../../../core/api/types.ts";

@@ -1,6 +1,6 @@
 // The part of the settings that installs Hearth as an app, or says how.
 import { type JSX, Show } from "solid-js";
-import { isApplePhone } from "../../../core/shell/browser.ts";
+import { isApplePhone } from "../../../core/shell/ios.ts";
 import { app } from "../../../i18n/app.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";

@@ -1,7 +1,7 @@
 // Decides when a hint about the app fits: after a message, a mention or a call.
 import { createEffect, createRoot, createSignal, on } from "solid-js";
 import { obstacle } from "../../../actions/notifications/push.ts";
-import { isApplePhone } from "../../../core/shell/browser.ts";
+import { isApplePhone } from "../../../core/shell/ios.ts";
 import type { Message } from "../../../core/api/types.ts";
 import { wanted } from "../../../store/notifications/alertPrefs.ts";
 import { addStore } from "../../../store/index.ts";

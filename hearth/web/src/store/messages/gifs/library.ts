@@ -1,7 +1,8 @@
 // The user's favorite and recent GIFs.
 import { createSignal } from "solid-js";
 import { createStore, reconcile } from "solid-js/store";
-import { type Gif, type GifLibrary, isSameGif } from "../../../core/messages/gifs/gif.ts";
+import type { Gif, GifLibrary } from "../../../core/messages/gifs/gif.ts";
+import { isSameGif } from "../../../core/messages/gifs/collect.ts";
 import { addStore } from "../../index.ts";
 
 const [library, setLibrary] = createStore<GifLibrary>({ favorites: [], recent: [], provider: null });
