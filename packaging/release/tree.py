@@ -72,6 +72,9 @@ def assemble(build: Build, wheel: Path, public_key: Path | None, release_url: st
         archive.extractall(packages)
     shutil.copytree(RELEASE_DIR / "av", packages / "av")
     remove(packages, *_UNUSED_IN_WHEELS)
+    for schema in packages.glob("pyasn1_modules/rfc*.py"):
+        if schema.stem != "rfc5280":  # The only one that webauthn imports.
+            schema.unlink()
     replace_hevc_encoder(build.architecture.tool("gcc"), packages)
     if public_key is not None:
         shutil.copyfile(public_key, packages / "hearth" / "release.pub")
