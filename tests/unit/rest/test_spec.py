@@ -67,4 +67,5 @@ def test_operations_have_different_paths_and_buckets() -> None:
     ]
     assert len({*places}) == len(places)
     buckets = [operation.bucket for operation in OPERATIONS.values()]
+    buckets.remove(OPERATIONS["check_read_mark"].bucket)  # It shares the limit of ack_message.
     assert len({*buckets}) == len(buckets)
