@@ -34,8 +34,8 @@ def recorded_costs(root: Path) -> dict[tuple[str, str], Cost]:
     return {(tier, file): Cost(float(cpu), float(elapsed)) for tier, file, cpu, elapsed in rows}
 
 
-def process_tree_cpu_s() -> float:
-    """Return the CPU time of this process and its descendants, running or reaped."""
+def process_tree() -> dict[int, int]:
+    """Return the CPU ticks of this process and each descendant, with their reaped children."""
     children: dict[int, list[int]] = defaultdict(list)
     ticks: Counter[int] = Counter()
     for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
@@ -46,7 +46,12 @@ def process_tree_cpu_s() -> float:
     tree = [os.getpid()]
     for pid in tree:
         tree.extend(children.pop(pid, ()))
-    return sum(ticks[pid] for pid in tree) / os.sysconf("SC_CLK_TCK")
+    return {pid: ticks[pid] for pid in tree}
+
+
+def process_tree_cpu_s() -> float:
+    """Return the CPU time of this process and its descendants, running or reaped."""
+    return sum(process_tree().values()) / os.sysconf("SC_CLK_TCK")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

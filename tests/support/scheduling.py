@@ -4,16 +4,18 @@ import os
 import re
 from collections import Counter
 from collections.abc import Generator
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
-from tests.support.costs import Cost, recorded_costs
+from tests.support.costs import Cost, process_tree, recorded_costs
 from tests.support.exclusive import is_exclusive
 from tests.support.tiers import tier
 
-MEDIA = (
+REAL_TIME = (
     "tests/e2e/voice/test_call_view.py",
     "tests/e2e/voice/test_encryption.py",
     "tests/e2e/voice/test_remotes.py",
@@ -24,10 +26,13 @@ MEDIA = (
     "tests/e2e/voice/test_failures.py",
     "tests/e2e/voice/test_websocket.py",
     "tests/e2e/voice/test_workers.py",
+    "tests/integration/storage/test_cassandra_ring.py",
     "tests/sfu/test_browsers.py",
     "tests/sfu/test_networks.py",
 )
-"""Files that send audio and video in real time. Two of them at once would starve each other."""
+"""Files with a steady load, such as audio and video. Two at once would starve each other."""
+
+REAL_TIME_NICE = -6
 
 MAX_WORKERS = 8
 UNRECORDED = Cost(1, 1)
@@ -42,8 +47,8 @@ def group(nodeid: str) -> str:
     if is_exclusive(nodeid):
         return "exclusive"
     file = nodeid.partition("::")[0]
-    if file in MEDIA:
-        return "media"
+    if file in REAL_TIME:
+        return "real time"
     folder = file.rpartition("/")[0]
     return folder if folder.startswith(("tests/conformance/", "tests/packages")) else file
 
@@ -66,6 +71,24 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> ByFile:
 def pytest_xdist_auto_num_workers() -> int:
     """Use one worker more than there are cores, because tests also wait."""
     return min(len(os.sched_getaffinity(0)) + 1, MAX_WORKERS)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+    """Give real-time tests more of the CPU: their steady load alone can use up an equal share."""
+    if group(item.nodeid) != "real time" or not hasattr(item.config, "workerinput"):
+        return (yield)
+    _renice_sessions(REAL_TIME_NICE)
+    try:
+        return (yield)
+    finally:
+        _renice_sessions(0)
+
+
+def _renice_sessions(nice: int) -> None:
+    for pid in process_tree():
+        with suppress(OSError):  # It takes root, and a kernel with autogroups.
+            Path(f"/proc/{pid}/autogroup").write_text(str(nice))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
