@@ -75,9 +75,11 @@ test("a page that was requested before a missed event is stale", () => {
   expect(stretches[TEXT]?.stale).toBe(true);
 });
 
-test("a history stays readable offline, without a gap before a mention", () => {
+test("a mention stays readable offline, after a gap that the next page closes", () => {
   receive("MESSAGE_CREATE", message(M3));
-  expect(stretches[TEXT]).toMatchObject({ ids: [M1], stale: true });
+  expect(stretches[TEXT]).toMatchObject({ ids: [M1, M3], gapAfter: M1, stale: true });
+  load();
+  expect([stretches[TEXT]?.ids, stretches[TEXT]?.gapAfter]).toEqual([[M1], undefined]);
 });
 
 test("marking as read asks for the head that the server did not repeat", async () => {

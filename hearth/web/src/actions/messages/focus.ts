@@ -3,6 +3,7 @@ import { createEffect, createMemo, createRoot, createSignal, untrack } from "sol
 import { compare } from "../../core/api/snowflake.ts";
 import type { Channel, Id, Message } from "../../core/api/types.ts";
 import { isForum, isThread } from "../../core/threads/threads.ts";
+import { deviceNow } from "../../core/time/serverClock.ts";
 import { channels, isLive, setLastMessage } from "../../store/guilds/channels.ts";
 import { guilds } from "../../store/guilds/guilds.ts";
 import { addStore } from "../../store/index.ts";
@@ -45,8 +46,8 @@ const ages = new Map<Id, () => number>();
 
 function startAging(id: Id): void {
   // One clock stops while the device sleeps, and the other can be set back.
-  const [monotonic, wall] = [performance.now(), Date.now()];
-  if (!ages.has(id)) ages.set(id, () => Math.max(performance.now() - monotonic, Date.now() - wall) + SLACK_MS);
+  const [monotonic, wall] = [performance.now(), deviceNow()];
+  if (!ages.has(id)) ages.set(id, () => Math.max(performance.now() - monotonic, deviceNow() - wall) + SLACK_MS);
 }
 
 const onScreen = (): Channel[] => [place().channel, place().thread].flatMap((id) => channels[id ?? ""] ?? []);
@@ -98,7 +99,7 @@ function confirm(next: Viewed, quietMs: Record<Id, number> = {}): void {
     const stretch = stretches[id];
     const hasChanged = (quietMs[id] ?? 0) <= (ages.get(id)?.() ?? Infinity);
     const endsEarly = stretch?.atEnd && !stretch.stale && compare(stretch.ids.at(-1) ?? id, last_message_id ?? id) < 0;
-    if (hasChanged || endsEarly) noteGap(id);
+    if (hasChanged || endsEarly || stretch?.gapAfter) noteGap(id);
     if (hasChanged && id in quietMs) recountThreads(id);
     ages.delete(id);
   }

@@ -225,10 +225,9 @@ export async function type(channelId: Id): Promise<void> {
   await quietly(request("POST", `/channels/${channelId}/typing`));
 }
 
-/** Mark a channel as read up to its newest message. */
-export function read(channelId: Id): void {
+/** Mark a channel as read up to a message, by default its newest. */
+export function read(channelId: Id, last = channels[channelId]?.last_message_id): void {
   const channel = channels[channelId];
-  const last = channel?.last_message_id;
   if (!channel || !last || compare(last, lastRead(channel)) <= 0) return;
   untrack(() => {
     const message = messages[last];

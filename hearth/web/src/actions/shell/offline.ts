@@ -79,7 +79,7 @@ function keptOf(id: Id): Known["channels"] {
   if (!stretch || (!stretch.atEnd && left.has(id))) return [left.get(id) ?? []].flat();
   const ids = stretch.ids.slice(-MOST_MESSAGES);
   const atStart = stretch.atStart && ids.length === stretch.ids.length;
-  return [{ id, atStart, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
+  return [{ id, atStart, gapAfter: stretch.gapAfter, rules: channelRules[id]?.map((rule) => ({ ...rule })), messages: JSON.stringify(ids.flatMap((each) => messages[each] ?? [])) }];
 }
 
 /** Return the pictures of the lists beside the messages, then those of the kept messages, the newest first. */
@@ -224,7 +224,7 @@ export async function recall(): Promise<void> {
   batch(() => {
     outbox.restore(data.user.id);
     apply("READY", data);
-    for (const one of known.channels) put(one.id, JSON.parse(one.messages) as Message[], "newest", { atStart: one.atStart, atEnd: true });
+    for (const one of known.channels) put(one.id, JSON.parse(one.messages) as Message[], "newest", { atStart: one.atStart, atEnd: true, gapAfter: one.gapAfter });
     lostSince(known.at);
   });
   // The pictures of expired messages go too.

@@ -42,5 +42,5 @@ export async function devices(): Promise<import("../../voice/devices.ts").Device
 }
 
 export async function onDevices(changed: () => void): Promise<() => void> {
-  return (await loadDevices()).onDevices(changed);
+  return (await loadDevices().catch(() => null))?.onDevices(changed) ?? (() => {});
 }

@@ -15,5 +15,5 @@ export function playAlert(kind: "message" | "mention" | "ring"): void {
 
 /** Play a sound, also if it is switched off. */
 export function tryAlert(kind: "message" | "mention" | "ring"): void {
-  void import("../../voice/sounds.ts").then(({ play }) => play(kind, speaker(), volume() / NORMAL));
+  import("../../voice/sounds.ts").then(({ play }) => play(kind, speaker(), volume() / NORMAL)).catch(() => {});
 }

@@ -62,7 +62,7 @@ export function holdRemotely(until: number): void {
 }
 
 export function playSound(which: Sound): void {
-  if (device.sounds()) void import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker(), device.outputVolume() / 100));
+  if (device.sounds()) import("../../voice/sounds.ts").then(({ play }) => play(which, device.speaker(), device.outputVolume() / 100)).catch(() => {});
 }
 
 /** Tell the main gateway the person's channel, and whether they are muted, deafened or on camera. */

@@ -1,4 +1,4 @@
-// Messages, and the part of each channel's history that is loaded: in order and without gaps.
+// Messages, and the part of each channel's history that is loaded: in order, and without unmarked gaps.
 import { batch, createSignal } from "solid-js";
 import { createStore, produce, unwrap } from "solid-js/store";
 import { countVote, withVotes } from "../../core/messages/polls.ts";
@@ -18,6 +18,8 @@ export interface Stretch {
   stale: boolean;
   /** The newest message when the events were missed. If the next page lacks it, it was deleted. */
   missed?: Id;
+  /** Messages after this one, such as mentions, arrived while others may have been withheld. */
+  gapAfter?: Id;
 }
 
 /** Maximum messages of a channel that is not on screen. */
@@ -73,7 +75,7 @@ export function place(
   channelId: Id,
   page: Message[],
   where: "before" | "after" | "around" | "newest",
-  full: { atStart?: boolean; atEnd?: boolean },
+  full: { atStart?: boolean; atEnd?: boolean; gapAfter?: Id },
   stale = false,
   since = events,
 ): void {
@@ -91,7 +93,8 @@ export function place(
       const live = was?.atEnd && full.atEnd ? was.ids.filter((id) => compare(id, last ?? "0") > 0 && compare(id, was.missed ?? "0") > 0) : [];
       const next = new Set([...ids, ...live]);
       forget((was?.ids ?? []).filter((id) => !next.has(id)));
-      setStretches(channelId, { ids: sorted(next), atStart: full.atStart ?? false, atEnd: full.atEnd ?? false, stale, missed: stale ? last : undefined });
+      const gapAfter = live.length && (stale || !isLive(channelId)) ? last : full.gapAfter;
+      setStretches(channelId, { ids: sorted(next), atStart: full.atStart ?? false, atEnd: full.atEnd ?? false, stale, missed: stale ? last : undefined, gapAfter });
       return;
     }
     setStretches(channelId, {
@@ -227,11 +230,14 @@ export const reducers: Reducers = {
   MESSAGE_CREATE(d: Message) {
     const stretch = stretches[d.channel_id];
     if (!stretch?.atEnd) skipped.set(d.channel_id, ++events);
-    if (!stretch?.atEnd || gone.has(d.id) || !(viewed.has(d.channel_id) || isLive(d.channel_id))) return;
+    if (!stretch?.atEnd || gone.has(d.id)) return;
     // An own message arrives twice, as event and as reply. The second adds fields and undoes no event in between.
     const was = messages[d.id];
     put([was ? { ...d, ...was } : d]);
-    if (!stretch.ids.includes(d.id)) setStretches(d.channel_id, "ids", (ids) => sorted([...ids, d.id]));
+    if (!stretch.ids.includes(d.id)) {
+      if (stretch.stale || !isLive(d.channel_id)) setStretches(d.channel_id, "gapAfter", (id) => id ?? stretch.ids.at(-1) ?? "0");
+      setStretches(d.channel_id, "ids", (ids) => sorted([...ids, d.id]));
+    }
     if (!viewed.has(d.channel_id)) trim(d.channel_id, "old", UNSEEN);
   },
   MESSAGE_UPDATE(d: Partial<Message> & { id: Id }) {

@@ -48,9 +48,12 @@ export function mentionsIn(channel: Channel): number {
 }
 
 /** Return whether a channel has new messages or posts, muted or not. */
-export function hasNews(channel: Channel): boolean {
-  if (!(isWritten(channel) || isForum(channel)) || !channel.last_message_id || !hasBadge(channel)) return false;
-  return compare(channel.last_message_id, lastRead(channel)) > 0;
+export const hasNews = (channel: Channel): boolean => isNewIn(channel, channel.last_message_id);
+
+/** Return whether a message or post counts as unread. */
+export function isNewIn(channel: Channel, id: Id | null | undefined): boolean {
+  if (!(isWritten(channel) || isForum(channel)) || !id || !hasBadge(channel)) return false;
+  return compare(id, lastRead(channel)) > 0;
 }
 
 /** Return whether a channel is shown as unread. */

@@ -12,7 +12,7 @@ export interface Known {
   /** Communities, channels and people as JSON, in the form of the event READY. */
   world: string;
   /** Messages as JSON, the channel visited last first. */
-  channels: { id: Id; atStart: boolean; messages: string; rules?: Rule[] }[];
+  channels: { id: Id; atStart: boolean; gapAfter?: Id; messages: string; rules?: Rule[] }[];
 }
 
 /** Return the size of a copy in characters. */

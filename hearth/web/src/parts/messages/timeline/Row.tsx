@@ -12,6 +12,8 @@ export function Row(props: {
   key: string;
   channel: Channel;
   place: Place | undefined;
+  /** Whether messages may be missing from this row on. */
+  afterGap: boolean;
   marked: boolean;
   /** Whether Tab reaches this row. */
   last: boolean;
@@ -19,8 +21,8 @@ export function Row(props: {
   onJump: (messageId: string) => void;
 }): JSX.Element {
   const { key } = props;
-  const head = () => props.place?.head ?? true;
-  const marks = createMemo(() => Boolean(props.place?.fresh || props.place?.day));
+  const head = () => props.afterGap || (props.place?.head ?? true);
+  const marks = createMemo(() => Boolean(props.afterGap || props.place?.fresh || props.place?.day));
   const one = key.startsWith("~") ? (
     <Pending nonce={key.slice(1)} channelId={props.channel.id} head={head()} reachable={props.last} onFocus={props.onFocus} />
   ) : (
@@ -36,16 +38,19 @@ export function Row(props: {
   );
   return (
     <div class={styles.row} classList={{ [styles.head as string]: head() }} data-key={key}>
-      {marks() ? <Marks place={props.place} /> : null}
+      {marks() ? <Marks place={props.place} afterGap={props.afterGap} /> : null}
       {one}
     </div>
   );
 }
 
-/** The lines above a message: the date, and the mark "New". */
-function Marks(props: { place: Place | undefined }): JSX.Element {
+/** The lines above a message: a gap, the date, and the mark "New". */
+function Marks(props: { place: Place | undefined; afterGap: boolean }): JSX.Element {
   return (
     <>
+      <Show when={props.afterGap}>
+        <p class={styles.note}>{messages.timeline.gap}</p>
+      </Show>
       <Show when={props.place?.day}>
         {(day) => (
           <p class={styles.day} classList={{ [styles.fresh as string]: props.place?.fresh ?? false }}>

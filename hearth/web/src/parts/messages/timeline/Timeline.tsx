@@ -3,6 +3,7 @@ import { createEffect, createMemo, createSelector, createSignal, type JSX, mapAr
 import { unwrap } from "solid-js/store";
 import * as actions from "../../../actions/messages/messages.ts";
 import { isApplePhone } from "../../../core/shell/ios.ts";
+import { compare } from "../../../core/api/snowflake.ts";
 import type { Channel } from "../../../core/api/types.ts";
 import { common } from "../../../i18n/common.ts";
 import { messages as texts } from "../../../i18n/messages.ts";
@@ -12,7 +13,7 @@ import { isIdle } from "../../../store/users/idle.ts";
 import { stretches, view } from "../../../store/messages/messages.ts";
 import { outgoingIn } from "../../../store/messages/outbox.ts";
 import { place } from "../../../store/shell/place.ts";
-import { hasNews, isBeingRead, isKeptUnread, lastRead, readAgain, readingIs } from "../../../store/notifications/reads.ts";
+import { hasNews, isBeingRead, isKeptUnread, isNewIn, lastRead, readAgain, readingIs } from "../../../store/notifications/reads.ts";
 import { session } from "../../../store/users/session.ts";
 import { Button } from "../../../ui/Button.tsx";
 import { Icon } from "../../../ui/Icon.tsx";
@@ -64,8 +65,9 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const [stuck, setStuck] = createSignal(!away);
   const focused = attention();
   const [failure, setFailure] = createSignal("");
+  const isOnline = () => session.connection === "ready";
   // Without a connection, the banner above says what is wrong.
-  const trouble = () => session.connection === "ready" && failure();
+  const trouble = () => isOnline() && failure();
   const [marked, setMarked] = createSignal<string | null>(null);
   const [active, setActive] = createSignal<string | null>(null);
   // Tab stops at the message that had the focus last. If it is gone, Tab stops at the newest one.
@@ -77,6 +79,15 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   const readable = () => hasMessageAccess(channels[id]) && may(channels[id], "READ_MESSAGE_HISTORY");
 
   const stretch = () => stretches[id];
+  /** The newest loaded message before any gap. A read mark for it covers nothing that could not be seen. */
+  const lastLoaded = () => stretch()?.gapAfter ?? stretch()?.ids.at(-1);
+  const endsEarly = () => compare(stretch()?.ids.at(-1) ?? id, channels[id]?.last_message_id ?? "0") < 0;
+  const isAfterGap = createSelector(() => {
+    const gap = stretch()?.gapAfter;
+    return gap && (!isOnline() || failure()) && stretch()?.ids.find((key) => compare(key, gap) > 0);
+  });
+  /** The end of the cached messages, while it is in view and the rest has yet to load. */
+  const [cachedEnd, setCachedEnd] = createSignal<string>();
   const keys = createMemo(() => {
     const pending = stretch() && !stretch()?.atEnd ? [] : outgoingIn(id).map((one) => `~${one.nonce}`);
     // IDs are replaced as a whole, so nothing has to watch each of them.
@@ -93,6 +104,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     const top = row?.getBoundingClientRect().top ?? Infinity;
     setAtFirst(top >= view.top && top < view.bottom);
     if (atFirst()) setKnows(true);
+    if (cachedEnd() && !anchor.atEnd()) setCachedEnd();
   };
 
   let found: HTMLElement | null = null;
@@ -161,7 +173,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   /** Load more near the ends of the loaded part, and drop rows that are far away. */
   const fill = () => {
     const now = stretch();
-    if (!now || now.stale || failure() || frame || session.connection !== "ready") return;
+    if (!now || now.stale || failure() || frame || !isOnline()) return;
     // A list without its first rows seems to be at the top, so each visit would load another page.
     if (!shown().length && keys().length) return;
     const above = position.scrollTop;
@@ -175,7 +187,13 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
 
   const load = () => {
     setFailure("");
-    if (readable()) void guard(actions.open(id));
+    if (readable()) void (away ? untrack(arrive) : guard(actions.open(id)));
+  };
+
+  /** Follow the end if it is in view. A list that fits on the screen sends no scroll event to say so. */
+  const stickAtEnd = () => {
+    if (stretch()?.atEnd && anchor.atEnd()) anchor.toEnd();
+    setStuck(anchor.stuck);
   };
 
   const jump = async (messageId: string, focus = true) => {
@@ -187,8 +205,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     }
     await followed();
     if (!anchor.hold(messageId)) return void say(texts.timeline.gone, true);
-    if (stretch()?.atEnd && anchor.atEnd()) anchor.toEnd();
-    setStuck(anchor.stuck);
+    stickAtEnd();
     setMarked(messageId);
     setTimeout(() => setMarked((was) => (was === messageId ? null : was)), 2500);
     if (focus) rowOf(messageId)?.querySelector<HTMLElement>("article")?.focus({ preventScroll: true });
@@ -201,19 +218,37 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     if (first) await jump(first, focus);
   };
 
-  /** Show the channel where the reader left it, or from the first unread message on. */
+  /** Scroll to where the reader left, or to the first unread message. Return whether that row is loaded. */
+  const restore = () => (was ? anchor.putBack(was) : anchor.hold(news.first() ?? "", 0.2));
+
+  /** Show the cached messages without waiting for the server. */
+  const showCached = async () => {
+    await followed();
+    if (!away || !content.isConnected) return;
+    const isRestored = restore();
+    if (!isRestored && (was || !anchor.hold(shown().at(-1) ?? ""))) return;
+    if (isRestored && !isOnline() && !endsEarly() && !stretch()?.gapAfter) {
+      away = false;
+      stickAtEnd();
+    } else if (stretch()?.atEnd && anchor.atEnd()) setCachedEnd(lastLoaded());
+    look();
+  };
+
+  let arriving = false;
+  /** Load and show the place where the channel opens. After a failure, this is still to do. */
   const arrive = async () => {
+    if (arriving) return;
+    arriving = true;
     const target = was?.key ?? newAfter();
     if (target) await guard(actions.around(id, target));
     await followed();
-    away = false;
-    if (stretch()?.stale) load();
+    arriving = false;
     if (!content.isConnected || failure()) return;
-    const first = news.first();
-    if (was ? !anchor.putBack(was) : !first || !anchor.hold(first, 0.2)) return void present();
-    // If everything new is in view, the reader is at the end.
-    if (!was && stretch()?.atEnd && anchor.atEnd()) anchor.toEnd();
-    setStuck(anchor.stuck);
+    away = false;
+    setCachedEnd();
+    if (stretch()?.stale) load();
+    if (!restore()) return void present();
+    stickAtEnd();
     look();
   };
 
@@ -223,6 +258,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
   };
 
   const present = async () => {
+    away = false;
     if (!stretch()?.atEnd) await guard(actions.present(id));
     await followed();
     anchor.toEnd();
@@ -244,7 +280,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     anchor.stuck = !away;
     view(id);
     onCleanup(oneStopEach(feed));
-    rememberSpot(id, anchor);
+    rememberSpot(id, anchor, () => away);
     timelines.set(id, {
       scrollPage(step) {
         anchor.release();
@@ -255,7 +291,10 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
       jumpToUnread: async () => (newAfter() ? toFirstNew(false) : undefined),
     });
     readingIs(id, () => stuck() && focused() && !isIdle());
-    const sizes = new ResizeObserver(() => anchor.settle());
+    const sizes = new ResizeObserver(() => {
+      anchor.settle();
+      if (!away && !making && !anchor.stuck && scroller.clientHeight) stickAtEnd();
+    });
     sizes.observe(content);
     sizes.observe(scroller);
     onCleanup(() => {
@@ -278,14 +317,12 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     );
     createEffect(on(keys, () => queueMicrotask(() => frame || follow())));
     onCleanup(() => cancelAnimationFrame(frame));
-    let arriving = false;
+    if (away && stretch()) void showCached();
     createEffect(() => {
-      if (session.connection !== "ready" || !readable()) return;
+      if (!isOnline() || !readable()) return;
       setFailure("");
-      const missing = !stretch() || stretch()?.stale;
-      if (!away) return missing ? load() : untrack(fill);
-      if (!arriving) untrack(() => void arrive());
-      arriving = true;
+      if (!stretch() || stretch()?.stale || away) load();
+      else untrack(fill);
     });
     createEffect(
       on(
@@ -297,9 +334,17 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
     );
     createEffect(() => {
       const channel = channels[id];
-      if (!channel || !hasNews(channel) || isKeptUnread(id)) return;
-      // A part that is out of date may lack the newest messages.
-      if (stuck() && focused() && !isIdle() && stretch()?.atEnd && !stretch()?.stale && isLive(id)) actions.read(id);
+      if (!channel || isKeptUnread(id) || !focused() || isIdle() || !stretch()?.atEnd) return;
+      // The channel's newest ID may be that of a deleted message, which only a current history can tell.
+      const isCurrent = isOnline() && isLive(id) && !stretch()?.stale;
+      const seen = !stuck() ? cachedEnd() : isCurrent ? channel.last_message_id : lastLoaded();
+      if (!isNewIn(channel, seen)) return;
+      // The messages can arrive before their unread mark.
+      if (!isLive(id) && !untrack(newAfter)) {
+        setNewAfter(lastRead(channel));
+        queueMicrotask(look);
+      }
+      actions.read(id, seen);
     });
     // Mark what comes while the person is elsewhere, and what somebody marked as unread here or on another device.
     createEffect(
@@ -327,6 +372,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           key={key}
           channel={props.channel}
           place={at()}
+          afterGap={isAfterGap(key)}
           marked={isMarked(key)}
           last={isStop(key)}
           onFocus={() => setActive(key)}
@@ -394,6 +440,9 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           >
             {visible()}
           </div>
+          <Show when={!isOnline() && stretch() && !stretch()?.gapAfter && endsEarly()}>
+            <p class={styles.note}>{texts.timeline.newerMissing}</p>
+          </Show>
           <Show when={interacting()}>
             <Invocations channelId={id} atEnd={stuck()} onRun={() => void present()} />
           </Show>
@@ -407,7 +456,7 @@ export function Timeline(props: { channel: Channel; name: string }): JSX.Element
           {trouble()} <Button onClick={() => (load(), fill())}>{common.tryAgain}</Button>
         </p>
       </Show>
-      <Show when={!stuck() && shown().length > 0}>
+      <Show when={!stuck() && !cachedEnd() && shown().length > 0}>
         <button type="button" class={styles.present} onClick={() => void present()}>
           <Icon name="down" size={18} />
           <Show when={!stretch()?.atEnd}>

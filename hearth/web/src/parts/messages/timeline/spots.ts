@@ -18,9 +18,11 @@ function currentSpots(): [Id, Spot][] {
 export const spotIn = (channelId: Id): Spot | undefined => left.get(channelId);
 
 /** Remember where the reader is when the channel closes. Call this once in its timeline. */
-export function rememberSpot(channelId: Id, anchor: Anchor): void {
+export function rememberSpot(channelId: Id, anchor: Anchor, isOpening: () => boolean): void {
   const note = () => {
     const spot = anchor.place();
+    // The position of a channel that is still loading is not one that the reader chose.
+    if (spot && isOpening()) return;
     if (spot && !spot.key.startsWith("~")) left.set(channelId, spot);
     else left.delete(channelId);
   };
