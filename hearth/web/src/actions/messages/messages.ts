@@ -17,6 +17,7 @@ import { learn } from "../../store/users/users.ts";
 import { nameAllEmoji } from "./emojiNames.ts";
 import { command } from "../users/session.ts";
 import type { AttachmentRequest } from "../../core/api/schema.ts";
+import { whenIdle } from "../../core/time/idle.ts";
 
 /** Maximum pages that bring a loaded part up to date. If more are missing, only the newest are loaded. */
 const MOST_PAGES = 4;
@@ -64,10 +65,6 @@ async function placeEarly(channelId: Id, id?: Id): Promise<boolean> {
   return true;
 }
 
-/** Wait until the browser has painted what it has, but at most a second. */
-const quiet = () =>
-  new Promise<unknown>((done) => ("requestIdleCallback" in window ? requestIdleCallback(done, { timeout: 1000 }) : setTimeout(done, 200)));
-
 /** Load the newest messages of a channel, or bring its loaded part up to date. */
 export async function open(channelId: Id): Promise<void> {
   await refresh(channelId);
@@ -77,7 +74,7 @@ export async function open(channelId: Id): Promise<void> {
 
 function refresh(channelId: Id): Promise<void> {
   return once(`open ${channelId}`, async () => {
-    if (await placeEarly(channelId)) await quiet();
+    if (await placeEarly(channelId)) await whenIdle();
     const stretch = stretches[channelId];
     if (stretch && !stretch.stale) return;
     if (stretch && !stretch.atEnd && stretch.ids.length) return renew(channelId, stretch);

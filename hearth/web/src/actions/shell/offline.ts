@@ -25,6 +25,7 @@ import { keepPictures } from "../messages/media/pictures.ts";
 import { startWorker } from "./worker.ts";
 import { avatarIn } from "../../store/users/avatars.ts";
 import { afterRetention } from "../../core/moderation/retention/rules.ts";
+import { whenIdle } from "../../core/time/idle.ts";
 import { channelRules, setChannelRules } from "../../store/moderation/retention/rules.ts";
 import { serverConfig } from "../../store/shell/serverConfig.ts";
 
@@ -198,7 +199,7 @@ export async function prepare(): Promise<void> {
       else if (timer) return;
       timer = setTimeout(() => {
         timer = undefined;
-        (window.requestIdleCallback ?? setTimeout)(() => void save());
+        void whenIdle().then(() => save());
       }, copied === id ? PAUSE_MS : OPENED_MS);
       copied = id;
     });

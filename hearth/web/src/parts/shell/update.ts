@@ -1,5 +1,6 @@
 // Replaces this page by the server's newer client, in a quiet moment or when the person asks for it.
 import { createEffect, createRoot, createSignal, untrack } from "solid-js";
+import { whenIdle } from "../../core/time/idle.ts";
 import { newerClient } from "../../actions/shell/update.ts";
 import { gateway } from "../../i18n/gateway.ts";
 import { carried, carryOver } from "../../store/shell/carried.ts";
@@ -83,7 +84,7 @@ export function watchUpdates(): void {
     createEffect(() => {
       if (session.connection !== "ready" || (hasLooked && session.isSameProcess)) return;
       hasLooked = false;
-      (window.requestIdleCallback ?? setTimeout)(() => void look().catch(() => {}));
+      whenIdle().then(() => look()).catch(() => {});
     });
     createEffect(() => {
       if (!newer() || newer() === tried || !(hidden() || isIdle()) || !path().startsWith("/channels")) return;

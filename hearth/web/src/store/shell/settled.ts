@@ -1,5 +1,6 @@
 // Whether the first page is complete. Parts that it does not need load afterwards.
 import { createEffect, createMemo, createRoot, createSignal, on, onCleanup } from "solid-js";
+import { whenIdle } from "../../core/time/idle.ts";
 import { stretches } from "../messages/messages.ts";
 import { session } from "../users/session.ts";
 
@@ -57,7 +58,7 @@ export function whenSettled(load: () => Promise<unknown>): void {
   whenWanted(
     () => settled() && !loaded(),
     async () => {
-      await new Promise((quiet) => (window.requestIdleCallback ?? setTimeout)(quiet));
+      await whenIdle();
       await load();
       setLoaded(true);
     },
