@@ -247,6 +247,7 @@ async def test_abandoned_uploads_are_deleted(s3: S3Server, tmp_path: Path) -> No
     async with open_runtime(config, clock=Tomorrow()) as runtime:
         assert await collect_direct_uploads(runtime) == 1
         assert (await guild_env.waits(left), await guild_env.waits(used)) == (True, False)
+        await runtime.expiry_clock.confirm()
         await collect_files(runtime)
         assert await collect_direct_uploads(runtime) == 1
         assert not await guild_env.waits(left)
