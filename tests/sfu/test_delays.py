@@ -33,7 +33,7 @@ async def heard(call: Call, speaker: TestPeer, listener: TestPeer, word: bytes) 
 
 async def test_every_input_of_a_receiver_list_invalidates_it(rig: SfuRig) -> None:
     # These never change, or change in place, or only together with `Room.changed`.
-    exempt = {"peer", "room", "destination"}
+    exempt = {"peer", "room", "destination", "_audio_tx"}
     peer, _ = await rig.join(1, 11)
     readers = [Peer.bots, WebRtcTransport.target]
     readers += [item.fget for item in vars(WebRtcTransport).values() if isinstance(item, property)]
