@@ -270,9 +270,18 @@ class Page(ABC):
             while self._pool and time.time() - self._pool[0].arrived_at > MAX_IDLE_S:
                 self._pool.pop(0).close()
             self._pool = [connection for connection in self._pool if connection.is_open]
-            connection = self._pool.pop() if self._pool else await Connection.open(self.link)
+            is_reused = bool(self._pool)
+            connection = self._pool.pop() if is_reused else await Connection.open(self.link)
             target = path if path == "/" else API + path
-            status, fields, body = await connection.request(method, target, headers, body)
+            try:
+                status, fields, body = await connection.request(method, target, headers, body)
+            except ConnectionError:
+                if not is_reused:
+                    raise
+                # Browsers retry when the keep-alive timeout crosses their request.
+                connection.close()
+                connection = await Connection.open(self.link)
+                status, fields, body = await connection.request(method, target, headers, body)
             self._pool.append(connection)
         self._request_count -= 1
         if status >= 400:
