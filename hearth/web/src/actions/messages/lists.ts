@@ -2,7 +2,7 @@
 import { request } from "../../api/client.ts";
 import type { Emoji, Id, Message, User } from "../../core/api/types.ts";
 import { learn } from "../../store/users/users.ts";
-import { path, emojiPath } from "./messages.ts";
+import { emojiPath } from "./messages.ts";
 
 export async function listPins(channelId: Id): Promise<Message[]> {
   const reply = await request<{ items: { message: Message }[] }>("GET", `/channels/${channelId}/messages/pins`);
@@ -34,18 +34,22 @@ export async function dismissMention(messageId: Id): Promise<void> {
 
 /** Remove another user's reaction. */
 export async function removeReaction(message: Message, emoji: Emoji, userId: Id): Promise<void> {
-  await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}/${userId}`);
+  await request("DELETE", `/channels/${message.channel_id}/messages/${message.id}/reactions/${emojiPath(emoji)}/${userId}`);
 }
 
 /** Remove everyone's reactions with one emoji, or with any. */
 export async function clearReactions(message: Message, emoji?: Emoji): Promise<void> {
-  if (emoji) await request("DELETE", `${path(message)}/reactions/${emojiPath(emoji)}`);
-  else await request("DELETE", `${path(message)}/reactions`);
+  if (emoji) await request("DELETE", `/channels/${message.channel_id}/messages/${message.id}/reactions/${emojiPath(emoji)}`);
+  else await request("DELETE", `/channels/${message.channel_id}/messages/${message.id}/reactions`);
 }
 
 /** Return people who reacted with an emoji, by ID. */
 export async function listReactors(message: Message, emoji: Emoji, query: { limit: number; after?: Id }): Promise<User[]> {
-  const found = await request<User[]>("GET", `${path(message)}/reactions/${emojiPath(emoji)}`, { query });
+  const found = await request<User[]>(
+    "GET",
+    `/channels/${message.channel_id}/messages/${message.id}/reactions/${emojiPath(emoji)}`,
+    { query },
+  );
   found.forEach(learn);
   return found;
 }

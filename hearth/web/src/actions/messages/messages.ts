@@ -159,7 +159,7 @@ export async function present(channelId: Id): Promise<void> {
   place(channelId, found, "newest", { atStart: found.length < PAGE, atEnd: true }, false, since);
 }
 
-export const path = (message: Pick<Message, "id" | "channel_id">) =>
+const path = (message: Pick<Message, "id" | "channel_id">) =>
   `/channels/${message.channel_id}/messages/${message.id}`;
 
 /** Return one message, which the timeline may not have. */
