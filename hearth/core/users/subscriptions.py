@@ -92,6 +92,10 @@ class Focus(Struct, frozen=True, kw_only=True):
     notify_interval_s: Annotated[int, Meta(ge=0, le=300)] = 0
     hidden: bool = False
 
+    def needs_messages(self, guild_id: int) -> bool:
+        """Return whether a guild's message can be wanted at once without naming the user."""
+        return bool(self.keywords) or self.guilds.get(guild_id) != GuildFocus()
+
 
 class SubscribeGuilds(Struct, frozen=True, kw_only=True):
     """Opcode 37: the same for several guilds. `focus` is a Hearth extension."""

@@ -13,6 +13,7 @@ from hearth.core.cluster.partitions import COORDINATOR_PARTITION
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.net.cluster.bus.broadcast import BroadcastListener
+from hearth.net.cluster.bus.digests.reader import DigestReader
 from hearth.net.cluster.bus.failover import FailoverChecks
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S
 from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER, aggregate_topic
@@ -120,6 +121,8 @@ class ClusterClient:
         if not self.is_durable:
             subscriber.bridge_restart = checks.bridge_restart
         router.replicas, hub.follow_user = self.replicas, self._users.follow
+        digests = DigestReader(hub, subscriber, self.replicas, self.discovery)
+        router.leader_change_hooks.append(digests.on_leader_change)
         runtime.read_states = ClusterReadStates(runtime, router, subscriber, self.replicas)
         self._apply_welcome(self._welcome)
         self.broadcast.refresh_soon()  # The runtime has read its settings in the meantime.

@@ -1,7 +1,7 @@
 """Ports for cluster-specific gateway behavior. `net/cluster` has the implementations."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from typing import Protocol
 
 from hearth.actions.users.gateway import MemberRequestResult
@@ -32,6 +32,18 @@ class SessionPresenceSource(Protocol):
 
     def catch_up(self, session: Session, since_wall: float) -> None:
         """Send a session from another process the presences that changed since a Unix time."""
+        ...
+
+
+class GuildFeed(Protocol):
+    """Lets the replicas of guilds lag while they are in the background of all sessions."""
+
+    async def catch_up(self, guild_ids: Iterable[int]) -> None:
+        """Bring replicas up to date, for a session that is about to need all of their events."""
+        ...
+
+    def wake(self, guild_ids: Iterable[int]) -> None:
+        """Like `catch_up`, without waiting."""
         ...
 
 

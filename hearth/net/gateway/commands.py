@@ -119,8 +119,10 @@ async def handle_command(
         params["channel_id"] = body.channel_id
         await _dispatch(hub, session, operation, caller, params, body)
         return True
-    if isinstance(body, SubscribeGuilds) and body.focus and hub.sessions.get(session.id) is session:
-        hub.focus.update(session, body.focus)
+    if isinstance(body, SubscribeGuilds) and body.focus:
+        await hub.catch_up(filter(body.focus.needs_messages, session.guilds))
+        if hub.sessions.get(session.id) is session:
+            hub.focus.update(session, body.focus)
     guild_ids = requested_guild_ids(body)
     if isinstance(body, UpdateVoiceState):
         params["endpoint"] = endpoint

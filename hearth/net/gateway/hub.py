@@ -12,7 +12,7 @@ its client resumes or it expires.
 """
 
 import secrets
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from functools import partial
 
 from hearth.actions.users.server_config import server_config_object
@@ -42,7 +42,7 @@ from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
 from hearth.net.gateway import ready, scheduled_events
 from hearth.net.gateway.audience import EventRouter, has_presence_listeners, in_shard
-from hearth.net.gateway.cluster_ports import MemberSource, SessionPresenceSource
+from hearth.net.gateway.cluster_ports import GuildFeed, MemberSource, SessionPresenceSource
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.dms import DmReplicas
 from hearth.net.gateway.focus.filter import FocusFilter
@@ -99,6 +99,8 @@ class Hub:
         """Set in a cluster."""
         self.members: MemberSource | None = None
         """Set in a cluster."""
+        self.feed: GuildFeed | None = None
+        """Set in a cluster."""
         self.follow_user: Callable[[int], Awaitable[None]] | None = None
         """In a cluster: subscribes to the events of a pending session's user. Raises `ApiError`."""
         self.make_session_id: Callable[[], str] = partial(secrets.token_hex, 16)
@@ -113,8 +115,9 @@ class Hub:
 
     # Session lifecycle
 
-    async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
+    async def load_guilds(self, session: Session, guild_ids: Collection[int]) -> list[Aggregate]:
         """Load the guilds that a pending session can access, preserving their order."""
+        await self.catch_up(guild_ids)
         aggregates: list[Aggregate] = []
         for guild_id in guild_ids:
             aggregate = await self._load_guild(session, guild_id)
@@ -122,6 +125,11 @@ class Hub:
             if snapshot is not None and snapshot.can_access(session.user_id):
                 aggregates.append(aggregate)
         return aggregates
+
+    async def catch_up(self, guild_ids: Iterable[int]) -> None:
+        """Apply what was withheld from this process, so that a new reader doesn't get it late."""
+        if self.feed is not None:
+            await self.feed.catch_up(guild_ids)
 
     def _load_guild(self, session: Session, guild_id: int) -> Awaitable[Aggregate]:
         if self.members is None:
@@ -160,6 +168,8 @@ class Hub:
             guild = GuildSessions(aggregate.id, aggregate.visibility, aggregate.snapshot)
             self.guilds[aggregate.id] = guild
         guild.join(session, aggregate.snapshot)
+        if self.feed is not None:
+            self.feed.wake([aggregate.id])
 
     def end(self, session: Session) -> None:
         """Remove a session permanently. Idempotent."""
@@ -467,6 +477,7 @@ class Hub:
 
     async def add_to_guild(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""
+        await self.catch_up([guild_id])
         aggregate = await self._load_guild(session, guild_id)
         snapshot = aggregate.snapshot
         if (

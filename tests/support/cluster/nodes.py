@@ -7,6 +7,7 @@ import os
 import shutil
 import signal
 import socket
+import ssl
 import sys
 import tempfile
 import time
@@ -50,6 +51,8 @@ class Node(Server):
         self.host = host
         self.place = host, port
         """The address for other nodes."""
+        self.tls: ssl.SSLContext | None = None
+        """A client context that trusts the node, if it has a certificate."""
         self.machine: NetworkNamespace | None = None
         """Its own network, if `isolate_nodes` has made one."""
 
@@ -82,7 +85,7 @@ class Node(Server):
             timeout = aiohttp.ClientTimeout(total=within_s)
             async with (
                 aiohttp.ClientSession(timeout=timeout) as http,
-                http.get(self.url + path) as response,
+                http.get(self.url + path, ssl=self.tls or True) as response,
             ):
                 return response.status, await response.text()
         except (aiohttp.ClientError, TimeoutError):

@@ -19,6 +19,7 @@ from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.log import EntryKind, LogEntry
 from hearth.core.oauth.integrations import Integration
 from hearth.core.users.models import Token, User
+from hearth.net.cluster.bus.digests.writer import DigestWriter
 from hearth.net.cluster.bus.publisher import Publisher
 from hearth.net.cluster.bus.records import (
     BROADCAST,
@@ -67,6 +68,7 @@ class ClusterBus(MemoryBus):
         self.rows: dict[int, int] = {}
         """Each partition's last journal row whose events were given to the publisher."""
         self.on_row: Callable[[int], None] = lambda partition: None
+        self.digests: DigestWriter
         self._runtime: Runtime
         self._aggregates: dict[int, Aggregate] = {}
         self._routes: list[_Route] = []
@@ -74,6 +76,7 @@ class ClusterBus(MemoryBus):
     def attach(self, runtime: Runtime) -> None:
         """Start publishing the runtime's aggregates. Call this before it leads any."""
         self._runtime, self._aggregates = runtime, runtime.aggregates
+        self.digests = DigestWriter(self.publisher, runtime.aggregates)
         runtime.before_batch_hooks.append(self._publish_heads)
 
     def next_sequence(self, aggregate_id: int) -> int:
@@ -84,10 +87,11 @@ class ClusterBus(MemoryBus):
         """Combine a counter, such as a version, with the aggregate's epoch."""
         return with_epoch(self.epochs.get(partition_of(aggregate_id), 0), counter)
 
-    def add(self, aggregate_id: int, record: Record) -> None:
-        """Publish a record on the topic of a led guild or DM."""
+    def add(self, aggregate_id: int, record: Record, commit: Commit | None = None) -> None:
+        """Publish a record, which may encode a `commit`, on the topic of a led guild or DM."""
         row = self.rows[partition_of(aggregate_id)]
-        self.publisher.add(aggregate_topic(aggregate_id), record, row=row)
+        content = (commit or record) if self.digests.covers(aggregate_id) else None
+        self.publisher.add(aggregate_topic(aggregate_id), record, row=row, content=content)
 
     def heads(self, snapshot: Snapshot) -> list[ChannelHead]:
         """Return the heads of all channels in a snapshot."""
@@ -139,7 +143,7 @@ class ClusterBus(MemoryBus):
             version = self.qualify(aggregate_id, commit.version)
             shared = replace(commit, version=version, events=route.shared_events)
             sequence = self.next_sequence(aggregate_id)
-            self.add(aggregate_id, Committed(sequence, encode_commit(shared), route.undo))
+            self.add(aggregate_id, Committed(sequence, encode_commit(shared), route.undo), shared)
         for user_id, entity in route.joins.items():
             notice = encode_commit(Commit(aggregate_id, 0, 0, [entity]))
             add(user_topic(user_id), Joined(sequence, notice))

@@ -12,10 +12,11 @@ import msgspec
 from msgspec import Raw, Struct
 
 from hearth.core.cluster.partitions import partition_of
+from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Publication, Topic
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.net.cluster.bus.records import BROADCAST, USER, Record, epoch_of
+from hearth.net.cluster.bus.records import BROADCAST, DIGEST, USER, Record, epoch_of
 
 logger = logging.getLogger(__name__)
 
@@ -44,10 +45,18 @@ def bus_unavailable() -> ApiError:
     return StorageUnavailableError("The broker is unavailable.", "broker away", 1).to_api_error()
 
 
-class _PendingEntry(Struct, gc=False):
+class PendingEntry(Struct, gc=False):
+    """One topic's part of a batch. `sequence` and `row` are those of its last record."""
+
     records: list[Raw]
-    epoch: int = 0
+    sequence: int = 0
     row: int = 0
+    contents: list[Commit | Record] = []
+    """The records before encoding, if the topic has digests."""
+
+    def encode(self) -> bytes:
+        """Return the `Entry`."""
+        return _encode((self.row, self.records, bool(self.contents)))
 
 
 class Publisher:
@@ -63,12 +72,14 @@ class Publisher:
         self.added = 0
         """The number of records so far."""
         self.positions: OrderedDict[Topic, Position] = OrderedDict()
-        """Where the last entries of recently used topics went. Excludes user topics."""
+        """Where the last entries of recently used topics went. Excludes users and digests."""
         self.buffered_bytes = 0
         self.sent_bytes = 0
-        self._pending: dict[Topic, _PendingEntry] = {}
+        self.summarize: Callable[[int, Position, PendingEntry, bytes], None]
+        """Gets each published entry that has `contents`."""
+        self._pending: dict[Topic, PendingEntry] = {}
         self._pending_sent = asyncio.Event()
-        self._in_flight: dict[Topic, _PendingEntry] = {}
+        self._in_flight: dict[Topic, PendingEntry] = {}
         self._in_flight_sent = asyncio.Event()
         self._wake = asyncio.Event()
         self._failing_since: float | None = None
@@ -86,15 +97,24 @@ class Publisher:
         """Whether even reads must stop, because loading an aggregate adds a record."""
         return self.buffered_bytes >= HIGH_WATER_BYTES
 
-    def add(self, topic: Topic, record: Record, *, row: int | None = None) -> None:
+    def add(
+        self,
+        topic: Topic,
+        record: Record,
+        *,
+        row: int | None = None,
+        content: Commit | Record | None = None,
+    ) -> None:
         """Queue a record. An aggregate's records have a journal `row`, and are fenced by epoch."""
         data = _encode(record)
         entry = self._pending.get(topic)
         if entry is None:
-            entry = self._pending[topic] = _PendingEntry([])
+            entry = self._pending[topic] = PendingEntry([])
         entry.records.append(Raw(data))
         if row is not None:
-            entry.epoch, entry.row = epoch_of(record.sequence), row
+            entry.sequence, entry.row = record.sequence, row
+        if content is not None:
+            entry.contents.append(content)
         self.added += 1
         self.buffered_bytes += len(data)
         self._wake.set()
@@ -125,17 +145,19 @@ class Publisher:
             # Caches are updated first, because events are rendered from them.
             entries = sorted(self._in_flight.items(), key=lambda item: item[0] != BROADCAST)
             batch = [
-                Publication(topic, entry.epoch, _encode((entry.row, entry.records)))
+                Publication(topic, epoch_of(entry.sequence), entry.encode())
                 for topic, entry in entries
             ]
             self._stalls_at = time.monotonic() + STALL_TIMEOUT_S
             positions = await self._send(batch_number, batch)
             self._stalls_at = inf
-            for (topic, _), position in zip(entries, positions, strict=True):
+            for (topic, entry), sent, position in zip(entries, batch, positions, strict=True):
                 if position is None:
                     self._on_fatal(f"partition {partition_of(topic.id)} has a newer leader")
                     return
                 self._remember(topic, position)
+                if entry.contents:
+                    self.summarize(topic.id, position, entry, sent.data)
             self.buffered_bytes -= batch_bytes
             self.sent_bytes += batch_bytes
             self._in_flight = {}
@@ -159,7 +181,7 @@ class Publisher:
                 return positions
 
     def _remember(self, topic: Topic, position: Position) -> None:
-        if topic.kind != USER:
+        if topic.kind not in (USER, DIGEST):
             self.positions[topic] = position
             self.positions.move_to_end(topic)
             if len(self.positions) > MAX_POSITIONS:

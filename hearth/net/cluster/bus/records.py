@@ -11,7 +11,7 @@ from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.threads.models import ThreadCount
 from hearth.net.cluster.channel_heads import ChannelHead
 
-AGGREGATE, USER = "aggregate", "user"
+AGGREGATE, USER, DIGEST = "aggregate", "user", "digest"
 
 BROADCAST = Topic("broadcast", 0)
 
@@ -21,6 +21,11 @@ _COUNTER_BITS = 40
 def aggregate_topic(aggregate_id: int) -> Topic:
     """Return the topic of a guild or DM."""
     return Topic(AGGREGATE, aggregate_id)
+
+
+def digest_topic(guild_id: int) -> Topic:
+    """Return the topic that summarizes a large guild's."""
+    return Topic(DIGEST, guild_id)
 
 
 def user_topic(user_id: int) -> Topic:
@@ -82,6 +87,23 @@ class Interrupted(_Record, tag=4):
     """
 
 
+class Digest(_Record, tag=20):
+    """Stands for a guild's entries from `after`, exclusive, to `last`, which change no state."""
+
+    after: Position
+    last: Position
+    row: int = 0
+    heads: dict[int, ChannelHead] = {}
+    channels: dict[int, int] = {}
+    """The channels whose history has changed, each with its newest new message or 0."""
+    user_ids: set[int] = set()
+    """Who wrote the messages or is mentioned."""
+    role_ids: set[int] = set()
+    oldest_edited_id: int = 0
+    next_entry: bytes = b""
+    """The entry after `last`, if every replica needs it."""
+
+
 class Joined(_Record, tag=5):
     """Tells a user's workers to follow an aggregate from `sequence` on."""
 
@@ -121,6 +143,7 @@ Record = (
     | Loaded
     | Replayed
     | Interrupted
+    | Digest
     | Joined
     | DmChanged
     | Invalidated
@@ -135,6 +158,8 @@ class Entry(Struct, array_like=True, gc=False):
     row: int
     """An aggregate's stream has all of its messages up to this row of its partition's journal."""
     records: list[Record]
+    is_digested: bool = False
+    """Whether this leader covers all of the topic's later entries with digests."""
 
 
 _decode = msgspec.msgpack.Decoder(Entry).decode

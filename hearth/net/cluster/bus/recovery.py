@@ -138,6 +138,8 @@ class BusRecovery:
             ]
             await self._broker.put(GROUP, values)
         elif rows := {partition: each.row for partition, each in checkpoints.items() if each.row}:
+            self._bus.digests.flush_all()  # Paused replicas must have these rows too.
+            await self._bus.publisher.flush()
             self._bus.publisher.add(BROADCAST, Progress(0, rows))
 
     def _checkpoint(self, partition: int) -> Checkpoint:

@@ -69,6 +69,7 @@ class Replica:
         "newest_message_id",
         "position",
         "row",
+        "seen_message_id",
         "sequence",
         "version",
     )
@@ -83,6 +84,8 @@ class Replica:
         self.complete_from = 0
         """The hub has seen every commit from this sequence on."""
         self.version = self.row = self.newest_message_id = 0
+        self.seen_message_id = 0
+        """While the topic is paused: no session here has received a newer message."""
         self.epoch = 0
         """The epoch of the last leader whose state matched this one."""
         self.first_epoch = 0
@@ -127,6 +130,7 @@ class ReplicaFeed:
             lambda topic, position, entry: None
         )
         """Called once the hub has an entry of an aggregate or user. None starts a replica."""
+        self.on_digested_entry: Callable[[Replica, Entry], None] = lambda replica, entry: None
         self._by_partition = defaultdict[int, set[Replica]](set)
         self._loading: set[int] = set()
         hub.runtime.on_loaded = self._on_installed
@@ -261,6 +265,8 @@ class ReplicaFeed:
         elif replica.held is None:
             replica.position, replica.row = position, max(replica.row, entry.row)
             self.on_applied(topic, position, entry)
+            if entry.is_digested:
+                self.on_digested_entry(replica, entry)
         elif len(replica.held) < MAX_HELD_ENTRIES:
             replica.held.append((position, entry))
         else:

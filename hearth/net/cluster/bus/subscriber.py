@@ -9,15 +9,16 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import filterfalse, islice
 from math import inf
 from typing import Protocol
 
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.digests.subscription import PausableSubscription
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, RETRY_DELAY_S, bus_unavailable
-from hearth.net.cluster.bus.records import BROADCAST, Entry, decode_entry
+from hearth.net.cluster.bus.records import BROADCAST, DIGEST, Entry, decode_entry
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -65,7 +66,9 @@ class Subscriber:
     def __init__(self, broker: Broker, grace_s: float = OUTAGE_GRACE_S) -> None:
         self.broker = broker
         self._grace_s = grace_s
-        self._subscription = broker.subscription(self._on_entry, self._on_reset)
+        self._subscription = PausableSubscription(broker, self._on_entry, self._on_reset)
+        self.paused = self._subscription.paused
+        self.on_digest: Callable[[int, bytes], None] = lambda guild_id, data: None
         self.listeners: dict[str, TopicListener] = {}
         """The listener for each kind of topic."""
         self.bridge_restart: Callable[[], Awaitable[None]] | None = None
@@ -148,6 +151,15 @@ class Subscriber:
         self._schedule(topics)
         await done
 
+    def sync_soon(self, topics: Sequence[Topic]) -> None:
+        """Sync topics that are or were paused, and count them as behind until then."""
+        self._mark_behind(topics)
+
+    def advance(self, topic: Topic, position: Position, entry: Entry | None) -> None:
+        """Deliver an entry from a digest, which stands for everything up to `position`."""
+        if (cursor := self._cursors.get(topic)) is not None:
+            self._deliver(topic, cursor, position, entry)
+
     async def check_current(self, seen: Position | None = None) -> bool:
         """Return whether caches can be trusted, and include a broadcast that another has `seen`."""
         if self.is_down:
@@ -182,7 +194,7 @@ class Subscriber:
                 if position.offset >= target.offset:
                     return
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(DELIVERY_TIMEOUT_S):
+                    async with asyncio.timeout(0 if topic in self.paused else DELIVERY_TIMEOUT_S):
                         await self._entry_waiters.setdefault(topic, asyncio.Event()).wait()
                     continue
             await self.sync([topic])
@@ -194,18 +206,22 @@ class Subscriber:
         self.received_bytes += len(data)
         cursor = self._cursors.get(topic)
         if cursor is None:
+            if topic.kind == DIGEST:
+                self.on_digest(topic.id, data)
             return
         last = cursor.position
         if last is None or last.generation != position.generation:
             self._mark_behind([topic])
         elif position.offset == last.offset + 1:
-            self._deliver(topic, cursor, position, data)
+            self._deliver(topic, cursor, position, decode_entry(data))
         elif position.offset > last.offset:
             self._mark_behind([topic])
 
-    def _deliver(self, topic: Topic, cursor: _Cursor, position: Position, data: bytes) -> None:
+    def _deliver(
+        self, topic: Topic, cursor: _Cursor, position: Position, entry: Entry | None
+    ) -> None:
         cursor.position = position
-        entry, listener = decode_entry(data), self.listeners.get(topic.kind)
+        listener = self.listeners.get(topic.kind)
         if entry is None:
             self._skip_to(topic, cursor, position)
         elif listener is not None:
@@ -250,7 +266,8 @@ class Subscriber:
             while batch := [*islice(remaining, step)]:
                 with suppress(StorageUnavailableError):  # The round reports the outage.
                     await self._subscription.ping()
-                self._schedule([BROADCAST] if self.is_down else [BROADCAST, *batch])
+                due = filterfalse(self._subscription.is_digesting, batch)
+                self._schedule([BROADCAST] if self.is_down else [BROADCAST, *due])
                 await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
     async def _run_rounds(self) -> None:

@@ -5,7 +5,16 @@ it is always correct, as happens while a session moves between processes.
 """
 
 import asyncio
-from collections.abc import Callable, Collection, Hashable, Iterable, KeysView, Mapping, Sequence
+from collections.abc import (
+    Callable,
+    Collection,
+    Hashable,
+    Iterable,
+    KeysView,
+    Mapping,
+    Sequence,
+    Set,
+)
 from itertools import filterfalse
 
 import msgspec
@@ -31,13 +40,21 @@ _FILTERED = ("MESSAGE_CREATE", "TYPING_START", "MESSAGE_REACTION_", "MESSAGE_POL
 _MOVES_HEAD = ("MESSAGE_DELETE", "MESSAGE_DELETE_BULK", "MESSAGES_RESTORE")
 
 
-def _is_filtered(event: Event) -> bool:
+def is_filtered(event: Event) -> bool:
     """Return False for edits and deletions: any client may have a copy of the old text."""
     if isinstance(event, MessageUpdate):
         message = event.message
         is_link_preview = message.embeds and not message.attachments
         return bool(is_link_preview and message.edited_at_ms is None and not message.flags)
     return event.name.startswith(_FILTERED)
+
+
+def concerned_user_ids(message: Message) -> list[int]:
+    """Return the users who caused a message or are named in it."""
+    user_ids = [message.author_id, *message.mentions]
+    if message.interaction is not None:
+        user_ids.append(message.interaction.user_id)
+    return user_ids
 
 
 def _among(sessions: set[Session], cohorts: Iterable[Cohort]) -> list[Session]:
@@ -126,6 +143,11 @@ class FocusFilter:
             before, after = old.guilds.get(guild_id), guilds.get(guild_id)
             if before != after:
                 self._replace_guild(session, guild_id, before, after)
+        for guild_id in guilds:
+            if focus.needs_messages(guild_id):
+                self.guilds[guild_id].background.discard(session)
+            else:
+                self.guilds[guild_id].background.add(session)
         if old.keywords != focus.keywords:
             self._keywords.replace(session, focus.keywords)
         if not focus.notify_interval_s and session in self._paused:
@@ -150,6 +172,7 @@ class FocusFilter:
                 index.note_read(channel_id, session.user_id, 0)
         if after is None:
             del index.sessions[session]
+            index.background.discard(session)
             cohort.unfocused = None
             if not index.sessions:
                 del self.guilds[guild_id]
@@ -196,7 +219,7 @@ class FocusFilter:
         """Split the readers of a message event into whole cohorts and single focused sessions."""
         index, channel_id = self.guilds[guild.guild_id], event.channel_id
         thread = snapshot.thread(channel_id)
-        if not _is_filtered(event):
+        if not is_filtered(event):
             if event.name in _MOVES_HEAD and thread is None:
                 index.reset_channel(channel_id)
                 others = index.sessions.keys() - index.viewers.get(channel_id, NOBODY)
@@ -206,13 +229,10 @@ class FocusFilter:
         wanted = {*index.viewers.get(channel_id, NOBODY)}
         if isinstance(event, TypingStart):
             return [_unfocused(cohort, index) for cohort in cohorts], _among(wanted, cohorts)
-        now = self._runtime.clock.now()
-        index.note_change(channel_id, now)
+        self._note_change(index, channel_id, thread)
         if thread is not None and (parent_id := thread.channel.parent_id):
             # A channel shows its threads' counters, and a forum its posts' first messages.
             wanted |= index.viewers.get(parent_id, NOBODY)
-            if thread.channel.type != ChannelType.PRIVATE_THREAD:
-                index.note_change(parent_id, now)
 
         restricted = guild.history.restricted(snapshot, guild.cohorts, channel_id)
         whole: list[Cohort] = []
@@ -228,24 +248,73 @@ class FocusFilter:
                 self._pause(session)
             sessions += listeners
             if thread is None:
-                untold = self._take_untold(index, event.message).difference(sessions)
+                untold = self._take_untold(index, channel_id, event.message.id).difference(sessions)
+                index.note_read(channel_id, event.message.author_id, event.message.id)
                 self._mark(_among(untold, narrowed), guild.guild_id, channel_id)
         return whole + [_unfocused(cohort, index) for cohort in narrowed], sessions
 
+    def is_in_background(self, guild: GuildSessions) -> bool:
+        """Return whether all of a guild's sessions can do with mentions and unread marks."""
+        index = self.guilds.get(guild.guild_id)
+        if index is None or len(index.background) < len(index.sessions):
+            return False
+        return len(index.sessions) == sum(len(each.sessions) for each in guild.cohorts.values())
+
+    def skip(
+        self,
+        guild: GuildSessions,
+        channels: Mapping[int, int],
+        user_ids: Set[int],
+        role_ids: Set[int],
+    ) -> bool:
+        """Do what `narrow` would for events that concern these users and roles, without them.
+
+        `channels` has each one's newest new message or 0. Return False if a session may need more.
+        """
+        aggregate = self._runtime.aggregates.get(guild.guild_id)
+        if aggregate is None or aggregate.snapshot is None or not self.is_in_background(guild):
+            return False
+        index, snapshot = self.guilds[guild.guild_id], aggregate.snapshot
+        threads = {i: thread for i in channels if (thread := snapshot.thread(i))}
+        followers = (user_id for thread in threads.values() for user_id in thread.members)
+        if not index.background.isdisjoint(self._sessions_of((*user_ids, *followers))):
+            return False
+        if role_ids and any(not role_ids.isdisjoint(c.roles) for c in guild.cohorts.values()):
+            return False
+        for channel_id in channels:
+            if restricted := guild.history.restricted(snapshot, guild.cohorts, channel_id):
+                thread = threads.get(channel_id)
+                readers = guild.readers((thread and thread.channel.parent_id) or channel_id)
+                if any(cohort.key in restricted for cohort in readers):
+                    return False
+        for channel_id, message_id in channels.items():
+            self._note_change(index, channel_id, threads.get(channel_id))
+            if message_id and channel_id not in threads:
+                untold = self._take_untold(index, channel_id, message_id)
+                self._mark(_among(untold, guild.readers(channel_id)), guild.guild_id, channel_id)
+        return True
+
+    def _note_change(self, index: FocusIndex, channel_id: int, thread: Thread | None) -> None:
+        now = self._runtime.clock.now()
+        index.note_change(channel_id, now)
+        if (
+            thread
+            and thread.channel.parent_id
+            and thread.channel.type != ChannelType.PRIVATE_THREAD
+        ):
+            index.note_change(thread.channel.parent_id, now)
+
     def _concerned(self, message: Message, thread: Thread | None) -> list[Session]:
         """Return the sessions whose user caused a message, follows it or is named in it."""
-        user_ids = [message.author_id, *message.mentions, *(thread.members if thread else ())]
-        if message.interaction is not None:
-            user_ids.append(message.interaction.user_id)
+        user_ids = [*concerned_user_ids(message), *(thread.members if thread else ())]
         sessions = self._sessions_of(user_ids)
         if self._keywords:
             sessions += self._keywords.match(keyword_text(message))
         return sessions
 
-    def _take_untold(self, index: FocusIndex, message: Message) -> set[Session]:
-        readers = self._sessions_of(index.take_readers(message.channel_id, message.id))
-        index.note_read(message.channel_id, message.author_id, message.id)
-        return (index.sessions.keys() & readers).union(index.take_untold(message.channel_id))
+    def _take_untold(self, index: FocusIndex, channel_id: int, message_id: int) -> set[Session]:
+        readers = self._sessions_of(index.take_readers(channel_id, message_id))
+        return (index.sessions.keys() & readers).union(index.take_untold(channel_id))
 
     def _sessions_of(self, user_ids: Iterable[int]) -> list[Session]:
         return [session for user_id in user_ids for session in self._by_user.get(user_id, ())]

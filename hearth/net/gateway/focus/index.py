@@ -31,6 +31,8 @@ class FocusIndex:
     def __init__(self, now: float) -> None:
         self.sessions: dict[Session, int] = {}
         """Each session's serial number, in ascending order."""
+        self.background: set[Session] = set()
+        """The sessions that view nothing here, and notify only of mentions."""
         self.viewers = SessionsByChannel()
         self._listeners: set[Session] = set()
         self._exceptions = SessionsByChannel()

@@ -8,12 +8,14 @@ import pytest
 from hearth.core.guilds import partial
 from hearth.core.operations import Principal
 from hearth.core.permissions import P
+from hearth.net.cluster.bus.digests import writer
 from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.sessions import journal, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway import ready
 from tests.support.harness import wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
+from tests.support.integration.digests import send_digest, set_focus
 from tests.support.integration.followers import id_of, next_event
 from tests.support.integration.gateway import (
     ALL_INTENTS,
@@ -104,6 +106,28 @@ async def old(cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch) -> Wor
 @pytest.fixture
 async def new(cluster: InProcessCluster) -> Worker:
     return await add_worker(cluster)
+
+
+@pytest.mark.parametrize("how", ["drain", "crash"])
+async def test_a_session_moves_between_workers_that_get_only_digests(
+    cluster: InProcessCluster, old: Worker, new: Worker, how: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in ("LARGE_GUILD_THRESHOLD", 2), ("NOTIFY_DELAY_S", 3600):
+        monkeypatch.setattr(writer, name, value)
+    bob, mentions = await User.at(old), [f"<@{BOB}> {number}" for number in range(3)]
+    for user in bob, await User.at(new, ANN):
+        await set_focus(user.client)
+    for text in "plain", mentions[0], "plain":
+        await new.say(text)
+        await send_digest(cluster)
+        await old.catch_up()
+    await new.say(mentions[1])
+    assert all(worker.client.subscriber.paused for worker in (old, new))
+    await old.leave(how)
+    assert await bob.resume(new) == "RESUMED"
+    await new.say(mentions[2])
+    await new.catch_up()
+    assert [text for text in bob.texts() if text != "plain"] == mentions
 
 
 async def change_everything(at: Worker) -> None:
