@@ -2,6 +2,7 @@
 
 run.py [--quick] [--rounds N] [SCENARIO …]        without names: all; --list shows the names
 run.py headline                                   the figures in the README
+run.py scaleout                                   the costs and ceilings of a cluster
 run.py missing                                    the figures without a recorded result
 run.py --against COMMIT [--rounds N] SCENARIO …   alternate with a commit, and print both
 run.py --note KEY TEXT                            explain what limits a result

@@ -52,7 +52,7 @@ SCENARIOS: dict[str, Benchmark] = {}
 
 ALIASES = {
     "crowd": "connections_100k",
-    "jobs": "scaleout",
+    "jobs": "cluster_growth",
     "successor": "worker_failover",
 }
 """Other names that the command line accepts."""
@@ -73,6 +73,9 @@ def scenario(*keys: str, rounds: int = 5) -> Callable[[Scenario], Scenario]:
 def select_scenarios(names: list[str]) -> list[str]:
     """Expand aliases and groups, without duplicates. No names select everything."""
     groups = {"headline": {*HEADLINES}, "missing": METRICS.keys() - harness.load_results().keys()}
+    groups["scaleout"] = {
+        key for key in METRICS if key.startswith(("scaleout.", "search.takeover"))
+    }
     selected: list[str] = []
     for name in names or SCENARIOS:
         if name in groups:

@@ -6,6 +6,7 @@ from pathlib import Path
 from string import Template
 from typing import Any
 
+from perf.support import capacity
 from perf.support.harness import PERF, load_results
 from perf.support.metrics import HEADLINES, METRICS, SECTIONS
 from tests.support.paths import ROOT
@@ -17,7 +18,7 @@ TEMPLATE = PERF / "support/report_template.md"
 MANUAL = [ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md"))]
 
 FIGURE = re.compile(r"<!-- figure (\S+) -->.*?<!-- /figure -->", re.DOTALL)
-"""A generated part of a page. It names a metric's key, or `headlines` for the table."""
+"""A generated part of a page. It names a metric's key, or the table `headlines` or `capacity`."""
 
 UNMEASURED = "(not measured)"
 
@@ -40,7 +41,8 @@ def fill_figures(text: str, results: Results) -> str:
 
     def fill(match: re.Match[str]) -> str:
         key = match[1]
-        value = f"\n\n{_headlines(results)}\n\n" if key == "headlines" else _figure(key, results)
+        table = {"headlines": _headlines, "capacity": capacity.render}.get(key)
+        value = f"\n\n{table(results)}\n\n" if table else _figure(key, results)
         return f"<!-- figure {key} -->{value}<!-- /figure -->"
 
     return FIGURE.sub(fill, text)

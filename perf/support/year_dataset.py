@@ -40,7 +40,7 @@ from hearth.core.messages.embeds import Embed, EmbedField, embeds_json
 from hearth.core.messages.files.assets import Asset
 from hearth.core.messages.files.attachments import Attachment
 from hearth.core.messages.files.thumbhash import thumbhash
-from hearth.core.messages.log import EntryKind, LogEntry
+from hearth.core.messages.log import EntryKind, LogEntry, MessageLog
 from hearth.core.messages.models import Message, MessageReference, MessageType
 from hearth.core.messages.reactions import ReactionEmoji
 from hearth.core.messages.record import encode_record
@@ -119,7 +119,7 @@ class BatchWriter:
         self._left = 0
         self._done: asyncio.Future[None]
 
-    def put(self, log: LmdbLog, entries: Sequence[LogEntry]) -> asyncio.Future[None]:
+    def put(self, log: MessageLog, entries: Sequence[LogEntry]) -> asyncio.Future[None]:
         """Queue the entries. The future is done when all of them are stored."""
         self._left, self._done = len(entries), asyncio.get_running_loop().create_future()
         for entry in entries:

@@ -24,7 +24,6 @@ from hearth.core.permissions import DEFAULT_PERMISSIONS
 from hearth.core.users.models import User
 from perf.scenarios.cluster.presence import presence_results
 from perf.support.harness import cpu_ns, format_spread, median, progress
-from perf.support.metrics import METRICS
 from perf.support.population import Population, SeededUser, create_cluster, store_rows
 from perf.support.registry import Result, Scale, scenario
 from perf.support.seed import create_token
@@ -83,7 +82,7 @@ def _seed(node: Node, count: int) -> dict[int, SeededUser]:
     return owners
 
 
-def _cpu_ns(pid: int) -> float:
+def total_cpu_ns(pid: int) -> float:
     """Like `cpu_ns`, but include children that have exited, such as PostgreSQL's backends."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return cpu_ns(pid) + (int(fields[13]) + int(fields[14])) * 1e9 / os.sysconf("SC_CLK_TCK")
@@ -130,8 +129,10 @@ class GrowingCluster:
         size = len(self.nodes)
         pids = [node.process.pid for node in self.nodes if node.process]
         pids += [*(node.member() for node in self.nodes), *self._engines]
-        before, units = [*map(_cpu_ns, pids)], work()
-        used = [(_cpu_ns(pid) - was) / 1e6 / units for pid, was in zip(pids, before, strict=True)]
+        before, units = [*map(total_cpu_ns, pids)], work()
+        used = [
+            (total_cpu_ns(pid) - was) / 1e6 / units for pid, was in zip(pids, before, strict=True)
+        ]
         cost = Cost(used[:size], sum(used[size : 2 * size]), used[2 * size :])
         progress(f"  {size} nodes, {units} units: {cost} ms")
         return cost
@@ -237,8 +238,12 @@ def _measure(cluster: GrowingCluster, scale: Scale) -> Generator[Result]:
     yield _result("resumed", resumed, str(sessions), resumed == sessions)
 
 
-@scenario(*(key for key in METRICS if key.startswith("scaleout.")))
-def scaleout(scale: Scale) -> list[Result]:
+@scenario(
+    *(f"scaleout.{key}" for key in ("growth6", "post", "spread", "page", "login")),
+    "scaleout.change",
+    "scaleout.guild.full",
+)
+def cluster_growth(scale: Scale) -> list[Result]:
     with create_cluster(6, workers=1) as (nodes, database):
         engines = cassandra.pid(), database.pid(), shared_valkey().process.pid
         results = [*_measure(GrowingCluster(nodes, engines, scale), scale)]
