@@ -106,7 +106,14 @@ async def dispatch(
     if caller.bearer is not None:
         _check_oauth_scope(operation, caller.bearer)
     try:
-        aggregate_id = await operation.scope.locate(runtime, caller, params)
+        try:
+            aggregate_id = await operation.scope.locate(runtime, caller, params)
+        except DatabaseUnavailableError:
+            # The worker with the caller's session knows the guilds of their channels.
+            ask_peers = runtime.tokens.ask_peers
+            if not (ask_peers and caller.token and await ask_peers(caller.user_id, caller.token)):
+                raise
+            aggregate_id = await operation.scope.locate(runtime, caller, params)
     except ApiError as exc:
         # Requests for unknown IDs are rate limited too.
         exc.rate_limit = count_call(

@@ -440,6 +440,10 @@ class Runtime:
                 return aggregate.id
         return None
 
+    def remember_channels(self, aggregate_id: int, channel_ids: Iterable[int]) -> None:
+        """Let `aggregate_id_of` find some channels without SQL."""
+        self._aggregate_by_channel |= dict.fromkeys(channel_ids, aggregate_id)
+
     def cached_aggregate_id_of(self, channel_id: int) -> int | None:
         """Return the cached result of `aggregate_id_of`."""
         return self._aggregate_by_channel.get(channel_id)

@@ -1,11 +1,16 @@
 """Caches tokens, so authenticating a call doesn't query SQL."""
 
+import asyncio
+import base64
 import hashlib
+from collections.abc import Awaitable, Callable
 from functools import partial
 
 from hearth.core.commits import Commit
 from hearth.core.errors import SHUTTING_DOWN, ApiError
+from hearth.core.ids import MAX_ID
 from hearth.core.operations import Principal
+from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.users.models import CONTENT_INTENT_FLAGS, Application, Token
 from hearth.runtime.caches.fresh_reads import FreshReads
@@ -16,6 +21,9 @@ MAX_ENTRIES = 250_000
 
 MAX_REVOKED = 10_000
 """How many revoked tokens are remembered for workers whose cache lags behind."""
+
+PEER_TTL_S = 30.0
+"""How long another worker's answer is cached. It can lack two-factor authentication."""
 
 
 class TokenCache:
@@ -30,6 +38,8 @@ class TokenCache:
         """The most recently revoked tokens."""
         self.used: set[bytes] = set()
         """Tokens whose latest use has not been stored yet."""
+        self.ask_peers: Callable[[int, bytes], Awaitable[Principal | None]] | None = None
+        """In a cluster's worker: finds a connected user's token and channels without SQL."""
 
     async def authenticate(self, token: str) -> Principal | None:
         """Return the caller with this token, or None if the token is invalid.
@@ -43,13 +53,24 @@ class TokenCache:
         if cached is not None:
             self.used.add(digest)
             return cached
-        principal = await self._reads.read(digest, partial(self._load, digest))
+        try:
+            principal = await self._reads.read(digest, partial(self._load, digest))
+        except DatabaseUnavailableError:
+            if self.ask_peers is None or (user_id := _claimed_user_id(bare)) is None:
+                raise
+            principal = await self._reads.read(digest, partial(self.ask_peers, user_id, digest))
+            if principal is None or digest in self.revoked:
+                raise
+            asyncio.get_running_loop().call_later(PEER_TTL_S, self._evict, digest)
         if principal is not None:
             if len(self._principals) >= MAX_ENTRIES:
                 self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
             self._principals[digest] = principal
             self.used.add(digest)
         return principal
+
+    def _evict(self, digest: bytes) -> None:
+        self._principals.pop(digest, None)
 
     async def _load(self, digest: bytes) -> Principal | None:
         caller = await self._metadata.token_owner(digest)
@@ -83,6 +104,10 @@ class TokenCache:
     def user_ids(self) -> set[int]:
         """Return the users whom `authenticate` would not load again."""
         return {principal.user_id for principal in self._principals.values()}
+
+    def cached(self, digest: bytes) -> Principal | None:
+        """Return the caller of a cached token."""
+        return self._principals.get(digest)
 
     def is_cached(self, principal: Principal) -> bool:
         """Return whether a caller's token is still in the cache, and therefore valid."""
@@ -126,3 +151,12 @@ class TokenCache:
         """Clear the cache, because a commit may have been missed."""
         self._principals.clear()
         self._reads.invalidate_all()
+
+
+def _claimed_user_id(token: str) -> int | None:
+    """Return the user ID that a token begins with. It proves nothing."""
+    try:
+        user_id = int(base64.urlsafe_b64decode(token.partition(".")[0] + "=="))
+    except ValueError:
+        return None
+    return user_id if 0 < user_id <= MAX_ID else None

@@ -40,6 +40,11 @@ class BroadcastListener:
         """The partitions whose users are reloaded first."""
         self._reloading_users: asyncio.Task[None] | None = None
 
+    @property
+    def is_reloading(self) -> bool:
+        """Whether SQL has yet to tell what a missed invalidation has changed."""
+        return self._reloading is not None and not self._reloading.done()
+
     def on_entry(self, topic: Topic, position: Position, entry: Entry) -> None:
         for record in entry.records:
             if isinstance(record, Invalidated) and record.producer != self._producer:

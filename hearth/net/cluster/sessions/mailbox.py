@@ -36,7 +36,7 @@ class Request(Struct, array_like=True, tag=0):
 
 
 class Reply(Struct, array_like=True, tag=1):
-    """A session's record, or nothing if the worker doesn't have the session."""
+    """The requested record, or nothing if the worker doesn't have the session."""
 
     number: int
     record: bytes
@@ -49,7 +49,16 @@ class Claimed(Struct, array_like=True, tag=2):
     claim: bytes | None
 
 
-Message = Request | Reply | Claimed
+class CallerRequest(Struct, array_like=True, tag=3):
+    """Asks whether a user is connected with the token that has this hash."""
+
+    sender: int
+    number: int
+    user_id: int
+    token: bytes
+
+
+Message = Request | Reply | Claimed | CallerRequest
 
 _decode = msgspec.msgpack.Decoder(Message).decode
 
@@ -63,7 +72,7 @@ class Mailbox:
         clock: Clock,
         tasks: BackgroundTasks,
         worker: int,
-        on_message: Callable[[Request | Claimed], None],
+        on_message: Callable[[Request | Claimed | CallerRequest], None],
     ) -> None:
         self._broker, self._clock, self._worker = broker, clock, worker
         self._on_message = on_message

@@ -18,9 +18,10 @@ from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ports.cache import CacheEntry
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.client import ClusterClient
+from hearth.net.cluster.sessions.callers import CallerLookup
 from hearth.net.cluster.sessions.journal import JournalReader, SessionJournal
 from hearth.net.cluster.sessions.locations import TTL_S, Location, Locations
-from hearth.net.cluster.sessions.mailbox import Claimed, Mailbox, Reply, Request
+from hearth.net.cluster.sessions.mailbox import CallerRequest, Claimed, Mailbox, Reply, Request
 from hearth.net.cluster.sessions.records import (
     Checkpoint,
     RecordBuilder,
@@ -71,6 +72,7 @@ class ClusterSessions:
         self._mailbox = Mailbox(
             client.broker, runtime.clock, runtime.tasks, self._worker, self._on_message
         )
+        self._callers = CallerLookup(gateway, client, self._locations, self._mailbox)
         self._restorer = SessionRestorer(gateway, client)
         self._lineage, self.has_lineage = b"", asyncio.Event()
         # A journal in the coordinator's memory would double the work of the only leader.
@@ -254,11 +256,14 @@ class ClusterSessions:
             self._gateway.release(session)
         return count
 
-    def _on_message(self, message: Request | Claimed) -> None:
+    def _on_message(self, message: Request | Claimed | CallerRequest) -> None:
         with suppress(RuntimeError):  # This worker is exiting.
             self._runtime.tasks.start(self._handle(message), name="session-request")
 
-    async def _handle(self, message: Request | Claimed) -> None:
+    async def _handle(self, message: Request | Claimed | CallerRequest) -> None:
+        if isinstance(message, CallerRequest):
+            await self._callers.answer(message)
+            return
         gateway, session_id = self._gateway, message.session_id
         if isinstance(message, Request) and (session := gateway.sessions.get(session_id)):
             # After a failover without Valkey, only confirmed replicas have valid positions.
