@@ -1,6 +1,6 @@
-"""Operations for workers whose replicas of a huge guild lack most members."""
+"""Operations for workers whose replicas of a guild lack most members."""
 
-from msgspec import Struct
+from msgspec import Raw, Struct
 
 from hearth.core.guilds.partial import MemberRows, member_rows
 from hearth.core.operations import operation
@@ -24,6 +24,13 @@ async def fetch_members(scope: GuildScope, body: MemberFetch) -> MemberRows:
 async def fetch_member_ids(scope: GuildScope) -> list[int]:
     """Return the IDs of all members."""
     return [*scope.snapshot.members]
+
+
+@operation(name="fetch_roster")
+async def fetch_roster(scope: GuildScope) -> dict[int, Raw]:
+    """Return the JSON of a small guild's members, by user ID."""
+    render = scope.aggregate.member_cache.json
+    return {user_id: render(member) for user_id, member in scope.snapshot.members.items()}
 
 
 @operation(name="poll_member_lists")

@@ -74,7 +74,7 @@ class Guild(Struct, frozen=True, gc=False, kw_only=True):
 
 
 class MemberSummary(Struct, frozen=True, gc=False, array_like=True):
-    """Stands in for a huge guild's members. `digest` is the XOR of their hashes."""
+    """Stands in for a guild's members. `digest` is the XOR of their hashes."""
 
     count: int
     digest: int
@@ -118,7 +118,7 @@ class Snapshot(Struct, kw_only=True):
     """A lazily built index of active thread IDs by member."""
     n: int = 0
     summary: MemberSummary | None = None
-    """Set for a huge guild in a cluster."""
+    """Set in a cluster, if the guild's replicas can be partial."""
     is_partial: bool = False
     """Whether this replica has only some `members`, and no `presences`. See `partial.py`."""
     counts: tuple[int, int] | None = None

@@ -1,4 +1,4 @@
-"""Partial replicas: in a cluster, a worker holds only some members of a huge guild."""
+"""Partial replicas: in a cluster, a worker holds only some members of a guild."""
 
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -16,8 +16,11 @@ from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
 from hearth.core.webhooks.models import Webhook
 
-MAX_REPLICATED_MEMBERS = 1000
-"""A guild with more members is huge. Up to 250, clients get all members, so never go below that."""
+MAX_REPLICATED_MEMBERS = 250
+"""A replica is full if its guild has at most this many members for each session that it serves."""
+
+MAX_SHARED_MEMBERS = 1000
+"""A larger guild's replica stays partial however many sessions share it."""
 
 PARTIAL_READS = frozenset(
     {
@@ -48,16 +51,21 @@ class CommitMembers(Struct, frozen=True, array_like=True):
     """The rows that a partial replica needs to apply a commit, as of the end of that commit."""
 
     summary: MemberSummary | None
-    """None if the guild is no longer huge. `required` then has every member."""
+    """None if the guild no longer has partial replicas. `required` then has every member."""
     required: MemberRows
     """Rows that the replica must keep."""
     mentioned: MemberRows
     """Rows that only the commit's events show."""
 
 
-def is_huge(snapshot: Snapshot) -> bool:
+def has_partial_replicas(snapshot: Snapshot) -> bool:
     """Return whether a guild has too many members for every worker to hold them."""
     return snapshot.guild is not None and snapshot.member_count > MAX_REPLICATED_MEMBERS
+
+
+def is_worth_filling(snapshot: Snapshot, sessions: int) -> bool:
+    """Return whether enough sessions share a replica to make up for holding all members."""
+    return snapshot.member_count <= min(MAX_SHARED_MEMBERS, sessions * MAX_REPLICATED_MEMBERS)
 
 
 def member_rows(snapshot: Snapshot, user_ids: Collection[int]) -> MemberRows:

@@ -5,8 +5,10 @@ from collections.abc import Collection, Iterable
 from typing import Protocol
 
 from hearth.actions.users.gateway import MemberRequestResult
+from hearth.core.guilds.models import Snapshot
 from hearth.core.operations import Principal
 from hearth.core.users.presence import Presence, PresencePut
+from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import Session
 from hearth.runtime.aggregate import Aggregate
 
@@ -50,12 +52,20 @@ class GuildFeed(Protocol):
 class MemberSource(Protocol):
     """Supplies the members that partial replicas lack."""
 
-    async def load_guild(self, session: Session, guild_id: int) -> Aggregate:
-        """Return a replica with all members that a session needs."""
+    async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
+        """Return replicas with all members that it takes to route a session's events."""
+        ...
+
+    async def load_rosters(self, replicas: Iterable[Aggregate]) -> dict[int, Roster]:
+        """Return the rosters of the small guilds. They stay current while they are referenced."""
+        ...
+
+    async def complete(self, copy: Snapshot) -> None:
+        """Add the missing members to a recent copy of a partial replica."""
         ...
 
     async def send_chunks(self, session: Session, request: MemberRequestResult) -> None:
-        """Answer opcode 8 for a huge guild."""
+        """Answer opcode 8 for a guild whose replica can be partial."""
         ...
 
     def owes_chunks(self, session: Session) -> bool:

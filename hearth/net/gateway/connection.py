@@ -575,6 +575,7 @@ class GatewayConnection(WebSocketConnection):
                 guild_id for guild_id in login_data.guild_ids if in_shard(guild_id, request.shard)
             ]
             aggregates = await hub.load_guilds(session, guild_ids)
+            rosters = await hub.load_rosters(session, aggregates)
             user_data: ReadyUserData | None = None
             while user_data is None or pending.is_stale:
                 if pending.is_stale:
@@ -606,7 +607,16 @@ class GatewayConnection(WebSocketConnection):
             if hub.gossip is None and not bot:
                 hub.router.online_in_ready.update(user_data.online)
         for event in ready.build_ready(
-            runtime, session, own_user, aggregates, request, application, self.url, user_data, dms
+            runtime,
+            session,
+            own_user,
+            aggregates,
+            request,
+            application,
+            self.url,
+            user_data,
+            dms,
+            rosters,
         ):
             session.push(event)
         if bot and intents & ready.GUILDS:

@@ -49,6 +49,7 @@ from hearth.net.gateway.focus.filter import FocusFilter
 from hearth.net.gateway.member_lists.subscriptions import SubscriptionManager
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
 from hearth.net.gateway.pump import WritePump
+from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import Session
 from hearth.net.gateway.threads import diff_private_thread_access
 from hearth.net.gateway.voice import VoiceSessionTracker, voice_state_events
@@ -118,23 +119,24 @@ class Hub:
     async def load_guilds(self, session: Session, guild_ids: Collection[int]) -> list[Aggregate]:
         """Load the guilds that a pending session can access, preserving their order."""
         await self.catch_up(guild_ids)
-        aggregates: list[Aggregate] = []
-        for guild_id in guild_ids:
-            aggregate = await self._load_guild(session, guild_id)
-            snapshot = aggregate.snapshot
-            if snapshot is not None and snapshot.can_access(session.user_id):
-                aggregates.append(aggregate)
-        return aggregates
+        if self.members is None:
+            loaded = [await self.runtime.load_aggregate(guild_id) for guild_id in guild_ids]
+        else:
+            loaded = await self.members.load_guilds(session, guild_ids)
+        return [
+            each for each in loaded if each.snapshot and each.snapshot.can_access(session.user_id)
+        ]
 
     async def catch_up(self, guild_ids: Iterable[int]) -> None:
         """Apply what was withheld from this process, so that a new reader doesn't get it late."""
         if self.feed is not None:
             await self.feed.catch_up(guild_ids)
 
-    def _load_guild(self, session: Session, guild_id: int) -> Awaitable[Aggregate]:
-        if self.members is None:
-            return self.runtime.load_aggregate(guild_id)
-        return self.members.load_guild(session, guild_id)
+    async def load_rosters(self, session: Session, guilds: list[Aggregate]) -> dict[int, Roster]:
+        """Return the members that partial replicas lack for READY or GUILD_CREATE."""
+        if self.members is None or not session.is_user:
+            return {}
+        return await self.members.load_rosters(guilds)
 
     def join(
         self, session: Session, aggregates: Iterable[Aggregate], joined: Iterable[int]
@@ -477,8 +479,12 @@ class Hub:
 
     async def add_to_guild(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""
-        await self.catch_up([guild_id])
-        aggregate = await self._load_guild(session, guild_id)
+        while True:
+            if not (loaded := await self.load_guilds(session, [guild_id])):
+                return
+            aggregate, rosters = loaded[0], await self.load_rosters(session, loaded)
+            if self.runtime.aggregates.get(guild_id) is aggregate:
+                break
         snapshot = aggregate.snapshot
         if (
             snapshot is None
@@ -489,7 +495,8 @@ class Hub:
             return
         self._join_guild(session, aggregate)
         if session.intents & ready.GUILDS:
-            self.send(session, ready.build_guild_create(session, aggregate, joined=True))
+            roster = rosters.get(guild_id)
+            self.send(session, ready.build_guild_create(session, aggregate, roster, joined=True))
         if self.gossip is not None:
             return
         operation = OPERATIONS["show_presence"]

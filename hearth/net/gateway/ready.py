@@ -22,7 +22,7 @@ from hearth.core.voice.models import voice_state_object
 from hearth.net.gateway import ready_user
 from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from hearth.net.gateway.protocol import Identify
-from hearth.net.gateway.ready_guild import shared_guild_fields
+from hearth.net.gateway.ready_guild import Roster, shared_guild_fields
 from hearth.net.gateway.ready_user import ReadyUserData
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.net.gateway.threads import initial_threads
@@ -66,6 +66,7 @@ def build_ready(
     url: str,
     user_data: ReadyUserData,
     dms: list[DmChannelObject],
+    rosters: Mapping[int, Roster],
 ) -> list[LazyPayload]:
     """Return the READY of a session. For users it has complete guilds, for bots only their IDs.
 
@@ -79,7 +80,7 @@ def build_ready(
             "user": own,
             "guilds": [{"id": str(aggregate.id), "unavailable": True} for aggregate in aggregates]
             if application
-            else [guild_object_for(session, aggregate) for aggregate in aggregates],
+            else [guild_object_for(session, each, rosters.get(each.id)) for each in aggregates],
             "session_id": session.id,
             "resume_gateway_url": url,
             "private_channels": dms,
@@ -116,12 +117,12 @@ def build_server_config_update(config: ServerConfigObject) -> Payload:
 
 
 def build_guild_create(
-    session: Session, aggregate: Aggregate, *, joined: bool = False
+    session: Session, aggregate: Aggregate, roster: Roster | None = None, *, joined: bool = False
 ) -> LazyPayload:
     """Return GUILD_CREATE with the visible channels. A guild just `joined` has no `unavailable`."""
 
     def build() -> Payload:
-        d = guild_object_for(session, aggregate)
+        d = guild_object_for(session, aggregate, roster)
         if not joined:
             d["unavailable"] = False
         return Payload.from_json("GUILD_CREATE", _encode(d))
@@ -129,7 +130,9 @@ def build_guild_create(
     return LazyPayload(build)
 
 
-def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
+def guild_object_for(
+    session: Session, aggregate: Aggregate, roster: Roster | None
+) -> dict[str, Any]:
     """Return a guild with its visible channels, members and presences."""
     snapshot = aggregate.snapshot
     cohort = session.cohort(aggregate.id)
@@ -140,7 +143,7 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
     large = snapshot.member_count > max(50, min(session.large_threshold, 250))
     with_presences = bool(session.intents & PRESENCES)
     if not bot:
-        all_members = snapshot.member_count <= LARGE_GUILD_THRESHOLD
+        all_members = is_small(snapshot.member_count)
         with_presences = all_members
     else:
         all_members = not large and with_presences
@@ -174,7 +177,15 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
         ]
     visible = aggregate.visibility.ids(cohort.visible)
     visible_ids = set(visible)
-    return shared_guild_fields(aggregate, visible) | dict[str, Any](
+    if bot or not all_members:
+        rendered = [member_object(member, aggregate.user(member.user_id)) for member in members]
+    elif snapshot.is_partial and roster is not None:
+        rendered = roster.members()
+    else:
+        # Each login repeats a small guild's members. Caching those of large ones would cost memory.
+        rendered = [*map(aggregate.member_cache.json, members)]
+    is_shared = not snapshot.is_partial or len(cohort.sessions) > 1
+    return shared_guild_fields(aggregate, visible, cache=is_shared) | dict[str, Any](
         joined_at=timestamp(own.joined_at_ms),
         large=large,
         member_count=snapshot.member_count,
@@ -183,13 +194,15 @@ def guild_object_for(session: Session, aggregate: Aggregate) -> dict[str, Any]:
             for state in snapshot.voice_states.values()
             if state.channel_id in visible_ids and session.intents & VOICE_STATES
         ],
-        # Each login repeats a small guild's members. Caching those of large ones would cost memory.
-        members=[*map(aggregate.member_cache.json, members)]
-        if all_members and not bot
-        else [member_object(member, aggregate.user(member.user_id)) for member in members],
+        members=rendered,
         presences=presences,
         threads=initial_threads(session, aggregate),
     )
+
+
+def is_small(member_count: int) -> bool:
+    """Return whether users get all members and presences with the guild."""
+    return member_count <= LARGE_GUILD_THRESHOLD
 
 
 def needs_all_members(session: Session) -> bool:

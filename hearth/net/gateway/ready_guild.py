@@ -3,6 +3,7 @@
 If thousands of members log in together, these parts are encoded once.
 """
 
+import asyncio
 from collections.abc import Sequence
 from typing import Any
 
@@ -11,6 +12,7 @@ from msgspec import Raw
 
 from hearth.core.community.scheduled_events.objects import scheduled_event_object
 from hearth.core.guilds.channels import channel_object
+from hearth.core.guilds.members import MemberObject
 from hearth.core.guilds.models import guild_object
 from hearth.core.voice.models import stage_object
 from hearth.core.voice.soundboard import sound_object
@@ -22,7 +24,23 @@ MAX_CACHE_ENTRIES = 8
 _encode = msgspec.json.Encoder().encode
 
 
-def shared_guild_fields(aggregate: Aggregate, visible: Sequence[int]) -> dict[str, Any]:
+class Roster:
+    """All members of a small guild, as its leader has rendered them for a partial replica."""
+
+    def __init__(self) -> None:
+        self.fetching = asyncio.Lock()
+        self.fetched: dict[int, Raw] = {}
+        self.changes: dict[int, MemberObject | None] = {}
+        """The result of the commits since before the fetch. None is a member who has left."""
+
+    def members(self) -> list[Raw | MemberObject]:
+        """Return the current members."""
+        return [*filter(None, (self.fetched | self.changes).values())]
+
+
+def shared_guild_fields(
+    aggregate: Aggregate, visible: Sequence[int], *, cache: bool
+) -> dict[str, Any]:
     """Return the fields of a guild, its channels and stages. Never change the result."""
     snapshot = aggregate.snapshot
     assert snapshot is not None
@@ -69,6 +87,8 @@ def shared_guild_fields(aggregate: Aggregate, visible: Sequence[int]) -> dict[st
             if stage.channel_id in visible_ids
         ],
     }
+    if not cache:
+        return parts
     for name, value in parts.items():
         if isinstance(value, list | dict | tuple):
             parts[name] = Raw(_encode(value))

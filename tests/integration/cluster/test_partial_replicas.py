@@ -39,9 +39,11 @@ BOT_INTENTS = ALL_INTENTS & ~int(Intent.GUILD_PRESENCES)
 LISTS = {"guild_id": str(GUILD), "channels": {str(SIDE): [[0, 9]]}}
 PER_SESSION_FIELDS = {"session_id", "sessions"}
 
+in_a_small_guild = pytest.mark.parametrize("twins", [250], indirect=True)
+
 
 class Twins:
-    """A huge guild whose clients come in pairs: one on a partial replica, one on a full one."""
+    """A guild whose clients come in pairs: one on a partial replica, one on a full one."""
 
     def __init__(self, env: GatewayEnv) -> None:
         self.env, self.workers = env, GossipWorkers(env)
@@ -106,9 +108,12 @@ def normalize(value: Any, key: str = "") -> Any:
 
 
 @pytest.fixture
-async def twins(gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch) -> Twins:
+async def twins(
+    request: pytest.FixtureRequest, gateway_env: GatewayEnv, monkeypatch: pytest.MonkeyPatch
+) -> Twins:
     for module in (audience, ready, tracker):
-        monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", 5)
+        monkeypatch.setattr(module, "LARGE_GUILD_THRESHOLD", getattr(request, "param", 5))
+    monkeypatch.setattr(partial, "MAX_SHARED_MEMBERS", 0)
     monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", THRESHOLD)
     monkeypatch.setattr(ready, "MEMBERS_PER_CHUNK", 10)
     monkeypatch.setattr(replicas, "PAGE_SIZE", 10)
@@ -241,7 +246,7 @@ class RandomActions:
             )
 
 
-@pytest.mark.parametrize("seed", seeds(2, 40))
+@pytest.mark.parametrize("seed", seeds(1, 40))
 async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     rng, invite = (
         random.Random(seed),
@@ -268,11 +273,51 @@ async def test_random_actions_look_the_same(twins: Twins, seed: int) -> None:
     assert partial.summarize(stored.members.values()) == twins.replica.summary, "as a new leader"
 
 
+@in_a_small_guild
 async def test_events_leave_no_member_or_account_behind(twins: Twins) -> None:
     await twins.call("create_message", REMOTE[0], {"content": f"<@{REMOTE[1]}>"}, channel_id=TEXT)
     await twins.say(BOT, 8, {"guild_id": str(GUILD), "query": ""})
     await twins.compare()
     assert {*twins.replica.members, *twins.replica.users}.isdisjoint(REMOTE)
+    assert not twins.partial.hub.members._rosters.is_in_use(twins.partial.runtime.aggregates[GUILD])
+
+
+@in_a_small_guild
+async def test_ready_has_the_changes_that_overtake_its_roster(twins: Twins) -> None:
+    invite = await twins.call("create_channel_invite", OWNER, channel_id=TEXT)
+    await twins.call("leave_guild", REMOTE[0])
+    await twins.settle()
+    twins.link.requests.clear()
+    twins.link.responding.clear()
+    client = await twins.workers.connect(twins.partial, LOCAL[1], settle=False)
+    await wait_until(lambda: "fetch_roster" in twins.link.requests)
+    await twins.call("accept_invite", REMOTE[0], code=invite.code)
+    await twins.call("ban_user_from_guild", OWNER, user_id=REMOTE[1])
+    await twins.call("update_guild_member", OWNER, {"nick": "Nick"}, user_id=REMOTE[2])
+    await twins.call("update_my_user", REMOTE[3], {"global_name": "Renamed"})
+    await asyncio.sleep(0)
+    await twins.sweep()
+    twins.link.responding.set()
+    twin = await twins.workers.connect(twins.full, LOCAL[1])
+    got, expected = (each.take()[0][1]["guilds"][0]["members"] for each in (client, twin))
+    assert normalize(got, "members") == normalize(expected, "members")
+    assert len(got) == len(USERS)
+
+
+@in_a_small_guild
+async def test_a_replica_is_full_while_enough_sessions_share_it(
+    twins: Twins, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(partial, "MAX_SHARED_MEMBERS", 1000)
+    await twins.connect(REMOTE[0])
+    await twins.sweep()
+    await twins.compare(lists_restarted=True)
+    assert not twins.replica.is_partial
+    for user_id in LOCAL:
+        twins.pairs[user_id][0].goodbye(1000)
+    await twins.settle()
+    await twins.sweep()
+    assert twins.replica.members.keys() == {SPONSOR, BOT, REMOTE[0]}
 
 
 async def test_reads_and_upload_checks_give_the_same_answers(twins: Twins) -> None:

@@ -170,6 +170,7 @@ INTERNAL = {
     "complete_push",
     "create_author_link",
     "fetch_member_ids",
+    "fetch_roster",
     "fetch_members",
     "find_activity",
     "record_activity",

@@ -422,8 +422,8 @@ def guilds_shown(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     wrong: list[str] = []
     make = ready.guild_object_for
 
-    def checked(session: Session, home: Aggregate) -> dict[str, Any]:
-        guild = make(session, home)
+    def checked(session: Session, home: Aggregate, roster: Any) -> dict[str, Any]:
+        guild = make(session, home, roster)
         snapshot = home.snapshot
         if snapshot is None or session.user_id not in snapshot.members:
             if guild != {"id": str(home.id), "unavailable": True}:

@@ -1,4 +1,4 @@
-"""In a leader: attaches to a huge guild's commits the members that partial replicas need."""
+"""In a leader: attaches to a guild's commits the members that partial replicas need."""
 
 import logging
 from collections.abc import Iterable
@@ -12,7 +12,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import (
     CommitMembers,
     MemberRows,
-    is_huge,
+    has_partial_replicas,
     member_rows,
     members_required_by,
     summarize,
@@ -31,10 +31,10 @@ class CommitAnnotator:
 
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
-        runtime.load_hooks.append(_summarize_if_huge)
+        runtime.load_hooks.append(_add_summary)
         runtime.receivers.insert(0, self._annotate)
         for aggregate in runtime.aggregates.values():
-            _summarize_if_huge(aggregate)
+            _add_summary(aggregate)
 
     def _annotate(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
@@ -42,11 +42,11 @@ class CommitAnnotator:
         if aggregate is None or (snapshot := aggregate.snapshot) is None:
             return
         if commit.save:
-            _summarize_if_huge(aggregate)
+            _add_summary(aggregate)
         if snapshot.summary is None:
             return
         required = {*members_required_by(commit.save)}
-        if not is_huge(snapshot):
+        if not has_partial_replicas(snapshot):
             snapshot.summary, required = None, snapshot.members
         mentioned = _UserRecorder(self._runtime, snapshot).render(commit.events)
         commit.members = CommitMembers(
@@ -65,9 +65,9 @@ def annotate_replay(runtime: Runtime, aggregate: Aggregate, frame: bytes | None)
     return encode_commit(commit)
 
 
-def _summarize_if_huge(aggregate: Aggregate) -> None:
+def _add_summary(aggregate: Aggregate) -> None:
     snapshot = aggregate.snapshot
-    if snapshot is not None and snapshot.summary is None and is_huge(snapshot):
+    if snapshot is not None and snapshot.summary is None and has_partial_replicas(snapshot):
         snapshot.summary = summarize(snapshot.members.values())
 
 

@@ -2,9 +2,10 @@
 
 import asyncio
 from collections import Counter
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterable, Sequence
 from contextlib import contextmanager
 from functools import partial
+from itertools import islice
 
 from hearth.actions.guilds.partial_replicas import MemberFetch
 from hearth.actions.users.gateway import MemberRequestResult
@@ -12,26 +13,40 @@ from hearth.core.commits import Commit
 from hearth.core.errors import UNKNOWN_GUILD, ApiError
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
-from hearth.core.guilds.partial import MemberRows, keep_rows, member_rows, required_members
+from hearth.core.guilds.partial import (
+    MemberRows,
+    is_worth_filling,
+    keep_rows,
+    member_rows,
+    required_members,
+)
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.visibility import VisibilityIndex
+from hearth.net.cluster.huge_guilds.rosters import Rosters
 from hearth.net.gateway import ready
 from hearth.net.gateway.connection import Gateway
+from hearth.net.gateway.ready_guild import Roster
 from hearth.net.gateway.session import LazyPayload, Session
 from hearth.runtime.aggregate import UNCONFIRMED, Aggregate
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.presence.gossiped import GossipDirectory
+from hearth.runtime.runtime import MAX_CONCURRENT_LOADS
 from hearth.util.batches import Batcher
 
 PAGE_SIZE = 1000
 """Maximum members per call to the leader."""
+
+MAX_IDLE_MEMBERS = 20
+"""A partial replica with no more members is swept only after a change or a fetch."""
 
 CHUNK_POLL_S = 0.02
 RETRY_DELAY_S = 1.0
 
 
 class _Demand:
-    """The current uses of one huge guild's replica, apart from its sessions."""
+    """The current uses of one replica, apart from its sessions."""
+
+    __slots__ = ("batches", "fetches", "filling", "recent", "wants_all")
 
     def __init__(self, batches: Batcher[int]) -> None:
         self.batches = batches
@@ -54,14 +69,32 @@ class PartialReplicas:
         self._gateway, hub = gateway, gateway.hub
         self._hub, self._runtime, self._presence = hub, hub.runtime, presence
         self._demands: dict[Aggregate, _Demand] = {}
+        """The replicas that may hold members whom nobody needs."""
+        self._rosters = Rosters(hub.runtime)
         self._long_responses = Counter[Session]()
         hub.members = self
         hub.runtime.huge_guilds.load_member = self.load_member
         hub.runtime.receivers.append(self._on_commit)
 
-    async def load_guild(self, session: Session, guild_id: int) -> Aggregate:
-        with_all = ready.needs_all_members(session)
-        return await self.load_member(guild_id, session.user_id, with_all=with_all)
+    async def load_guilds(self, session: Session, guild_ids: Iterable[int]) -> list[Aggregate]:
+        # Concurrent loads share their round trips to the broker and to each leader.
+        with_all, remaining = ready.needs_all_members(session), iter(guild_ids)
+        replicas: list[Aggregate] = []
+        while batch := [*islice(remaining, MAX_CONCURRENT_LOADS)]:
+            await self._runtime.load_aggregates(batch)
+            loads = (self.load_member(i, session.user_id, with_all=with_all) for i in batch)
+            replicas += await asyncio.gather(*loads)
+        return replicas
+
+    async def load_rosters(self, replicas: Iterable[Aggregate]) -> dict[int, Roster]:
+        return await self._rosters.load(replicas)
+
+    async def complete(self, copy: Snapshot) -> None:
+        replica = await self._runtime.load_aggregate(copy.required_guild.id)
+        await self._fill(replica)
+        if (snapshot := replica.snapshot) is not None:
+            keep_rows(copy, member_rows(snapshot, snapshot.members))
+            copy.is_partial = False
 
     async def load_member(
         self, guild_id: int, user_id: int, *, with_all: bool = False
@@ -72,15 +105,20 @@ class PartialReplicas:
             snapshot = replica.snapshot
             if snapshot is None or snapshot.summary is None:
                 return replica
-            demand = self._demand(replica)
             if snapshot.is_partial and user_id not in snapshot.members:
-                await asyncio.shield(demand.batches.add(user_id, partial(self._add, replica)))
+                batches = self._demand(replica).batches
+                await asyncio.shield(batches.add(user_id, partial(self._add, replica)))
             if user_id in snapshot.members:
-                demand.recent.add(user_id)
-                if with_all:
+                self._demand(replica).recent.add(user_id)
+                if with_all or self._is_shared(snapshot):
                     await self._fill(replica)
             if self._runtime.aggregates.get(guild_id) is replica and replica.version != UNCONFIRMED:
                 return replica
+
+    def _is_shared(self, snapshot: Snapshot) -> bool:
+        guild = self._hub.guilds.get(snapshot.required_guild.id)
+        cohorts = () if guild is None else guild.cohorts.values()
+        return is_worth_filling(snapshot, sum(len(cohort.sessions) for cohort in cohorts))
 
     def _demand(self, replica: Aggregate) -> _Demand:
         if replica not in self._demands:
@@ -141,6 +179,8 @@ class PartialReplicas:
     def _on_commit(
         self, aggregate: Aggregate | None, before: VisibilityIndex | None, commit: Commit
     ) -> None:
+        if commit.members and aggregate is not None and (commit.save or commit.delete):
+            self._demand(aggregate)
         if commit.delete and aggregate is not None and (demand := self._demands.get(aggregate)):
             for departed in demand.fetches.values():
                 departed.update(row.user_id for row in commit.delete if isinstance(row, Member))
@@ -149,20 +189,34 @@ class PartialReplicas:
 
     def sweep(self) -> None:
         """Evict the members that have no session here and were not used since the last sweep."""
-        aggregates = self._runtime.aggregates
-        for replica in [r for r in self._demands if aggregates.get(r.id) is not r]:
-            del self._demands[replica]
-        for replica in aggregates.values():
-            if replica.snapshot is not None and replica.snapshot.summary is not None:
-                demand = self._demand(replica)
-                if not (demand.wants_all or demand.filling.locked() or demand.fetches):
-                    self._evict(replica, replica.snapshot, demand.recent)
-                demand.recent, demand.wants_all = set(), False
+        for replica, demand in [*self._demands.items()]:
+            if demand.filling.locked() or demand.fetches:
+                continue
+            snapshot, is_loaded = (
+                replica.snapshot,
+                self._runtime.aggregates.get(replica.id) is replica,
+            )
+            if not is_loaded or snapshot is None or snapshot.summary is None:
+                del self._demands[replica]
+                continue
+            if not demand.wants_all:
+                self._evict(replica, snapshot, demand.recent)
+            if (
+                snapshot.is_partial
+                and not demand.recent
+                and len(snapshot.members) <= MAX_IDLE_MEMBERS
+            ):
+                del self._demands[replica]
+            demand.recent, demand.wants_all = set(), False
 
     def _evict(self, replica: Aggregate, snapshot: Snapshot, recent: set[int]) -> None:
         hub, guild = self._hub, self._hub.guilds.get(replica.id)
         cohorts = () if guild is None else guild.cohorts.values()
         if any(ready.needs_all_members(bot) for cohort in cohorts for bot in cohort.bots):
+            return
+        if not snapshot.is_partial and (
+            self._is_shared(snapshot) or self._rosters.is_in_use(replica)
+        ):
             return
         self._set_partial(replica, is_partial=True)
         needed = required_members(snapshot) | recent

@@ -4,7 +4,7 @@ A copy of the replica is rewound with the entries' undo records. Then a hub of i
 commits, so every event is routed by the permissions of its time.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence, Set
 from math import inf
 from typing import NamedTuple
 
@@ -112,6 +112,18 @@ def users_shown(changes: Iterable[Change]) -> Iterator[int]:
                 yield row.id
             elif isinstance(row, Member | Recipient):
                 yield row.user_id
+
+
+def needs_full_replica(
+    now: Snapshot, changes: Sequence[Change], user_ids: Set[int], *, is_new: bool
+) -> bool:
+    """Return whether a replay for some users may show members that its commits don't carry."""
+    if any(commit.members is None for commit, _ in changes):
+        return True  # The guild had no partial replicas yet.
+    undone = (row for _, undo in changes if undo for row in undo.delete)
+    joined = {row.user_id for row in undone if isinstance(row, Member)}
+    sends_guild = is_new or not joined.isdisjoint(user_ids)
+    return sends_guild and ready.is_small(now.member_count - len(joined))
 
 
 def copy_snapshot(snapshot: Snapshot) -> Snapshot:

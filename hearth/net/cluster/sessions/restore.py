@@ -26,6 +26,7 @@ from hearth.net.cluster.sessions.replay import (
     ReplayHub,
     copy_snapshot,
     find_join,
+    needs_full_replica,
     read_changes,
     users_shown,
 )
@@ -199,6 +200,10 @@ class SessionRestorer:
             await self._check_new_dms(changes, group)
             return
         now = cut.snapshots[topic]
+        if now.is_partial and self._hub.members is not None:
+            is_new = any(topic not in arrival.checkpoint.positions for arrival in group)
+            if needs_full_replica(now, changes, hub.by_user.keys(), is_new=is_new):
+                await self._hub.members.complete(now)
         hub.rewind(topic.id, now, changes, group[0].checkpoint.voice.get(topic.id, ()))
         for arrival in group:
             hub.enter(arrival.stand_in, is_new=topic not in arrival.checkpoint.positions)

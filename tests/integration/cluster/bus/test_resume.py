@@ -202,6 +202,27 @@ async def test_the_gap_equals_what_a_connected_session_got(
     assert {*away[0].texts()} == {"first", "meow", "as admin", "in thread", "in DM", "in new guild"}
 
 
+@pytest.mark.parametrize("gap", ["joined", "rejoined", "grew"])
+async def test_a_partial_replica_replays_members_that_no_commit_carries(
+    old: Worker, new: Worker, gap: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(partial, "MAX_REPLICATED_MEMBERS", 3 if gap == "grew" else 1)
+    user = await User.at(old, CAT if gap == "joined" else BOB)
+    await old.leave()
+    await new.say("hello")
+    if gap == "rejoined":
+        await new.call("leave_guild", BOB, guild_id=GUILD_ID)
+    joiner = BOB if gap == "rejoined" else CAT
+    await new.call("join_guild", OPERATOR, {"user": f"user{joiner}"}, guild_id=GUILD_ID)
+    assert await user.resume(new) == "RESUMED"
+    if gap == "grew":
+        message = next(d for t, d in user.events() if t == "MESSAGE_CREATE")
+        assert (message["author"]["username"], message["member"]["roles"]) == (f"user{ANN}", [])
+    else:
+        members = dict(user.events())["GUILD_CREATE"]["members"]
+        assert {int(member["user"]["id"]) for member in members} == {ANN, BOB, BOT, joiner}
+
+
 async def test_events_in_flight_survive_two_crashes(old: Worker, new: Worker) -> None:
     bob = await User.at(old)
     dm = id_of(await new.call("create_dm", ANN, {"recipient_id": str(BOB)}))
