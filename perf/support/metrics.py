@@ -134,6 +134,14 @@ METRICS = {
     ),
     "worker.memory": MetricLabel(WORKERS, "idle server", "memory per additional worker", "MB"),
     "successor": MetricLabel(WORKERS, "leader is killed", "chat downtime", "s"),
+    **{
+        f"scaleout.{mix}.{key}": MetricLabel(CLUSTER, f"a login with {guilds}", measure, unit)
+        for mix, guilds in (
+            ("replicas", "ten unshared guilds of 500"),
+            ("evening", "the evening's ten guilds, unshared"),
+        )
+        for key, measure, unit in (("memory", "worker memory", "KB"), ("cpu", "worker CPU", "ms"))
+    },
     "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),
     "valkey.message": MetricLabel(CLUSTER, "a message with one reader", "Valkey memory", "KB"),
     "outage.kill": MetricLabel(CLUSTER, "leader is killed", "chat downtime", "s"),

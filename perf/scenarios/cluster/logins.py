@@ -1,0 +1,129 @@
+"""Measures what a login costs a worker whose other sessions share none of its guilds."""
+
+import asyncio
+import time
+from collections.abc import Sequence
+from contextlib import ExitStack
+from itertools import count, islice
+
+import psycopg
+from msgspec import Struct
+
+from hearth.core.guilds.channels import Channel, ChannelType
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild
+from hearth.core.guilds.roles import Role
+from hearth.core.permissions import DEFAULT_PERMISSIONS
+from hearth.core.users.models import User
+from hearth.net.gateway.ready import is_small
+from perf.support.evening.dataset import TIERS, Tier
+from perf.support.harness import cpu_ns, rss_bytes
+from perf.support.population import Population, SeededUser, create_cluster, store_rows
+from perf.support.registry import Result, Scale, scenario
+from perf.support.seed import create_token
+from tests.support.cluster.nodes import Node, wait_balanced
+from tests.support.cluster.outages import START_TIMEOUT_S, start_all
+from tests.support.harness import Client
+
+MAX_KB = 250
+WARM_UP_LOGINS = 5
+JOINED_MS = 1_700_000_000_000
+ID_STEP = 1 << 22
+
+MIXES = {
+    "replicas": [Tier(500, 1, 20)] * 10,
+    # A worker holds no other member of a large guild, so more would only slow down the setup.
+    "evening": [t if is_small(t.members) else Tier(300, 1, t.channels) for t in TIERS],
+}
+
+_ADD_OFFLINE_MEMBERS = """
+WITH added AS (
+    INSERT INTO users (id, username, global_name)
+    SELECT %(guild)s + i, 'u' || %(guild)s + i, 'Name ' || i FROM generate_series(1, %(count)s) i
+    RETURNING id
+)
+INSERT INTO members (guild_id, user_id, joined_at_ms) SELECT %(guild)s, id, %(joined)s FROM added
+"""
+
+
+class Dataset:
+    """Users who have no guild and no fellow member in common."""
+
+    def __init__(self) -> None:
+        self._ids = count(1 << 60, ID_STEP)
+        self._rows: list[Struct] = []
+        self._offline: dict[int, int] = {}
+        self.bystanders: list[SeededUser] = []
+        """The members who are online at another node."""
+
+    def add_user(self, tiers: Sequence[Tier] = ()) -> SeededUser:
+        """Return a new user with one new guild of each tier."""
+        user_id = next(self._ids)
+        stored, token = create_token(user_id, int(time.time() * 1000))
+        self._rows += User(id=user_id, username=f"u{user_id}"), stored
+        return SeededUser(user_id, token, [self._add_guild(user_id, tier) for tier in tiers])
+
+    def _add_guild(self, owner_id: int, tier: Tier) -> int:
+        guild, *channels = islice(self._ids, 1 + tier.channels)
+        online = [self.add_user() for _ in range(tier.online - 1)]
+        self.bystanders += online
+        self._offline[guild] = tier.members - tier.online
+        text, user_ids = ChannelType.GUILD_TEXT, [owner_id, *(user.id for user in online)]
+        self._rows += [
+            Guild(id=guild, name="Perf", owner_id=owner_id),
+            Role(id=guild, guild_id=guild, name="@everyone", permissions=DEFAULT_PERMISSIONS),
+            *(Channel(id=i, guild_id=guild, type=text, name="general") for i in channels),
+            *(Member(guild_id=guild, user_id=i, joined_at_ms=JOINED_MS) for i in user_ids),
+        ]
+        return channels[0]
+
+    def store(self, node: Node) -> None:
+        store_rows(node, self._rows)
+        with psycopg.connect(node.env["HEARTH_STORAGE_METADATA"]) as connection:
+            connection.execute("SET session_replication_role = replica")  # Skips foreign keys.
+            for guild, offline in self._offline.items():
+                values = {"guild": guild, "count": offline, "joined": JOINED_MS}
+                connection.execute(_ADD_OFFLINE_MEMBERS, values)
+            connection.execute("ANALYZE")
+
+
+async def _load_guilds(node: Node, user: SeededUser) -> None:
+    client = Client(node, user.id, user.token, name="")
+    responses = await asyncio.gather(*(client.get(f"/channels/{i}") for i in user.channels))
+    assert {response.status for response in responses} == {200}
+    await client.close()
+
+
+async def login_cost(node: Node, other: Node, users: list[SeededUser]) -> tuple[float, float]:
+    """Return the worker's KB and CPU milliseconds per login."""
+    for user in users:
+        await _load_guilds(other, user)
+    pid = int(node.log.read_text().rpartition("ready worker=")[2].split("pid=")[1].split()[0])
+    clients = [Client(node, user.id, user.token, name="") for user in users]
+    for client in clients[:WARM_UP_LOGINS]:
+        await client.connect()
+    measured, memory, cpu = clients[WARM_UP_LOGINS:], rss_bytes(pid, "RssAnon"), cpu_ns(pid)
+    for client in measured:
+        await client.connect()
+    memory, cpu = rss_bytes(pid, "RssAnon") - memory, cpu_ns(pid) - cpu
+    await asyncio.gather(*(client.close() for client in clients))
+    return memory / 1e3 / len(measured), cpu / 1e6 / len(measured)
+
+
+@scenario(*(f"scaleout.{mix}.{cost}" for mix in MIXES for cost in ("memory", "cpu")), rounds=1)
+def cold_logins(scale: Scale) -> list[Result]:
+    dataset, size, results = Dataset(), WARM_UP_LOGINS + scale.of(25, 2), list[Result]()
+    users = {mix: [dataset.add_user(tiers) for _ in range(size)] for mix, tiers in MIXES.items()}
+    with create_cluster(1 + len(MIXES), workers=1) as (nodes, _), ExitStack() as stack:
+        dataset.store(nodes[0])
+        nodes[0].start()  # Its data directory turns the database into a cluster's.
+        for step in start_all, wait_balanced:
+            asyncio.run(asyncio.wait_for(step(nodes), START_TIMEOUT_S))
+        Population(stack, nodes[:1], dataset.bystanders).enter()
+        for mix, node in zip(MIXES, nodes[1:], strict=True):
+            kb, ms = asyncio.run(login_cost(node, nodes[0], users[mix]))
+            results += [
+                Result(f"scaleout.{mix}.memory", f"{kb:.0f}", f"≤ {MAX_KB}", kb <= MAX_KB),
+                Result(f"scaleout.{mix}.cpu", f"{ms:.1f}", "", None),
+            ]
+    return results
