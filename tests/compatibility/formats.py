@@ -55,7 +55,7 @@ from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
 from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
-from hearth.net.cluster.sessions import mailbox
+from hearth.net.cluster.sessions import callers, mailbox
 from hearth.net.cluster.sessions.locations import Location as SessionLocation
 from hearth.net.cluster.sessions.records import SessionRecord, SessionState
 from hearth.net.gateway.protocol import Identify as GatewayIdentify
@@ -262,6 +262,8 @@ FORMATS: dict[str, object] = {
     "search_embed": _Embed,
     "search_progress": IndexProgress,
     "session_broker_note": BrokerNote,
+    "session_caller": callers.KnownCaller,
+    "session_caller_request": mailbox.CallerRequest,
     "session_claimed": mailbox.Claimed,
     "session_location": SessionLocation,
     "session_record": SessionRecord,
