@@ -9,6 +9,7 @@ supervisor blocks its signals and handles them one at a time:
 
 - SIGTERM and SIGINT stop the server.
 - SIGCHLD restarts the children that have exited.
+- SIGALRM, from a timer, kills the workers that hang.
 - SIGHUP re-executes the supervisor (see `reexec`), which then replaces the children one by one.
 - `restart.RECOVERY_SIGNAL` stops all children for a restore or a rollback.
 """
@@ -33,6 +34,7 @@ from hearth.net.tls.certificate import create_context
 from hearth.server.upgrades import restart
 from hearth.server.workers import reexec
 from hearth.server.workers.reexec import SupervisorHandover, WorkerProcess
+from hearth.server.workers.watchdog import Watchdog, wait_for_signal
 from hearth.util.parent_process import exit_with_parent
 from hearth.util.shared_counters import SharedCounter, create_shared_counters, create_shared_int
 
@@ -91,6 +93,8 @@ class Worker(Struct):
     """How many workers serve clients, which is also the highest slot."""
     tls_context: SSLContext | None = None
     """Created before the fork, so that every worker accepts the others' session tickets."""
+    watchdog: Watchdog | None = None
+    """Armed by `signal_ready`. The leader has none."""
 
     def report_status(self, line: str) -> None:
         """Send a line to the supervisor. Call this only before `signal_ready`."""
@@ -103,6 +107,8 @@ class Worker(Struct):
             self.report_status(_READY)
             os.close(self.status_fd)
             self.status_fd = -1
+            if self.watchdog is not None:
+                self.watchdog.feed()
 
     def close_sockets(self) -> None:
         """Close this process's copies of the listening sockets."""
@@ -147,6 +153,7 @@ class Supervisor:
         max_children = 2 * len(self._slot_sockets)
         self._requests = create_shared_counters(max_children)
         self._sessions = create_shared_counters(max_children)
+        self._watchdogs = [Watchdog() for _ in range(max_children)]
         self._tls_context = create_context()
         self._crashes = create_shared_int()
         self._failures = 0
@@ -167,7 +174,9 @@ class Supervisor:
 
     def _handle_signals(self) -> int:
         while True:
-            received = signal.sigwait(_SIGNALS)
+            received = wait_for_signal(_SIGNALS)
+            if received is signal.SIGALRM:
+                self._kill_hung_workers()
             if received in _STOP_SIGNALS:
                 self._stop_all()
                 return 0
@@ -207,6 +216,7 @@ class Supervisor:
         """Fork a child and wait for it. Return its status lines, or None if it never got ready."""
         number = LEADER_SLOT if slot == LEADER_SLOT else self._lowest_free_number()
         running_peers = sum(_is_alive(pid) for pid in self._children)
+        self._watchdogs[number].disarm()
         read_fd, write_fd = os.pipe()
         supervisor_pid = os.getpid()
         pid = os.fork()  # noqa: TID251 - workers share the imported code
@@ -234,6 +244,7 @@ class Supervisor:
             replaces=bool(self._pids_in(slot)),
             pool_size=len(self._worker_sockets),
             tls_context=self._tls_context,
+            watchdog=None if slot == LEADER_SLOT else self._watchdogs[number],
         )
 
     def _run_child(
@@ -327,6 +338,12 @@ class Supervisor:
         del self._children[pid]
 
     # Exits and shutdown
+
+    def _kill_hung_workers(self) -> None:
+        for pid, child in self._children.items():
+            if self._watchdogs[child.number].tick():
+                logger.error("hung worker killed worker=%d", child.number)
+                os.kill(pid, signal.SIGKILL)
 
     def _reap_children(self) -> None:
         # Signals coalesce, so one SIGCHLD can stand for several exits.
