@@ -9,6 +9,7 @@ from hearth.core.cluster.health import (
     STALL_TIMEOUT_S,
     Fault,
     Health,
+    IsolationTimer,
     is_in_minority,
 )
 from hearth.core.cluster.nodes import NodeAddress
@@ -58,3 +59,14 @@ def test_a_node_without_the_database_is_cut_off_unless_it_reaches_most_leaders()
     assert is_in_minority(one, {one, two}, {gateway})
     assert not is_in_minority(one, {one, two, three}, {two})
     assert is_in_minority(gateway, {one, two, three}, {two})
+
+
+def test_only_time_in_which_a_node_listens_counts_as_isolation() -> None:
+    timer = IsolationTimer(0.0)
+    assert timer.check(10.0, received_at=0.0, in_minority=True) <= CHECK_INTERVAL_S  # A stall.
+    assert timer.check(10.25, received_at=10.25, in_minority=False) == 0
+    silence = [timer.check(10.25 + n / 4, 10.25, in_minority=False) for n in range(1, 13)]
+    assert silence[-1] == 3
+    # Packets from its own side of a partition don't end the isolation.
+    outvoted = [timer.check(13.25 + n / 4, 13.25 + n / 4, in_minority=True) for n in range(1, 13)]
+    assert (outvoted[0], outvoted[-1]) == (0.25, 3)

@@ -56,6 +56,26 @@ class Health:
         return self.fault is not None and self._unhealthy_s >= self.fault.grace_s
 
 
+class IsolationTimer:
+    """Measures how long a node has heard no peer, or too few leaders.
+
+    A stalled node reads no packets, so only time in which it runs counts.
+    """
+
+    def __init__(self, now: float) -> None:
+        self._checked_at = now
+        self._silent_s = self._minority_s = 0.0
+
+    def check(self, now: float, received_at: float, in_minority: bool) -> float:
+        """Return that time. Call this at least every `CHECK_INTERVAL_S`."""
+        step_s = min(now - self._checked_at, CHECK_INTERVAL_S)
+        self._checked_at = now
+        self._silent_s = min(self._silent_s + step_s, now - received_at)
+        self._minority_s = self._minority_s + step_s if in_minority else 0.0
+        # Gossip suspects one peer at a time, which alone takes too long in a large cluster.
+        return max(self._silent_s, self._minority_s)
+
+
 def is_in_minority(
     own: NodeAddress, leaders: Set[NodeAddress], responsive: Set[NodeAddress]
 ) -> bool:

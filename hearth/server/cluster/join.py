@@ -1,6 +1,7 @@
 """The checks that a node must pass before it joins the cluster."""
 
 import asyncio
+import logging
 import time
 from collections.abc import Sequence
 
@@ -14,6 +15,10 @@ from hearth.server.storage.retry import connect_with_retry
 from hearth.store.data_directory import has_data
 from hearth.store.known_addresses import KnownAddresses
 from hearth.store.sql.postgres_cluster import PostgresClusterStore
+
+logger = logging.getLogger(__name__)
+
+CLOCK_RETRY_DELAY_S = 5.0
 
 MAX_DATABASE_SKEW_S = MAX_CLOCK_SKEW_S / 3
 """Maximum clock skew between a node and the database."""
@@ -40,7 +45,13 @@ async def check_node(
     rejoining: bool,
 ) -> None:
     """Raise `StorageOpenError` naming what to fix, or `DatabaseUnavailableError`."""
-    check_clock(await measure_clock_skew(store))
+    ahead_s = await measure_clock_skew(store)
+    # Exiting repeatedly would stop the whole node, which time synchronization could not undo.
+    while rejoining and abs(ahead_s) > MAX_DATABASE_SKEW_S:
+        logger.warning("waiting for the clock to match the database's ahead_s=%.0f", ahead_s)
+        await asyncio.sleep(CLOCK_RETRY_DELAY_S)
+        ahead_s = await measure_clock_skew(store)
+    check_clock(ahead_s)
     await health.compare_version(store)
     if not rejoining:  # Running workers keep their clients until this node is updated.
         check_version(health.newer_migrations)

@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import NoReturn
 
 from hearth.config import Config
-from hearth.core.cluster.health import CHECK_INTERVAL_S, UNREACHABLE, is_in_minority
+from hearth.core.cluster.health import CHECK_INTERVAL_S, UNREACHABLE, IsolationTimer, is_in_minority
 from hearth.core.cluster.leases import LEASE_S, Generation, Lease, LeaseState
 from hearth.core.cluster.nodes import PARTITIONED_VERSION
 from hearth.core.cluster.partitions import PartitionMap
@@ -76,6 +76,7 @@ class Membership:
         )
         self._can_lead = "jobs" in config.cluster.roles
         self._view: ClusterView | None = None
+        self._isolation = IsolationTimer(now())
         self._old_quorum_at = now()
         """When nodes of a version with a single leader were last able to elect one."""
         self._tasks = BackgroundTasks()
@@ -197,9 +198,8 @@ class Membership:
     def _publish_view(self) -> None:
         gossip, silent_s = self.gossip, self.leadership.silent_s
         # Without the database, the map goes stale, unless all other nodes have lost it too.
-        in_doubt = silent_s > IN_DOUBT_AFTER_S and (
-            self.health.should_step_down or self._is_alone()
-        )
+        alone_s = self._measure_isolation()
+        stale_s = silent_s if self.health.should_step_down else min(silent_s, alone_s)
         view = ClusterView(
             self.leadership.map if self.identity.is_adopted else PartitionMap(),
             tuple(
@@ -207,21 +207,20 @@ class Membership:
                 for peer in gossip.running
                 if peer is not gossip.me and peer.newest >= PARTITIONED_VERSION
             ),
-            cut_off=self._is_excluded or (in_doubt and silent_s > LEASE_S),
-            in_doubt=self._is_excluded or in_doubt,
+            cut_off=self._is_excluded or stale_s > LEASE_S,
+            in_doubt=self._is_excluded or stale_s > IN_DOUBT_AFTER_S,
             broken_links=len(self._links.broken),
         )
         if view != self._view:
             self._view = view
             self._on_view(view)
 
-    def _is_alone(self) -> bool:
+    def _measure_isolation(self) -> float:
         leaders = {lease.holder.address for lease in self.leadership.table.leases.values()}
-        responsive = self.gossip.responsive_addresses
-        # Gossip suspects one peer at a time, which takes too long in a large cluster.
-        if now() - self._node.received_at > IN_DOUBT_AFTER_S:
-            responsive.clear()
-        return is_in_minority(self._node.address, leaders, responsive)
+        own = self._node.address
+        in_minority = is_in_minority(own, leaders, self.gossip.responsive_addresses)
+        alone_s = self._isolation.check(now(), self._node.received_at, in_minority)
+        return alone_s if leaders - {own} else 0.0
 
 
 def restart_agent(reason: str) -> NoReturn:
