@@ -18,7 +18,7 @@ from hearth.server.backups.schedule import BackupScheduler, start_backups
 from hearth.server.gifs import start_gifs
 from hearth.server.http import ServerHooks, create_http_server, make_async
 from hearth.server.interactions import configure_interactions
-from hearth.server.jobs import start_consumers, start_file_transfer, start_jobs
+from hearth.server.jobs import run_periodically, start_consumers, start_file_transfer, start_jobs
 from hearth.server.metrics import register_store_metrics, register_worker_metrics
 from hearth.server.notifications.email import configure_email, start_email_jobs
 from hearth.server.notifications.push import configure_push
@@ -28,9 +28,11 @@ from hearth.server.operator.stored_settings import get_live_settings
 from hearth.server.previews import start_previews
 from hearth.server.sso import create_sso_providers
 from hearth.server.storage.compaction import run_compaction_schedule
+from hearth.server.storage.outages import CHECK_INTERVAL_S, OutageMonitor
 from hearth.server.tls.https import HttpsManager
 from hearth.server.workers.supervisor import Worker
 from hearth.store.health import StoreHealth
+from hearth.store.metadata import SqlMetadataStore
 from hearth.store.network_share import detect_network_share
 from hearth.store.transfer.file_state import DISK
 from hearth.util.metrics import Metrics
@@ -61,14 +63,16 @@ class LeaderServices:
         )
         self.app, self.http = create_http_server(config, runtime, gateway, metrics, hooks, worker)
         register_worker_metrics(metrics, runtime, gateway, self.http, worker)
-        register_store_metrics(metrics, runtime, self.app)
+        self.outages = OutageMonitor()
+        register_store_metrics(metrics, runtime, self.app, self.outages)
         self.admin_calls = AdminCallRunner(runtime)
         self._maintenance: MaintenanceService | None = None
 
     def unready_reason(self) -> str | None:
-        """Return why the message log rejects messages, if it does."""
+        """Return why this leader rejects writes, if it does."""
         log = self._runtime.log
-        return log.rejection_reason() if isinstance(log, LogHealth) else None
+        rejection = log.rejection_reason() if isinstance(log, LogHealth) else None
+        return rejection or next(iter(self.outages.reasons()), None)
 
     def start_jobs(
         self, stack: AsyncExitStack, cache_health: StoreHealth, is_in_use: Callable[[int], bool]
@@ -85,6 +89,7 @@ class LeaderServices:
             runtime.tasks.start(compaction, name="compaction"),
             runtime.tasks.start(checks, name="services"),
         ]
+        self._watch_engines()
         start_jobs(runtime, self.gateway, self.http, is_in_use)
         start_email_jobs(settings, runtime)
         start_file_transfer(config, runtime)  # Before backups, which wait for it.
@@ -144,6 +149,17 @@ class LeaderServices:
         await self._push_sender.close()
         await self._runtime.log.close()
         await self._runtime.end_commits(COMMIT_TIMEOUT_S)
+
+    def _watch_engines(self) -> None:
+        runtime, storage, outages = self._runtime, self.config.storage, self.outages
+        assert isinstance(runtime.log, LogHealth)
+        assert isinstance(runtime.metadata, SqlMetadataStore)
+        outages.engines["messages away"] = runtime.log.is_upstream_unavailable
+        if storage.metadata:
+            probes = outages.probe_database(runtime.metadata.commit_nothing)
+            self._consumers.append(runtime.tasks.start(probes, name="outages"))
+        if storage.metadata or storage.messages:
+            runtime.tasks.start(run_periodically(CHECK_INTERVAL_S, outages.check), name="outages")
 
     async def _render_metrics(self) -> str:
         return await self.collect_metrics()

@@ -12,6 +12,7 @@ from hearth.net.rest.app import HttpApp
 from hearth.net.rest.http_server import HttpServer
 from hearth.net.voice.gateway import VoiceGateway
 from hearth.runtime.runtime import Runtime
+from hearth.server.storage.outages import OutageMonitor
 from hearth.server.workers.supervisor import Worker
 from hearth.store.metadata import SqlMetadataStore
 from hearth.util.loop_lag import LoopLagMonitor
@@ -60,7 +61,9 @@ def register_worker_metrics(
     counter("hearth_processor_seconds_total", "CPU time of this process.", time.process_time)
 
 
-def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) -> None:
+def register_store_metrics(
+    metrics: Metrics, runtime: Runtime, rest: HttpApp, outages: OutageMonitor
+) -> None:
     """Register the storage metrics, which only the leader has."""
     log = runtime.log
     metadata = runtime.metadata
@@ -71,13 +74,15 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
           log.queue_length)  # fmt: skip
     gauge("hearth_search_lag", "Seconds by which the search index is behind.",
           lambda: runtime.search.lag_s(runtime.clock.now()))  # fmt: skip
-    gauge("hearth_ready", "1 if /readyz reports that the server is ready.",
-          lambda: int(not rest.closing and log.rejection_reason() is None))  # fmt: skip
+    register_readiness(
+        metrics, lambda: not (rest.closing or log.rejection_reason() or outages.reasons())
+    )
     metrics.register_labeled(
         "hearth_storage_away", "gauge",
         "1 if the database or the cluster with this data could not be reached at its last use.",
         lambda: {'data="messages"': int(log.is_upstream_unavailable()),
-                 'data="metadata"': int(metadata.is_unavailable())},
+                 'data="metadata"': int(metadata.is_unavailable()
+                                        or "database away" in outages.reasons())},
     )  # fmt: skip
     if runtime.has_peers:
         metrics.register_labeled(
@@ -89,6 +94,12 @@ def register_store_metrics(metrics: Metrics, runtime: Runtime, rest: HttpApp) ->
           lambda: len(runtime.alerts.active()))  # fmt: skip
     gauge("hearth_damaged", "Damaged messages and files that were found.",
           lambda: len(log.damaged()) + len(runtime.blobs.damaged()))  # fmt: skip
+
+
+def register_readiness(metrics: Metrics, is_ready: Callable[[], bool]) -> None:
+    """Register `hearth_ready`. A machine reports the lowest value of its processes."""
+    text = "1 if /readyz reports that the server is ready."
+    metrics.register("hearth_ready", "gauge", text, lambda: int(is_ready()))
 
 
 def register_voice_metrics(metrics: Metrics, voice: VoiceGateway) -> None:

@@ -123,6 +123,7 @@ _MERGE_FUNCTIONS: Mapping[str, Callable[[float, float], float]] = {
     "hearth_cluster_linked": min,
     "hearth_cluster_broken_links": max,
     "hearth_cluster_owner": max,
+    "hearth_cluster_stepped_down": max,
     "hearth_homes": max,
     "hearth_loop_lag_minute_seconds": max,
     "hearth_loop_lag_seconds": max,

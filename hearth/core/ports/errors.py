@@ -5,6 +5,9 @@ from typing import Self
 from hearth.core.errors import STORAGE_FULL, ApiError
 from hearth.core.retry import FailureKind
 
+OUTAGE_REASONS = "database away", "messages away", "broker away"
+"""Why a server is not ready while PostgreSQL, Cassandra or a cluster's broker is down."""
+
 
 class ConflictError(Exception):
     """A unique or foreign key constraint was violated. Nothing was written."""

@@ -168,6 +168,10 @@ class ClusterClient:
 
     # Health
 
+    def is_ready(self) -> bool:
+        """Return whether there is no `unready_reason`."""
+        return not (self.isolated.is_set() or self._unready_reason)
+
     async def unready_reason(self) -> str | None:
         """Return why this node is not ready. It stays ready during a failover, while calls wait."""
         return ISOLATED_STATUS if self.isolated.is_set() else self._unready_reason

@@ -37,6 +37,7 @@ from hearth.core.operations import (
     PngImage,
     Principal,
 )
+from hearth.core.ports.errors import OUTAGE_REASONS
 from hearth.core.serialization import encode
 from hearth.net.gateway.connection import Gateway, GatewayConnection
 from hearth.net.gateway.websocket.handshake import parse_handshake, upgrade_connection
@@ -422,7 +423,8 @@ class HttpApp:
         if role is not None and role not in ROLES:
             return ApiResponse(400, encode({"status": "unknown role", "roles": ROLES}))
         reason = "draining" if self.closing else await self._unready()
-        if reason is None:
+        # Load balancers pass a role. They must not remove every node over a shared outage.
+        if reason is None or (role is not None and reason in OUTAGE_REASONS):
             return ApiResponse(200, b'{"status":"ready"}')
         return ApiResponse(503, encode({"status": reason}))
 

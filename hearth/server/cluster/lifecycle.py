@@ -103,6 +103,7 @@ class _Leader:
         services = self._services = LeaderServices(runtime, metrics, worker)
         self._rpc = network.create_service(services, metrics)
         services.collect_metrics = self._rpc.collect_metrics
+        services.outages.engines["broker away"] = network.is_broker_unavailable
         self._https: HttpsManager | None = None
 
     async def start(self, stack: AsyncExitStack) -> None:
@@ -153,6 +154,8 @@ class _Leader:
             return Fault("Cassandra does not answer", REMOTE_GRACE_S)
         if self._network.is_broker_unavailable():
             return Fault("Valkey does not answer", REMOTE_GRACE_S)
+        if self._services.outages.is_database_failing:  # The lease has another connection.
+            return Fault("PostgreSQL does not accept writes", 2 * REMOTE_GRACE_S)
         return None
 
     def _on_acquired(self, partitions: Set[int]) -> None:

@@ -27,6 +27,7 @@ from hearth.server.cluster.presence import start_worker_presence
 from hearth.server.cluster.voice import NodeVoice
 from hearth.server.http import create_listeners, load_certificate, raise_open_file_limit
 from hearth.server.jobs import start_sweeps
+from hearth.server.metrics import register_readiness
 from hearth.server.operator.stored_settings import get_live_settings
 from hearth.server.run import LEADER_SOCKET
 from hearth.server.shutdown import StopSignal, drain_requests
@@ -185,6 +186,15 @@ def _register_metrics(metrics: Metrics, client: ClusterClient) -> None:
         coordinator = discovery.view.coordinator
         return coordinator is not None and coordinator.address == client.identity.address
 
+    def has_stepped_down() -> bool:
+        router, identity = client.router, client.identity
+        leaders = (router.links[id].holder.address for id in router.serving)
+        return client.is_durable and "jobs" in identity.roles and identity.address not in leaders
+
+    register_readiness(metrics, client.is_ready)
+    metrics.register("hearth_cluster_stepped_down", "gauge",
+                 "1 if this node should lead partitions, but has none.",
+                 lambda: int(has_stepped_down()))  # fmt: skip
     metrics.register("hearth_cluster_epoch", "gauge", "Number of coordinators so far.",
                  lambda: discovery.view.partitions.epochs[COORDINATOR_PARTITION])  # fmt: skip
     metrics.register("hearth_cluster_owner", "gauge", "1 if this node is the coordinator.",

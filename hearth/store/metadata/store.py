@@ -191,6 +191,10 @@ class SqlMetadataStore(
         """Return whether the database could not be reached at its last use."""
         return self._database.is_unavailable
 
+    async def commit_nothing(self) -> None:
+        """Run an empty write transaction. Raises `StorageFullError`."""
+        await self._database.write(lambda connection: None)
+
     async def greatest_id(self, *, keys_only: bool = False) -> int:
         return await self._database.read(lambda c: schema.max_id(c, keys_only=keys_only))
 

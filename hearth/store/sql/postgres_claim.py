@@ -154,6 +154,9 @@ class DatabaseClaim:
 
     def _lock(self, raw: RawConnection) -> None:
         database = describe_database(self._parameters)
+        # Keepalives pause while a response is unacknowledged. Without this, a machine that dies
+        # in the middle of a statement keeps the lock for 15 minutes.
+        raw.execute("SET tcp_user_timeout = '20s'")
         # A lost connection of this process can still hold the lock, or end a transaction.
         raw.execute(
             "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"

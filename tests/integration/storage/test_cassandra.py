@@ -109,12 +109,20 @@ async def test_messages_are_rejected_while_cassandra_is_away(tmp_path: Path) -> 
         assert refused[0].body["reason"] == "messages away"
         assert (await ann.delete(f"{place}/{kept[0]}")).status == AWAY
         assert [item["id"] for item in (await ann.get(place)).body] == kept
-        # Another server could not do more, so a proxy must not take this one away.
         async with aiohttp.ClientSession() as http:
-            async with http.get(f"{server.url}/readyz") as ready:
+
+            async def reports_outage() -> bool:
+                await asyncio.sleep(0.5)
+                async with http.get(f"{server.url}/readyz") as ready:
+                    return (ready.status, await ready.json()) == (AWAY, {"status": "messages away"})
+
+            await asyncio.wait_for(poll_until(reports_outage), 60)
+            # Another server could not do more, so a proxy must not take this one away.
+            async with http.get(f"{server.url}/readyz?role=rest") as ready:
                 assert ready.status == 200
             async with http.get(f"{server.url}/metrics") as metrics:
                 text = await metrics.text()
+        assert "\nhearth_ready 0\n" in text
         assert '\nhearth_storage_away{data="messages"} 1\n' in text
         assert '\nhearth_cassandra_queries_total{kind="read"} ' in text
         uncached = await ann.get(f"{place}/{int(kept[0]) - 1}")

@@ -209,7 +209,9 @@ async def coordinator(nodes: Sequence[Node]) -> Node:
     while True:
         for node in nodes:
             metrics = await node.metrics()
-            is_leading = "hearth_ready" in metrics and metrics.get("hearth_cluster_partitions", 1)
+            is_leading = "hearth_log_queue" in metrics and metrics.get(
+                "hearth_cluster_partitions", 1
+            )
             if is_leading and metrics.get("hearth_cluster_owner"):
                 return node
         await asyncio.sleep(POLL_INTERVAL_S)
