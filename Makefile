@@ -1,6 +1,6 @@
 # All tools live in .venv. The stamp files in it record what is installed.
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak mutate lock lock-debian
+.PHONY: help setup setup-dev serve demo demo-cluster quick test test-slow format check bench tables docs dist wheel soak chaos mutate lock lock-debian
 
 PYTHON ?=
 ARGS ?=
@@ -39,6 +39,7 @@ help:
 	@echo "make wheel   build only the wheel and the source archive"
 	@echo "make bench   measure speed and memory; only the README's figures: ARGS=headline"
 	@echo "make soak    run the hour-long tests and fuzzing"
+	@echo "make chaos   inject faults into a full cluster; options: ARGS='--seed 1 --rounds 100'"
 	@echo "make mutate  check that the tests catch weakened guards; options: ARGS='--seed 1'"
 	@echo "make lock    update the lock files after a change of dependencies; newer versions: UPGRADE=1"
 	@echo "make lock-debian  pin the newest versions of Debian's packages for make dist"
@@ -100,6 +101,10 @@ format: $(DEV) $(WEB)
 soak: $(DEV) $(WEB)
 	@packaging/test-deps.sh slow
 	@HEARTH_SOAK=1 $(BIN)/pytest -q --tier=soak --timeout=0 $(SUBJECT:%=--subject=%) $(ARGS)
+
+chaos: $(DEV) $(WEB)
+	@packaging/test-deps.sh slow
+	@$(BIN)/python -m tests.support.cluster.chaos $(ARGS)
 
 # Pyright takes the longest and uses one core, so the other checks run beside it.
 check: $(DEV) $(WEB)

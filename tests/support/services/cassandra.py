@@ -125,12 +125,29 @@ def start_node(
     folder: Path, host: str, port: int, storage: int, seeds: list[str], more: str = ""
 ) -> subprocess.Popen[bytes]:
     """Start a node, with `more` lines in its settings."""
+    command = configure_node(folder, host, port, storage, seeds, more)
+    with (folder / "output").open("wb") as output:
+        return subprocess.Popen(command, stdout=output, stderr=output)
+
+
+def configure_node(
+    folder: Path,
+    host: str,
+    port: int,
+    storage: int,
+    seeds: list[str],
+    more: str = "",
+    *,
+    is_durable: bool = False,
+) -> list[str]:
+    """Write a node's settings, and return its command. Only a durable one survives a kill."""
     named = ",".join(f"{seed}:{storage}" for seed in seeds)
     settings = _SETTINGS.format(host=host, port=port, storage=storage, seeds=named, folder=folder)
+    if is_durable:
+        settings = settings.replace("periodic\ncommitlog_sync_period: 10000ms", "batch")
     (folder / "cassandra.yaml").write_text(settings + more)
     (folder / "logback.xml").write_text(_LOGGING)
-    with (folder / "output").open("wb") as output:
-        return subprocess.Popen(_command(folder), stdout=output, stderr=output)
+    return _command(folder)
 
 
 def require_programs() -> None:

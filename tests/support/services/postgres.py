@@ -23,13 +23,12 @@ _AS_POSTGRES = "setpriv", "--reuid=postgres", "--regid=postgres", "--clear-group
 _OPTIONS = "-c listen_addresses=127.0.0.1 -c shared_buffers=32MB -c fsync=off"
 
 
-def _programs() -> Path | None:
+def require_programs() -> Path:
     """Return the folder of the newest installed PostgreSQL."""
     found = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb"), key=lambda p: int(p.parts[-3]))
     if found:
         return found[-1].parent
-    program = shutil.which("initdb")
-    return None if program is None else Path(program).resolve().parent
+    return Path(shutil.which("initdb") or missing("PostgreSQL")).resolve().parent
 
 
 class PostgresServer:
@@ -38,9 +37,7 @@ class PostgresServer:
     def __init__(self, follows: "PostgresServer | None" = None, connections: int = 60) -> None:
         """With `follows`, this is a standby of that server."""
         slow_only("PostgreSQL")
-        programs = _programs()
-        if programs is None:
-            missing("PostgreSQL")
+        programs = require_programs()
         if os.getuid() == 0:
             probe("running PostgreSQL as its own user", *_AS_POSTGRES, "true")
             require_chown(pwd.getpwnam("postgres").pw_uid, -1)

@@ -15,18 +15,22 @@ from tests.support.requirements import missing, slow_only
 PASSWORD = "se/cr@t"
 
 
+def require_server() -> str:
+    """Return the path of the program, or skip the test."""
+    usual = shutil.which("valkey-server") or "redis-server"
+    return shutil.which(os.environ.get("HEARTH_TEST_VALKEY", usual)) or missing("Valkey or Redis")
+
+
 class Valkey:
     """A server with a password, which keeps nothing on disk. It runs during a `with` block."""
 
     def __init__(self, folder: Path, *options: str | int | Path) -> None:
         slow_only("Valkey")
-        usual = shutil.which("valkey-server") or "redis-server"
-        program = shutil.which(os.environ.get("HEARTH_TEST_VALKEY", usual))
         self.port = reserve_port()
         self._folder = folder / f"valkey-{self.port}"
         self._folder.mkdir()
         self._command = [
-            program or missing("Valkey or Redis"), "--bind", "127.0.0.1", "--port", str(self.port),
+            require_server(), "--bind", "127.0.0.1", "--port", str(self.port),
             "--save", "", "--requirepass", PASSWORD, "--masterauth", PASSWORD,
             "--repl-diskless-sync-delay", "0", *map(str, options),
         ]  # fmt: skip
