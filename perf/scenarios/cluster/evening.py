@@ -70,7 +70,7 @@ class _Meter:
         return [leaders, nodes - leaders]
 
     async def idle_ms_per_s(self) -> list[float]:
-        """Return each one's cost in its quietest second, which leaves out work from the start."""
+        """Return each one's cost in its quietest second, which leaves out delayed work."""
         samples: list[list[float]] = []
         for _ in range(QUIET_S):
             before, start = self._cpu_ns(), time.monotonic()
@@ -97,17 +97,19 @@ async def _run_evening(
     context: ssl.SSLContext,
     seconds: int,
 ) -> list[Result]:
+    await asyncio.to_thread(nodes[0].start)  # It has the data directory, and forms the cluster.
     for step in (start_all, wait_balanced):
         await asyncio.wait_for(step(nodes), START_TIMEOUT_S)
     progress("  the nodes are ready")
     meter, ports = _Meter(nodes, engines), [node.port for node in nodes]
-    empty, empty_bytes = await meter.idle_ms_per_s(), meter.memory_bytes()
+    empty_bytes = meter.memory_bytes()
     async with connect(population, CurrentClient, ports, context) as crowd:
         progress("  everyone is online")
         await crowd.settle()
         idle = await meter.idle_ms_per_s()
         actions = await meter.actions_ms_per_s(crowd, seconds, idle)
         grown = [now - was for was, now in zip(empty_bytes, meter.memory_bytes(), strict=True)]
+    empty = await meter.idle_ms_per_s()  # Before the logins, startup jobs would count.
     costs = [ms + max(0, now - was) for ms, was, now in zip(actions, empty, idle, strict=True)]
     parts = {"empty": empty, "idle": idle, "actions": actions}
     detail = {name: [*map(round, values)] for name, values in parts.items()}
