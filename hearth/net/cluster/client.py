@@ -17,6 +17,7 @@ from hearth.net.cluster.bus.digests.reader import DigestReader
 from hearth.net.cluster.bus.failover import FailoverChecks
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S
 from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, USER, aggregate_topic
+from hearth.net.cluster.bus.repair import StreamRepair
 from hearth.net.cluster.bus.replicas import ReplicaFeed
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.bus.users import UserFeed
@@ -117,9 +118,11 @@ class ClusterClient:
             USER: self._users,
             BROADCAST.kind: self.broadcast,
         }
-        checks = FailoverChecks(gateway, router, subscriber, self.broadcast, self.replicas)
-        if not self.is_durable:
-            subscriber.bridge_restart = checks.bridge_restart
+        checks = FailoverChecks(
+            gateway, router, subscriber, self.broadcast, self.replicas, is_durable=self.is_durable
+        )
+        streams = StreamRepair(router, self.discovery, checks.recover, is_durable=self.is_durable)
+        subscriber.repair = streams.repair
         router.replicas, hub.follow_user = self.replicas, self._users.follow
         digests = DigestReader(hub, subscriber, self.replicas, self.discovery)
         router.leader_change_hooks.append(digests.on_leader_change)

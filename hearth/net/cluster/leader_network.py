@@ -1,18 +1,19 @@
 """Connects a leader's runtime to the rest of its cluster."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 from hearth.core.errors import ApiError
-from hearth.core.ports.broker import Broker
+from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.net.cluster.bus.broadcast import BroadcastListener
 from hearth.net.cluster.bus.leader_bus import ClusterBus
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
-from hearth.net.cluster.bus.subscriber import Subscriber
+from hearth.net.cluster.bus.repair import StreamRepair, resend
+from hearth.net.cluster.bus.subscriber import REVOCATION_DELAY_S, Gap, Subscriber
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.protocol import ProcessIdentity
 from hearth.net.cluster.router import LocalLeader, Router
@@ -45,7 +46,7 @@ class LeaderNetwork:
         self.holder_id, self.discovery, self.broker = holder_id, discovery, broker
         self._is_durable = is_durable
         self._tasks = BackgroundTasks()
-        self.bus = ClusterBus(Publisher(broker, on_fatal))
+        self.bus = ClusterBus(Publisher(broker, on_fatal, is_durable=is_durable))
         self.subscriber = Subscriber(broker)
         local = LocalLeader(holder_id, partitions, self.publish, self.try_publish)
         self.placement = Router(identity, discovery, path, self.subscriber, self._tasks, local)
@@ -61,6 +62,10 @@ class LeaderNetwork:
         self.broadcast.loss_hooks.append(self.recovery.save_all_soon)
         self.broadcast.reload_hooks.append(runtime.tokens.reload_revoked)
         self.subscriber.listeners[BROADCAST.kind] = self.broadcast
+        streams = StreamRepair(
+            self.placement, self.discovery, self._recover, is_durable=self._is_durable
+        )
+        self.subscriber.repair = streams.repair
         runtime.voice.has_bus = lambda: self.subscriber.is_current
         runtime.tasks.start(self.recovery.run(), name="bus-checkpoints")
         runtime.tasks.start(self._subscribe(runtime), name="bus-subscribe")
@@ -72,6 +77,28 @@ class LeaderNetwork:
         self.subscriber.start(runtime.tasks)
         await self.subscriber.wait_until_current()
         self.broadcast.refresh_soon()
+
+    async def _recover(self, gaps: Mapping[Topic, Gap]) -> set[Topic]:
+        """Accept a loss, because a leader's caches can all be reloaded."""
+        return {*gaps}
+
+    async def resend(self, payload: bytes) -> bytes:
+        """Return the entries that a subscriber has lost with the broker. Raises a 503."""
+        self.recovery.save_all_soon()
+        version = self.discovery.view.partitions.version
+        return await resend(self.broker, self.bus.publisher, version, payload)
+
+    async def check_current(self, seen: Position | None) -> bool:
+        """Return whether the caches have `seen`, and every acknowledged revocation."""
+        if self._is_durable:
+            return await self.subscriber.check_revocations(seen)
+        return await self.subscriber.check_current(seen)
+
+    async def publish_revocations(self) -> None:
+        """Make revocations hold in all leaders, without calling them. Raises a 503."""
+        await self.publish()
+        if self._is_durable:
+            await asyncio.sleep(REVOCATION_DELAY_S)
 
     async def publish(self) -> None:
         """Wait until the broker has all commits so far. Raises a 503."""

@@ -190,11 +190,13 @@ class LeaderService:
     ) -> Response:
         network, aggregate_id = self._network, request.aggregate_id
         bus, subscriber = network.bus, network.subscriber
+        if kind is FrameKind.RESEND:  # It must not wait for this leader's own repair.
+            return Response(Status.OK, await network.resend(request.payload))
         if aggregate_id is not None and not self._runtime.leads(aggregate_id):
             await self._wait_for_partition(aggregate_id)
         if kind in (FrameKind.CALL, FrameKind.SYNC):
             self._require_led(aggregate_id)
-            is_current = await subscriber.check_current(request.broadcast)
+            is_current = await network.check_current(request.broadcast)
             is_degraded = not is_current or request.is_stale or not bus.publisher.is_available
             if kind is FrameKind.CALL and is_degraded:
                 try:
@@ -276,9 +278,9 @@ class LeaderService:
             case FrameKind.FOLLOW:
                 await self._load_for_replica(aggregate_id, is_urgent=_decode(payload, type=bool))
             case FrameKind.MISSED:
-                if not runtime.partitions.has_all:
-                    raise _MovedError
                 rows = _decode(payload, type=dict[int, int])
+                if not all(map(runtime.leads, rows)):
+                    raise bus_unavailable()  # The worker groups them by leader again.
                 return _encode(await self._network.recovery.find_missed(rows))
             case FrameKind.FLUSH:
                 await runtime.read_states.flush()
@@ -300,8 +302,7 @@ class LeaderService:
         revoked_tokens.set(revoked)
         result = await rpc.handle_call(self._runtime, frame, self._admit)
         if revoked:
-            await self._network.publish()
-            await self._wait_for_other_leaders()
+            await self._network.publish_revocations()
         return result
 
     def _admit(self, request: rpc.RpcRequest, body: Struct | None) -> None:
@@ -314,17 +315,6 @@ class LeaderService:
         operation = OPERATIONS.get(request.name)
         if caller.user_id and (operation is None or operation.method):
             self._count(caller)
-
-    async def _wait_for_other_leaders(self) -> None:
-        """Make a revocation hold everywhere before it is acknowledged.
-
-        A leader that doesn't answer in time must read the broadcast topic before its next call.
-        """
-        router, own_id = self._network.placement, self._network.holder_id
-        others = [
-            link for id, link in router.links.items() if id in router.serving and id != own_id
-        ]
-        await _gather((router.request(link, FrameKind.SYNC) for link in others), MAX_STALENESS_S)
 
     async def _load(self, aggregate_id: int) -> Aggregate:
         if self._network.bus.publisher.is_full and aggregate_id not in self._runtime.aggregates:

@@ -119,6 +119,10 @@ class Router:
             return self.links.get(target.holder.id)
         return self.links.get(self._map.holders[partition_of(target)])
 
+    def epoch_for(self, aggregate_id: int) -> int:
+        """Return the epoch of an aggregate's partition, according to the map."""
+        return self._map.epochs[partition_of(aggregate_id)]
+
     def close(self) -> None:
         """Close all connections, and fail the waiting calls."""
         self.isolated.set()

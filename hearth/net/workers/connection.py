@@ -72,9 +72,11 @@ class FrameKind(IntEnum):
     COPY = 40
     """Fetch an aggregate once, possibly with only some of its members."""
     MISSED = 41
-    """Return the messages that were lost with the previous coordinator's broker."""
+    """Return the messages that were lost with an earlier leader and the broker."""
     SYNC = 42
     """Respond after applying the invalidations that the caller has seen."""
+    RESEND = 50
+    """Return recently published entries that the broker has lost."""
 
 
 _KINDS = {int(kind): kind for kind in FrameKind}

@@ -31,7 +31,10 @@ PUBLISH = Script(
     "#!lua"
     + _OPEN_TOPIC
     + """
-local is_new = tonumber(ARGV[2]) > tonumber(call('GET', KEYS[1]) or 0)
+-- A failover discards the streams, so a batch that the former primary took is new again.
+local last = call('GET', KEYS[1])
+local is_new = not (last and string.find(primaries, string.sub(last, 1, 8), 1, true))
+  or tonumber(ARGV[2]) > tonumber(string.sub(last, 9))
 local now, positions = tonumber(call('TIME')[1]), {}
 for i = 1, (#KEYS - 1) / 3 do
   local fence, head, stream = KEYS[3 * i - 1], KEYS[3 * i], KEYS[3 * i + 1]
@@ -59,7 +62,7 @@ for i = 1, (#KEYS - 1) / 3 do
     end
   end
 end
-if is_new then call('SET', KEYS[1], ARGV[2], 'EX', HEAD_TTL) end
+if is_new then call('SET', KEYS[1], server .. ARGV[2], 'EX', HEAD_TTL) end
 return table.concat(positions, ' ')
 """
 )

@@ -2,19 +2,30 @@
 
 import asyncio
 import logging
-from collections.abc import Iterable, Sequence, Set
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence, Set
 from functools import partial
 
 import msgspec
 
-from hearth.core.cluster.partitions import COORDINATOR_PARTITION, partition_of
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
-from hearth.core.ports.errors import StorageUnavailableError
+from hearth.core.ports.broker import Topic
 from hearth.net.cluster.bus.broadcast import BroadcastListener
-from hearth.net.cluster.bus.records import USER, Progress, Replayed, TakenOver, epoch_of, user_topic
+from hearth.net.cluster.bus.records import (
+    AGGREGATE,
+    BROADCAST,
+    USER,
+    Progress,
+    Replayed,
+    TakenOver,
+    aggregate_topic,
+    epoch_of,
+    user_topic,
+)
 from hearth.net.cluster.bus.replicas import Replica, ReplicaFeed
-from hearth.net.cluster.bus.subscriber import Subscriber
-from hearth.net.cluster.router import Router
+from hearth.net.cluster.bus.subscriber import Gap, Subscriber
+from hearth.net.cluster.router import Router, leader_unavailable
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.connection import FrameKind
 from hearth.net.workers.missed_joins import MissedJoinDetector
@@ -37,7 +48,10 @@ class FailoverChecks:
         subscriber: Subscriber,
         broadcast: BroadcastListener,
         replicas: ReplicaFeed,
+        *,
+        is_durable: bool,
     ) -> None:
+        self._is_durable = is_durable
         self._gateway, self._router, self._subscriber = gateway, router, subscriber
         self._broadcast, self._replicas, self._tasks = broadcast, replicas, gateway.runtime.tasks
         self._joins = MissedJoinDetector(gateway, self._sync_users)
@@ -63,10 +77,26 @@ class FailoverChecks:
         for replica in self._replicas.in_partitions(takeover.epochs):
             partition = partition_of(replica.id)
             replica.require_epoch(takeover.epochs[partition])
-            is_older = epoch_of(replica.complete_from) < takeover.epochs[partition]
-            if partition in unrecoverable and is_older:
-                self._replicas.drop(replica)
+            if partition in unrecoverable:
+                self._drop_unless_recovered(replica, takeover.epochs[partition])
         self._check_later()
+
+    def _drop_unless_recovered(self, replica: Replica, epoch: int) -> None:
+        """Drop a replica that predates a leader, unless a pending `recover` closes its gap."""
+        topic = aggregate_topic(replica.id)
+
+        def drop() -> None:
+            if epoch_of(replica.complete_from) < epoch:
+                self._replicas.drop(replica)
+
+        async def drop_after_sync() -> None:
+            await retry_until_available(partial(self._subscriber.sync, [topic]))
+            drop()
+
+        if self._subscriber.is_behind(topic):
+            self._tasks.start(drop_after_sync(), name="bus-verify")
+        else:
+            drop()
 
     def _drop_everything(self) -> None:
         for topic in self._subscriber.topics(USER):
@@ -107,7 +137,7 @@ class FailoverChecks:
 
         await asyncio.gather(*(confirm(each) for each in replicas if each.epoch < each.min_epoch))
 
-    # Without Valkey
+    # Entries that were lost with both the broker and their leader
 
     def _on_progress(self, progress: Progress) -> None:
         self._announced_rows |= progress.rows
@@ -115,29 +145,39 @@ class FailoverChecks:
             self._rows |= self._announced_rows
             self._announced_rows = {}
 
-    async def bridge_restart(self) -> None:
-        """Recover what was lost with the previous coordinator's broker. Entries wait for this."""
+    async def recover(self, gaps: Mapping[Topic, Gap]) -> set[Topic]:
+        """Make up for unknown entries. Return the topics where that fails. Raises `ApiError`."""
         self._announced_rows = {}
-        replicas = [*self._replicas.followed.values()]
-        for replica in replicas:
-            if replica.held is None:
-                replica.require_epoch(replica.epoch + 1)
-            else:
-                self._replicas.drop(replica)
-        rows = {
-            replica.id: max(replica.row, self._rows.get(partition_of(replica.id), 0))
-            for replica in replicas
-            if replica.held is None
-        }
-        try:
-            payload = msgspec.msgpack.encode(rows)
-            response = await self._router.request(COORDINATOR_PARTITION, FrameKind.MISSED, payload)
+        lost = {topic for topic in gaps if topic.kind == USER and self._is_durable}
+        if BROADCAST in gaps:
             await reload_tokens(self._gateway)  # Even an acknowledged revocation can be lost here.
-        except ApiError as error:
-            raise StorageUnavailableError("The coordinator is away.", "no leader", 1) from error
-        missed = msgspec.msgpack.decode(response.payload, type=dict[int, list[Replayed]])
-        for replica in replicas:
-            replica.missed = [*replica.missed, *missed.get(replica.id, ())]
-        self._confirm_now(replica for replica in replicas if replica.missed)
-        self._broadcast.refresh_soon()
+            self._broadcast.refresh_soon()
+        by_leader = defaultdict[object, list[Replica]](list)
+        for topic in (topic for topic in gaps if topic.kind == AGGREGATE):
+            replica = self._replicas.followed.get(topic.id)
+            if replica is None or replica.held is not None:
+                lost.add(topic)
+            else:
+                by_leader[self._router.leader_key(topic.id)].append(replica)
+        for replicas in by_leader.values():
+            lost |= await self._find_missed(replicas)
         self._check_later()
+        return lost
+
+    async def _find_missed(self, replicas: Sequence[Replica]) -> set[Topic]:
+        """Have one leader read its predecessors' messages from the journal."""
+        rows = {r.id: max(r.row, self._rows.get(partition_of(r.id), 0)) for r in replicas}
+        epochs = [*map(self._router.epoch_for, rows)]
+        payload = msgspec.msgpack.encode(rows)
+        response = await self._router.request(replicas[0].id, FrameKind.MISSED, payload)
+        if epochs != [*map(self._router.epoch_for, rows)]:
+            raise leader_unavailable()
+        missed = msgspec.msgpack.decode(response.payload, type=dict[int, list[Replayed]])
+        lost: set[Topic] = set()
+        for replica, epoch in zip(replicas, epochs, strict=True):
+            if replica.epoch < epoch:
+                replica.skip_to_epoch(epoch, missed.get(replica.id, ()))
+            elif not self._is_durable:
+                lost.add(aggregate_topic(replica.id))  # The same broker has let the stream expire.
+        self._confirm_now(replica for replica in replicas if replica.missed)
+        return lost

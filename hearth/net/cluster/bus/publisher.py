@@ -17,6 +17,7 @@ from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Publication, Topic
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.bus.records import BROADCAST, DIGEST, USER, Record, epoch_of
+from hearth.net.cluster.bus.sent_log import SentLog
 
 logger = logging.getLogger(__name__)
 
@@ -54,9 +55,9 @@ class PendingEntry(Struct, gc=False):
     contents: list[Commit | Record] = []
     """The records before encoding, if the topic has digests."""
 
-    def encode(self) -> bytes:
+    def encode(self, producer: int, batch: int) -> bytes:
         """Return the `Entry`."""
-        return _encode((self.row, self.records, bool(self.contents)))
+        return _encode((self.row, self.records, bool(self.contents), producer, batch))
 
 
 class Publisher:
@@ -65,8 +66,12 @@ class Publisher:
     Records that are added in one event loop step share a batch. `on_fatal` must end the process.
     """
 
-    def __init__(self, broker: Broker, on_fatal: Callable[[str], None]) -> None:
-        self._broker = broker
+    def __init__(
+        self, broker: Broker, on_fatal: Callable[[str], None], *, is_durable: bool = True
+    ) -> None:
+        self._broker, self._is_durable = broker, is_durable
+        self.sent = SentLog()
+        """Stays empty if the broker ends with this process."""
         self._on_fatal = on_fatal
         self.producer = secrets.randbits(52)
         self.added = 0
@@ -144,8 +149,9 @@ class Publisher:
             batch_number += 1
             # Caches are updated first, because events are rendered from them.
             entries = sorted(self._in_flight.items(), key=lambda item: item[0] != BROADCAST)
+            stamp = self.producer, batch_number
             batch = [
-                Publication(topic, epoch_of(entry.sequence), entry.encode())
+                Publication(topic, epoch_of(entry.sequence), entry.encode(*stamp))
                 for topic, entry in entries
             ]
             self._stalls_at = time.monotonic() + STALL_TIMEOUT_S
@@ -158,6 +164,8 @@ class Publisher:
                 self._remember(topic, position)
                 if entry.contents:
                     self.summarize(topic.id, position, entry, sent.data)
+                if self._is_durable and topic.kind != DIGEST:
+                    self.sent.add(sent, position)
             self.buffered_bytes -= batch_bytes
             self.sent_bytes += batch_bytes
             self._in_flight = {}

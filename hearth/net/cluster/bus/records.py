@@ -158,8 +158,12 @@ class Entry(Struct, array_like=True, gc=False):
     row: int
     """An aggregate's stream has all of its messages up to this row of its partition's journal."""
     records: list[Record]
+    """Empty if only the position has changed, after the broker lost the stream."""
     is_digested: bool = False
     """Whether this leader covers all of the topic's later entries with digests."""
+    producer: int = 0
+    batch: int = 0
+    """Identifies the entry if its producer repeats it to a broker that has lost the first copy."""
 
 
 _decode = msgspec.msgpack.Decoder(Entry).decode
@@ -171,6 +175,11 @@ def decode_entry(data: bytes) -> Entry | None:
         return _decode(data)
     except msgspec.DecodeError:
         return None
+
+
+def begins_history(record: Record) -> bool:
+    """Return whether a DM had no message before the first record of its stream."""
+    return isinstance(record, Loaded) and not any(head.last_id for head in record.heads)
 
 
 async def read_entry(broker: Broker, topic: Topic, position: Position) -> Entry | None:

@@ -111,7 +111,6 @@ class BusRecovery:
     def save_all_soon(self) -> None:
         """Rewrite all checkpoints, because the broker may have lost them."""
         self._changed.update(self._bus.rows)
-        self._wake.set()
 
     async def flush(self) -> None:
         """Wait until the broker has all records and checkpoints."""

@@ -27,8 +27,10 @@ from hearth.net.cluster.bus.records import (
     Record,
     Replayed,
     aggregate_topic,
+    begins_history,
     epoch_of,
     read_back,
+    with_epoch,
 )
 from hearth.net.cluster.bus.subscriber import Subscriber
 from hearth.net.cluster.channel_heads import ChannelHead
@@ -98,7 +100,7 @@ class Replica:
         self.joins: dict[int, int] = {}
         """The users who wait for this replica to load, each with the sequence of their join."""
         self.missed: Sequence[Replayed] = ()
-        """Messages that were lost with an in-memory broker, to follow the next fingerprint."""
+        """Messages that were lost with a leader and the broker, to follow the next fingerprint."""
 
     def expose_version(self) -> None:
         """Tell the runtime whether it may read this replica."""
@@ -111,6 +113,17 @@ class Replica:
         if epoch > self.min_epoch:
             self.min_epoch = epoch
             self.expose_version()
+
+    def skip_to_epoch(self, epoch: int, missed: Sequence[Replayed]) -> None:
+        """Replace the remaining records of earlier leaders with a fingerprint and `missed`."""
+        self.sequence = self.complete_from = with_epoch(epoch, 0)
+        self.first_epoch, self.missed = epoch, [*self.missed, *missed]
+        self.require_epoch(epoch)
+
+    def skips(self, entry: Entry) -> bool:
+        """Return whether an entry precedes the fingerprint that `skip_to_epoch` waits for."""
+        is_waiting = self.first_epoch > self.epoch and self.held is None
+        return is_waiting and all(record.sequence < self.sequence for record in entry.records)
 
 
 class ReplicaFeed:
@@ -201,7 +214,10 @@ class ReplicaFeed:
                 self._fail_joins(replica)
             earlier = found or []
         entries = [*earlier, *(entry for _, entry in replica.held or ())]
-        return [record for entry in entries for record in entry.records]
+        records = [record for entry in entries for record in entry.records]
+        if not records or not (records[0].sequence <= (covered or 0) or begins_history(records[0])):
+            self._fail_joins(replica)  # The broker has lost the stream since the join.
+        return records
 
     def _on_installed(self, aggregate: Aggregate) -> None:
         replica = self.followed[aggregate.id]
@@ -250,7 +266,7 @@ class ReplicaFeed:
 
     def on_entry(self, topic: Topic, position: Position, entry: Entry) -> None:
         replica = self.followed.get(topic.id)
-        if replica is None:
+        if replica is None or replica.skips(entry):
             return
         for record in entry.records:
             aggregate = replica.aggregate
@@ -267,7 +283,7 @@ class ReplicaFeed:
             self.on_applied(topic, position, entry)
             if entry.is_digested:
                 self.on_digested_entry(replica, entry)
-        elif len(replica.held) < MAX_HELD_ENTRIES:
+        elif entry.records and len(replica.held) < MAX_HELD_ENTRIES:
             replica.held.append((position, entry))
         else:
             self.drop(replica)
@@ -369,7 +385,7 @@ class ReplicaFeed:
             restarts = self._subscriber.bridged_restarts
             response = await self._router.request(aggregate_id, FrameKind.FOLLOW, payload)
             await self._router.settle(aggregate_id, response)
-            # Without Valkey, the fingerprint can be lost with its leader. Then ask the next one.
+            # The fingerprint can be lost with its leader. Then ask the next one.
             if restarts == self._subscriber.bridged_restarts:
                 break
         if replica.held is None and replica.epoch < response.epoch:

@@ -1,24 +1,25 @@
 """Delivers each entry of the followed topics once and in order, or reports that some are lost.
 
 Pub/sub is the fast path. Whenever it skips an offset or loses its connection, the topic is
-*synced*: subscribed again, and read from its stream. Topics are synced together, in rounds.
+*synced*: subscribed again, and read from its stream. Topics are synced together, in rounds. If the
+broker has lost a stream, the topic is repaired, and continues in the new generation.
 """
 
 import asyncio
 import logging
 import time
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from itertools import filterfalse, islice
 from math import inf
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import Broker, Position, Topic
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.net.cluster.bus.digests.subscription import PausableSubscription
 from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, RETRY_DELAY_S, bus_unavailable
-from hearth.net.cluster.bus.records import BROADCAST, DIGEST, Entry, decode_entry
+from hearth.net.cluster.bus.records import AGGREGATE, BROADCAST, DIGEST, Entry, decode_entry
 from hearth.util.tasks import BackgroundTasks
 
 logger = logging.getLogger(__name__)
@@ -28,11 +29,17 @@ HEARTBEAT_INTERVAL_S = 1.0
 MAX_STALENESS_S = 3.0
 """How long caches are trusted after the broadcast topic was last synced."""
 
+REVOCATION_DELAY_S = 0.25
+"""A leader's calls see every broadcast that is older than this."""
+
 SWEEP_HEARTBEATS = 600
 """Every topic is synced within this many heartbeats, which also keeps its stream from expiring."""
 
 DELIVERY_TIMEOUT_S = 0.1
 """How long to wait for an entry that is known to exist before reading it from the stream."""
+
+MAX_PAUSED_LAG_S = 12.0
+"""How long an entry may wait for its digest."""
 
 SUBSCRIBE_BATCH_SIZE, READ_BATCH_SIZE = 1000, 64
 
@@ -49,15 +56,31 @@ class TopicListener(Protocol):
         ...
 
 
+class Gap(NamedTuple):
+    """What may be missing between a position and the start of another generation."""
+
+    after: Position
+    generation: int
+    since: float
+    """All entries that were published before this time have arrived."""
+    batches: Mapping[int, int]
+    """The last delivered batch of each producer."""
+
+
+MissedEntries = list[tuple[Position, Entry]]
+
+Repair = Callable[[Mapping[Topic, Gap]], Awaitable[Mapping[Topic, MissedEntries]]]
+
+
 class _Cursor:
-    __slots__ = ("position", "restarts", "start")
+    __slots__ = ("batches", "position", "start")
 
     def __init__(self) -> None:
         self.position: Position | None = None
         self.start: Position | None = None
         """The position after which every entry was delivered."""
-        self.restarts = False
-        """Whether the next generation continues this one."""
+        self.batches: dict[int, int] | None = None
+        """See `Gap`. An aggregate's records have sequences instead."""
 
 
 class Subscriber:
@@ -71,9 +94,11 @@ class Subscriber:
         self.on_digest: Callable[[int, bytes], None] = lambda guild_id, data: None
         self.listeners: dict[str, TopicListener] = {}
         """The listener for each kind of topic."""
-        self.bridge_restart: Callable[[], Awaitable[None]] | None = None
-        """Recovers what was lost with an in-memory broker, so that topics can carry on."""
+        self.repair: Repair | None = None
+        """Returns what the broker has lost. The topics that it omits report a loss."""
         self.bridged_restarts = 0
+        self.restart_hooks: list[Callable[[], None]] = []
+        """Called whenever the broker turns out to have lost streams."""
         self.received_bytes = 0
         self.losses = 0
         self._cursors = {BROADCAST: _Cursor()}
@@ -82,8 +107,10 @@ class Subscriber:
         self._backlog: set[Topic] = set()
         """Topics whose connection has broken. There can be millions, so each round takes a few."""
         self._resets = 0
-        self._behind: set[Topic] = set()
-        """Topics that may have missed entries."""
+        self._behind: dict[Topic, float] = {}
+        """Topics that may have missed entries, each with `_pinged_at` from before that."""
+        self._pinged_at = time.monotonic()
+        """The other topics have every entry from before this time."""
         self._round_waiters: list[asyncio.Future[None]] = []
         self._entry_waiters: dict[Topic, asyncio.Event] = {}
         self._wake = asyncio.Event()
@@ -115,6 +142,10 @@ class Subscriber:
         """Whether some topic is waiting for missed entries."""
         return bool(self._behind)
 
+    def is_behind(self, topic: Topic) -> bool:
+        """Return whether a topic is waiting for missed entries."""
+        return topic in self._behind
+
     def topics(self, kind: str) -> list[Topic]:
         """Return the followed topics of one kind."""
         return [topic for topic in self._cursors if topic.kind == kind]
@@ -139,7 +170,7 @@ class Subscriber:
         """Stop delivering these topics."""
         followed = [topic for topic in topics if self._cursors.pop(topic, None)]
         for topic in followed:
-            self._behind.discard(topic)
+            self._behind.pop(topic, None)
             self._notify(topic)
         if followed:
             self._subscription.unsubscribe(followed)
@@ -153,7 +184,9 @@ class Subscriber:
 
     def sync_soon(self, topics: Sequence[Topic]) -> None:
         """Sync topics that are or were paused, and count them as behind until then."""
-        self._mark_behind(topics)
+        for topic in topics:
+            self._behind.setdefault(topic, self._pinged_at - MAX_PAUSED_LAG_S)
+        self._schedule(topics)
 
     def advance(self, topic: Topic, position: Position, entry: Entry | None) -> None:
         """Deliver an entry from a digest, which stands for everything up to `position`."""
@@ -172,6 +205,18 @@ class Subscriber:
         except ApiError:
             return False
         return True
+
+    async def check_revocations(self, seen: Position | None) -> bool:
+        """Like `check_current`, but also include every acknowledged revocation."""
+        age_s = time.monotonic() - self._synced_at
+        if age_s >= REVOCATION_DELAY_S and not self.is_down:
+            try:
+                await self.sync([BROADCAST])
+            except ApiError:
+                return False
+        elif age_s >= REVOCATION_DELAY_S * 0.75:
+            self._schedule([BROADCAST])  # A busy leader's calls never wait.
+        return await self.check_current(seen)
 
     async def require_current(self) -> None:
         """Raise a 503 unless the caches and replicas of this process can be trusted."""
@@ -220,8 +265,13 @@ class Subscriber:
     def _deliver(
         self, topic: Topic, cursor: _Cursor, position: Position, entry: Entry | None
     ) -> None:
-        cursor.position = position
-        listener = self.listeners.get(topic.kind)
+        cursor.position, listener = position, self.listeners.get(topic.kind)
+        if topic.kind != AGGREGATE and entry is not None and entry.batch:
+            batches = cursor.batches = cursor.batches or {}
+            if entry.batch > batches.get(entry.producer, 0):
+                batches[entry.producer] = entry.batch
+            else:
+                entry = Entry(0, [])
         if entry is None:
             self._skip_to(topic, cursor, position)
         elif listener is not None:
@@ -245,14 +295,19 @@ class Subscriber:
     # Syncing
 
     def _on_reset(self, topics: Sequence[Topic]) -> None:
-        self._behind.update(topics)
+        for topic in topics:
+            self._behind.setdefault(topic, self._complete_until(topic))
         self._backlog.update(topics)
         self._resets += 1
         self._schedule([BROADCAST])
 
     def _mark_behind(self, topics: Sequence[Topic]) -> None:
-        self._behind.update(topics)
+        for topic in topics:
+            self._behind.setdefault(topic, self._complete_until(topic))
         self._schedule(topics)
+
+    def _complete_until(self, topic: Topic) -> float:
+        return self._pinged_at - (MAX_PAUSED_LAG_S if topic in self.paused else 0.0)
 
     def _schedule(self, topics: Iterable[Topic]) -> None:
         self._due.update(topics)
@@ -265,7 +320,9 @@ class Subscriber:
             remaining, step = iter(topics), len(topics) // SWEEP_HEARTBEATS + 1
             while batch := [*islice(remaining, step)]:
                 with suppress(StorageUnavailableError):  # The round reports the outage.
+                    started_at = time.monotonic()
                     await self._subscription.ping()
+                    self._pinged_at = started_at
                 due = filterfalse(self._subscription.is_digesting, batch)
                 self._schedule([BROADCAST] if self.is_down else [BROADCAST, *due])
                 await asyncio.sleep(HEARTBEAT_INTERVAL_S)
@@ -311,7 +368,8 @@ class Subscriber:
             self._backlog -= due
         if self._backlog:
             self._wake.set()
-        self._behind -= due - self._due - self._backlog
+        for topic in due - self._due - self._backlog:
+            self._behind.pop(topic, None)
         if BROADCAST in due:
             self._synced_at = started_at
         for waiter in waiters:
@@ -319,61 +377,76 @@ class Subscriber:
                 waiter.set_result(None)
 
     async def _sync_batch(self, topics: list[Topic]) -> None:
-        if self.bridge_restart is not None:
-            topics.append(BROADCAST)  # Its generation tells a new broker from an expired stream.
         cursors = {topic: self._cursors[topic] for topic in topics if topic in self._cursors}
         if not cursors:
             return
         targets = dict(zip(cursors, await self._subscription.subscribe([*cursors]), strict=True))
         if unfollowed := [topic for topic in cursors if topic not in self._cursors]:
             self._subscription.unsubscribe(unfollowed)
-        if BROADCAST in targets:
-            await self._check_restart(targets[BROADCAST])
-            await self._fill(BROADCAST, cursors[BROADCAST], targets.pop(BROADCAST))
         for topic, target in targets.items():
             if cursors[topic].position is None:
                 cursors[topic].position = cursors[topic].start = target
+        if BROADCAST in targets:
+            await self._fill_all(cursors, {BROADCAST: targets.pop(BROADCAST)})
+        await self._fill_all(cursors, targets)
+
+    async def _fill_all(
+        self, cursors: Mapping[Topic, _Cursor], targets: dict[Topic, Position]
+    ) -> None:
+        gaps = {topic: gap for topic, to in targets.items() if (gap := self._gap_of(topic, to))}
+        missed: Mapping[Topic, MissedEntries] = {}
+        if gaps and self.repair is not None:
+            for topic, gap in gaps.items():
+                self._behind.setdefault(topic, gap.since)
+            missed = await self.repair(gaps)
+            self.bridged_restarts += 1
+            for hook in self.restart_hooks:
+                hook()
+            targets |= await self._reread({topic: targets[topic] for topic in gaps})
         behind = (topic for topic, target in targets.items() if cursors[topic].position != target)
         while batch := [*islice(behind, READ_BATCH_SIZE)]:
-            fills = (self._fill(topic, cursors[topic], targets[topic]) for topic in batch)
+            fills = (self._fill(t, cursors[t], targets[t], missed.get(t)) for t in batch)
             for error in await asyncio.gather(*fills, return_exceptions=True):
                 if error is not None:
                     raise error
 
-    async def _check_restart(self, target: Position) -> None:
-        cursor = self._cursors[BROADCAST]
-        if cursor.position is None:
-            cursor.position = target
-        elif cursor.position.generation != target.generation and self.bridge_restart is not None:
-            await self.bridge_restart()
-            self.bridged_restarts += 1
-            for each in self._cursors.values():
-                each.restarts = each.position is not None
-            self._mark_behind([*self._cursors])
+    def _gap_of(self, topic: Topic, target: Position) -> Gap | None:
+        after = self.position(topic)
+        if after is None or after.generation == target.generation:
+            return None
+        since = self._behind.get(topic, self._complete_until(topic))
+        return Gap(after, target.generation, since, self._cursors[topic].batches or {})
 
-    async def _require_same_broker(self) -> None:
-        """Fail the round if the broker has restarted during it. The next round bridges that."""
-        [current], known = await self.broker.positions([BROADCAST]), self.position(BROADCAST)
-        if known is not None and known.generation != current.generation:
+    async def _reread(self, targets: Mapping[Topic, Position]) -> dict[Topic, Position]:
+        """Return newer positions. If a stream was lost meanwhile, leave it to the next round."""
+        current = dict(zip(targets, await self.broker.positions([*targets]), strict=True))
+        if any(current[topic].generation != old.generation for topic, old in targets.items()):
             raise StorageUnavailableError("The broker has restarted.", "broker away", 0)
+        return current
 
-    async def _fill(self, topic: Topic, cursor: _Cursor, target: Position) -> None:
+    async def _fill(
+        self, topic: Topic, cursor: _Cursor, target: Position, missed: MissedEntries | None
+    ) -> None:
         """Read a topic's stream up to `target`. Pub/sub may deliver the same entries meanwhile."""
-        if cursor.restarts:
-            cursor.position = cursor.start = Position(target.generation, 0)
-            cursor.restarts = False
         while self._cursors.get(topic) is cursor and (after := cursor.position) is not None:
-            if after.generation != target.generation:
-                entries = None
+            if missed is not None:
+                after = Position(target.generation, 0)
+            elif after.generation != target.generation:
+                self._skip_to(topic, cursor, target)
+                return
             elif after.offset >= target.offset:
                 return
-            else:
-                entries = await self.broker.read(topic, after)
-                if entries is None and self.bridge_restart is not None:
-                    await self._require_same_broker()
+            entries = await self.broker.read(topic, after) if target.offset else []
+            if entries is None:
+                await self._reread({topic: target})
             if self._cursors.get(topic) is not cursor:
                 return
-            if not entries and cursor.position == after:
+            if missed is not None:
+                # No await follows, so no session's checkpoint precedes a repeated entry.
+                for position, entry in (*missed, (after, Entry(0, []))):
+                    self._deliver(topic, cursor, position, entry)
+                cursor.start, missed = after, None
+            elif not entries and cursor.position == after:
                 self._skip_to(topic, cursor, target)
             for offset, data in enumerate(entries or (), after.offset + 1):
                 self._on_entry(topic, Position(after.generation, offset), data)

@@ -100,8 +100,10 @@ class SessionJournal:
             self._next.ended.append(tracked.slot)
             self._due.set()
 
-    def tick(self) -> None:
-        """Keep an idle journal from expiring. Call this every second."""
+    def tick(self, *, may_be_lost: bool = False) -> None:
+        """Keep an idle journal from expiring, or write it again. Call this every second."""
+        if may_be_lost:
+            self._cycle_ends = -inf
         if self._clock.now() >= self._cycle_ends:
             self._due.set()
 
@@ -199,6 +201,8 @@ class SessionJournal:
         if entry is None:
             self._known.discard(topic.id)
             self._track_users(self._hub.dms.users.get(topic.id, ()))
+        elif not entry.records:
+            self._due.set()  # The recorded position is in a lost stream.
         elif topic.kind == USER and any(type(record) is Joined for record in entry.records):
             self._track_users([topic.id])
 

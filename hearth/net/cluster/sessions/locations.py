@@ -5,7 +5,7 @@ that. Every resume replaces the value by compare-and-set, which invalidates all 
 """
 
 import secrets
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import msgspec
 from msgspec import Struct
@@ -18,6 +18,8 @@ GROUP = "location"
 TTL_S = 3600.0
 
 WORKER_BITS = 48
+
+_RANDOM_BYTES = 8
 
 
 class Location(Struct, frozen=True, array_like=True):
@@ -32,6 +34,17 @@ class Location(Struct, frozen=True, array_like=True):
         """The stored form. A session that has never resumed has none."""
         return msgspec.msgpack.encode(self) if self.nonce else None
 
+    @property
+    def moves(self) -> int:
+        """Grows with every claim. It ends the nonce, which earlier versions pass on whole."""
+        return int.from_bytes(self.nonce[_RANDOM_BYTES:])
+
+
+def new_nonce(after: Iterable[Location]) -> bytes:
+    """Return the nonce for a location that replaces others."""
+    moves = max(location.moves for location in after) + 1
+    return secrets.token_bytes(_RANDOM_BYTES) + moves.to_bytes(6)
+
 
 class Locations:
     """The claims of one worker. Coroutines raise `StorageUnavailableError`."""
@@ -45,6 +58,19 @@ class Locations:
     def make_session_id(self) -> str:
         """Return an unguessable session ID that names this worker."""
         return f"{secrets.token_hex(10)}{self.worker:012x}"
+
+    def own(self, session_id: str) -> Location:
+        """Return this worker's claim on one of its sessions."""
+        claim = self.claims.get(session_id)
+        return msgspec.msgpack.decode(claim, type=Location) if claim else Location(self.worker)
+
+    def is_ours(self, session_id: str, found: Location) -> bool:
+        """Return whether a local session is the valid copy.
+
+        A new broker has no locations, and a promoted replica may have earlier ones.
+        """
+        is_outdated = not found.nonce or 0 < found.moves < self.own(session_id).moves
+        return is_outdated or (found.worker == self.worker and not found.is_parked)
 
     async def find(self, session_ids: Sequence[str]) -> list[Location]:
         """Return where sessions are, if they exist."""
@@ -61,5 +87,5 @@ class Locations:
 
     async def claim(self, session_id: str, found: Location) -> bytes | None:
         """Move a session to this worker. Return the new value, or None if another was first."""
-        value = Location(self.worker, secrets.token_bytes(8)).value
+        value = Location(self.worker, new_nonce([found, self.own(session_id)])).value
         return value if await self.replace(session_id, found.value, value) else None

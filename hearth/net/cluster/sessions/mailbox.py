@@ -80,24 +80,29 @@ class Mailbox:
         self._outbox = Batcher[Publication](tasks, MAILBOX, BATCH_SIZE, sequential=True)
         self._producer, self._numbers = secrets.randbits(62), count(1)
         self._replies: dict[int, asyncio.Future[bytes]] = {}
-        self._is_connected = False
+        self._is_connected = self._was_connected = False
         self._recovered_at = -inf
-        self.connections = 0
-        """How often this mailbox has connected."""
+        self.losses = 0
+        """Increases whenever the broker may have lost messages or values."""
 
     @property
     def is_recovering(self) -> bool:
         """Whether the broker may be new, and the other workers may not have found it yet."""
         return not self._is_connected or self._clock.now() < self._recovered_at
 
+    def note_loss(self) -> None:
+        """Give the other workers time to write their heartbeats and locations again."""
+        self._recovered_at = self._clock.now() + HEARTBEAT_TTL_S
+        self.losses += 1
+
     async def beat(self) -> None:
         """Connect if necessary, and renew the heartbeat. Raises `StorageUnavailableError`."""
         await self._subscription.ping()
         if not self._is_connected:
             await self._subscription.subscribe([Topic(MAILBOX, self._worker)])
-            if self.connections:
-                self._recovered_at = self._clock.now() + HEARTBEAT_TTL_S
-            self._is_connected, self.connections = True, self.connections + 1
+            if self._was_connected:
+                self.note_loss()
+            self._is_connected = self._was_connected = True
         await self._broker.put(MAILBOX, [CacheEntry(b"%d" % self._worker, b"", HEARTBEAT_TTL_S)])
 
     async def is_alive(self, worker: int) -> bool:

@@ -17,7 +17,7 @@ from hearth.core.ports.broker import Position, Topic
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.voice.events import VoiceStateUpdate
 from hearth.core.voice.models import SavedVoiceStates
-from hearth.net.cluster.bus.records import USER, aggregate_topic
+from hearth.net.cluster.bus.records import USER, aggregate_topic, begins_history, read_entry
 from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.sessions.records import Checkpoint, followed_dms
 from hearth.net.cluster.sessions.replay import (
@@ -183,7 +183,11 @@ class SessionRestorer:
         start = await find_join(self._client.broker, topic, end, arrival.session.user_id)
         if cut.snapshots[topic].guild is not None:
             return start or end  # GUILD_CREATE is complete at any position.
-        start = start or Position(end.generation, 0)  # A DM's first members have no join.
+        if start is None:  # A DM's first members have no join.
+            start = Position(end.generation, 0)
+            first = await read_entry(self._client.broker, topic, Position(end.generation, 1))
+            if first is None or not begins_history(first.records[0]):
+                raise GapError("the start of a new DM was lost")
         if (arrival.checkpoint.worker_positions.get(topic.id) or start) > start:
             raise GapError("a new DM may have been delivered in part")
         return start

@@ -8,7 +8,6 @@ the session where it was.
 import asyncio
 import logging
 import re
-import secrets
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import islice
@@ -17,10 +16,11 @@ from weakref import WeakValueDictionary
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ports.cache import CacheEntry
 from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.records import aggregate_topic, user_topic
 from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.sessions.callers import CallerLookup
 from hearth.net.cluster.sessions.journal import JournalReader, SessionJournal
-from hearth.net.cluster.sessions.locations import TTL_S, Location, Locations
+from hearth.net.cluster.sessions.locations import TTL_S, Location, Locations, new_nonce
 from hearth.net.cluster.sessions.mailbox import CallerRequest, Claimed, Mailbox, Reply, Request
 from hearth.net.cluster.sessions.records import (
     Checkpoint,
@@ -73,6 +73,7 @@ class ClusterSessions:
             client.broker, runtime.clock, runtime.tasks, self._worker, self._on_message
         )
         self._callers = CallerLookup(gateway, client, self._locations, self._mailbox)
+        client.subscriber.restart_hooks.append(self._mailbox.note_loss)
         self._restorer = SessionRestorer(gateway, client)
         self._lineage, self.has_lineage = b"", asyncio.Event()
         # A journal in the coordinator's memory would double the work of the only leader.
@@ -143,10 +144,10 @@ class ClusterSessions:
         """Return False to try again, because another worker has interfered."""
         [location] = await self._locations.find([session_id])
         if (session := self._gateway.sessions.get(session_id)) is not None:
-            if self._is_ours(location):
+            if self._locations.is_ours(session_id, location):
                 return session.token != token or await self._claim(session, location)
             self._gateway.release(session)  # It has moved on, perhaps while this worker was frozen.
-        was_recovering = self._mailbox.is_recovering and not self._client.is_durable
+        was_recovering = self._mailbox.is_recovering
         async with asyncio.timeout(FETCH_TIMEOUT_S):
             checkpoint = await self._find_checkpoint(session_id, seq, location)
         if checkpoint is None or checkpoint.state.saved.token != token:
@@ -227,6 +228,11 @@ class ClusterSessions:
         await gateway.close()
         deadline, parked = now() + PARK_TIMEOUT_S, 0
         while gateway.sessions and now() < deadline:
+            if self._client.subscriber.has_gaps:  # Positions in lost streams would be useless.
+                with suppress(ApiError, TimeoutError):
+                    await asyncio.wait_for(
+                        self._client.subscriber.require_current(), PARK_TIMEOUT_S / 2
+                    )
             idle = (each for each in gateway.sessions.values() if not self._is_busy(each.id))
             batch = [*islice(idle, BATCH_SIZE)]
             with suppress(StorageUnavailableError):
@@ -242,14 +248,15 @@ class ClusterSessions:
             logger.warning("sessions lost count=%d", len(gateway.sessions))
 
     async def _park(self, sessions: Sequence[Session]) -> int:
-        parked = Location(self._worker, secrets.token_bytes(8), is_parked=True)
+        nonce = new_nonce(self._locations.own(session.id) for session in sessions)
+        parked = Location(self._worker, nonce, is_parked=True)
         record = self._describe(sessions, parked.value, 0)
         await self._broker.put(PARKED, [CacheEntry(parked.nonce, record, RESUME_TIMEOUT_S)])
         found = await self._locations.find([session.id for session in sessions])
         moves = [
             self._locations.replace(session.id, location.value, parked.value)
             for session, location in zip(sessions, found, strict=True)
-            if self._is_ours(location)
+            if self._locations.is_ours(session.id, location)
         ]
         count = sum(await asyncio.gather(*moves))
         for session in sessions:
@@ -266,10 +273,15 @@ class ClusterSessions:
             return
         gateway, session_id = self._gateway, message.session_id
         if isinstance(message, Request) and (session := gateway.sessions.get(session_id)):
-            # After a failover without Valkey, only confirmed replicas have valid positions.
+            # If the broker has lost streams, only repaired and confirmed topics have positions.
             followed = [*session.guilds, *gateway.hub.dms.of_user(session.user_id)]
             with suppress(ApiError):
-                await self._runtime.load_aggregates(() if self._client.is_durable else followed)
+                client = self._client
+                topics = [*map(aggregate_topic, followed)]
+                await client.subscriber.sync([*topics, user_topic(session.user_id)])
+                await self._runtime.load_aggregates(
+                    t.id for t in topics if client.position(t) != client.subscriber.position(t)
+                )
         async with self._lock(session_id):
             session, claim = gateway.sessions.get(session_id), self._claims.get(session_id)
             if isinstance(message, Request):
@@ -298,25 +310,27 @@ class ClusterSessions:
     # Maintenance
 
     async def _run_heartbeats(self) -> None:
+        losses = self._mailbox.losses
         while True:
             await asyncio.sleep(HEARTBEAT_INTERVAL_S)
             if self._journal is not None:
-                self._journal.tick()
+                self._journal.tick(may_be_lost=losses != self._mailbox.losses)
+            losses = self._mailbox.losses
             with suppress(StorageUnavailableError):
                 await self._mailbox.beat()
 
     async def _run_audits(self) -> None:
         """Check all locations before they expire, and after the mailbox may have missed a claim."""
-        now, connections, due_at = self._runtime.clock.now, 0, 0.0
+        now, losses, due_at = self._runtime.clock.now, 0, 0.0
         while True:
-            if connections != self._mailbox.connections or now() >= due_at:
-                current, sessions = self._mailbox.connections, [*self._gateway.sessions.values()]
+            if losses != self._mailbox.losses or now() >= due_at:
+                current, sessions = self._mailbox.losses, [*self._gateway.sessions.values()]
                 with suppress(StorageUnavailableError):
                     for start in range(0, len(sessions), BATCH_SIZE):
                         await asyncio.gather(
                             *map(self._audit, sessions[start : start + BATCH_SIZE])
                         )
-                    connections, due_at = current, now() + TTL_S / 3
+                    losses, due_at = current, now() + TTL_S / 3
             await asyncio.sleep(HEARTBEAT_INTERVAL_S)
 
     async def _audit(self, session: Session) -> None:
@@ -324,14 +338,10 @@ class ClusterSessions:
             [location] = await self._locations.find([session.id])
             if self._gateway.sessions.get(session.id) is not session:
                 return
-            if not self._is_ours(location):
+            if not self._locations.is_ours(session.id, location):
                 self._gateway.release(session)
             elif claim := self._claims.get(session.id):
                 await self._locations.replace(session.id, location.value, claim)
-
-    def _is_ours(self, location: Location) -> bool:
-        """Return whether a local session is the valid copy. A new broker has no locations."""
-        return not location.nonce or (location.worker == self._worker and not location.is_parked)
 
     def _is_busy(self, session_id: str) -> bool:
         return (lock := self._locks.get(session_id)) is not None and lock.locked()
