@@ -8,7 +8,7 @@ from msgspec import Meta, Struct
 
 T = TypeVar("T")
 
-OLDEST_VERSION, NEWEST_VERSION = 1, 3
+OLDEST_VERSION, NEWEST_VERSION = 1, 4
 """The range of cluster protocol versions that this release supports."""
 
 PARTITIONED_VERSION = 2
@@ -16,6 +16,9 @@ PARTITIONED_VERSION = 2
 
 AEAD_VERSION = 3
 """Nodes of earlier versions decrypt only the legacy format of `core/encryption.py`."""
+
+LEASE_SEQUENCE_VERSION = 4
+"""Nodes of earlier versions revoke a lease whose row is not renewed."""
 
 
 class NodeAddress(NamedTuple):

@@ -13,7 +13,7 @@ from typing import NoReturn
 from hearth.config import Config
 from hearth.core.cluster.health import CHECK_INTERVAL_S, UNREACHABLE, IsolationTimer, is_in_minority
 from hearth.core.cluster.leases import LEASE_S, Generation, Lease, LeaseState
-from hearth.core.cluster.nodes import PARTITIONED_VERSION
+from hearth.core.cluster.nodes import LEASE_SEQUENCE_VERSION, PARTITIONED_VERSION
 from hearth.core.cluster.partitions import PartitionMap
 from hearth.core.cluster.ports import PartitionHost
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
@@ -197,6 +197,8 @@ class Membership:
 
     def _publish_view(self) -> None:
         gossip, silent_s = self.gossip, self.leadership.silent_s
+        if any(peer.newest < LEASE_SEQUENCE_VERSION for peer in gossip.running):
+            self.store.leases.note_older_peer()
         # Without the database, the map goes stale, unless all other nodes have lost it too.
         alone_s = self._measure_isolation()
         stale_s = silent_s if self.health.should_step_down else min(silent_s, alone_s)

@@ -64,6 +64,7 @@ class PostgresConnection:
         self.raw: RawConnection | None = None
         """The raw connection of the open transaction."""
         self._n = 0
+        self._row_address = ""
 
     def execute(self, sql: str, parameters: Sequence[Value] = ()) -> None:
         self._run(sql, parameters)
@@ -110,11 +111,12 @@ class PostgresConnection:
                 self.rollback()
                 raise
             result.nextset()
-            if result.rowcount == 0:
+            if (row := result.fetchone()) is None:
                 self.rollback()
                 raise DatabaseUnavailableError(
                     "Another node has taken over as leader.", RETRY_AFTER_S
                 )
+            self._row_address = row[0]
 
     def commit(self) -> None:
         raw, claim = self.raw, self._claim
@@ -131,6 +133,7 @@ class PostgresConnection:
             raise
         if claim is not None:
             claim.set_in_doubt(None)
+            claim.row_address = self._row_address or claim.row_address
         self.raw, self._n = None, 0
         if result != "COMMIT":  # A statement has failed, and its error was ignored.
             raise RuntimeError("the transaction was rolled back")

@@ -17,7 +17,18 @@ MIN_VERSION = 15
 ADVISORY_LOCK = 0x4865_6172_7468_0001
 """Held by each write connection: shared among a cluster's leaders, and otherwise exclusive."""
 
-LEASE_AGE_SQL = "abs(extract(epoch FROM clock_timestamp() - renewed_at))"
+ROW_AGE_SQL = "abs(extract(epoch FROM clock_timestamp() - renewed_at))"
+
+LEASE_CLOCK_SQL = "to_regclass('hearth_lease_' || node_bits)"
+"""The sequence that holds a lease's last renewal, in Unix milliseconds.
+
+Updating a row instead would leave dead versions, which no vacuum removes during a backup.
+"""
+
+LEASE_AGE_SQL = (
+    f"least({ROW_AGE_SQL}, abs(extract(epoch FROM clock_timestamp())"
+    f" - pg_sequence_last_value({LEASE_CLOCK_SQL}) * 0.001))"
+)
 """Seconds since a lease was renewed. Setting the clock back must not extend a dead one."""
 
 SESSIONS_NOTE = "sessions"
@@ -113,6 +124,8 @@ class DatabaseClaim:
         self._save_id = save_id
         self._fence = fence
         self._n = 0
+        self.row_address = "(0,1)"
+        """Where the last transaction stored its number. It is only a hint."""
         self._in_doubt: int | None = None
         self._outcomes: dict[int, bool] = {}
 
@@ -133,13 +146,16 @@ class DatabaseClaim:
     def next_transaction(self) -> tuple[int, str]:
         """Return the number of a new transaction, and the statement that stores it.
 
-        The statement changes no row if this leader is fenced.
+        The statement returns the next `row_address`, or no row if this leader is fenced. Without
+        that address, it would visit one dead row for each transaction since a backup began.
         """
         self._n += 1
-        if self._fence is None:
-            return self._n, f"UPDATE hearth_server SET n = {self._n}"  # noqa: S608
-        holder = self._fence.holder
-        return self._n, f"UPDATE hearth_writers SET n = {self._n} WHERE holder = {holder}"  # noqa: S608
+        table, is_own = "hearth_server", "true"
+        if self._fence is not None:
+            table, is_own = "hearth_writers", f"holder = {self._fence.holder}"
+        find = f"SELECT ctid FROM {table} WHERE {is_own}"  # noqa: S608
+        row = f"coalesce(({find} AND ctid = '{self.row_address}'), ({find}))"
+        return self._n, f"UPDATE {table} SET n = {self._n} WHERE ctid = {row} RETURNING ctid::text"  # noqa: S608
 
     def set_in_doubt(self, n: int | None) -> None:
         """Record the transaction being committed.

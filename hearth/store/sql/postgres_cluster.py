@@ -11,7 +11,7 @@ from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.store.sql.database import Database, SqlConnection
 from hearth.store.sql.migrate import find_unknown_migrations
 from hearth.store.sql.postgres import PostgresEngine
-from hearth.store.sql.postgres_claim import LEASE_AGE_SQL, FencingToken
+from hearth.store.sql.postgres_claim import ROW_AGE_SQL, FencingToken
 from hearth.store.sql.postgres_connection import RETRY_AFTER_S
 from hearth.store.sql.postgres_leases import PostgresLeaseStore, create_lease_tables, lock_cluster
 from hearth.store.sql.postgres_voters import read_voters
@@ -122,7 +122,7 @@ class PostgresClusterStore:
 
     async def link_reports(self, max_age_s: float) -> LinkReports:
         """See `LinkStore`."""
-        query = f"SELECT host, port, report FROM hearth_links WHERE {LEASE_AGE_SQL} < ?"  # noqa: S608
+        query = f"SELECT host, port, report FROM hearth_links WHERE {ROW_AGE_SQL} < ?"  # noqa: S608
         rows = await self._database.read(lambda c: c.all(query, (int(max_age_s),)))
         return {
             NodeAddress(host, port): msgspec.json.decode(report, type=LinkReport)

@@ -1,9 +1,12 @@
 """Leases and the assignment of partitions in PostgreSQL. Migrations and backups exclude them."""
 
+import time
 from collections.abc import Callable, Collection, Mapping
+from math import inf
 from typing import Any, TypeVar
 
 from hearth.core.cluster.leases import (
+    LEASE_S,
     Assignment,
     Generation,
     Lease,
@@ -15,10 +18,21 @@ from hearth.core.cluster.leases import (
 from hearth.core.cluster.nodes import NodeAddress
 from hearth.core.cluster.partitions import COORDINATOR_PARTITION, PARTITIONS, LeaseHolder
 from hearth.store.sql.database import Database, SqlConnection
-from hearth.store.sql.postgres_claim import ADVISORY_LOCK, LEASE_AGE_SQL, holds_lock
+from hearth.store.sql.postgres_claim import (
+    ADVISORY_LOCK,
+    LEASE_AGE_SQL,
+    LEASE_CLOCK_SQL,
+    holds_lock,
+)
 from hearth.store.sql.postgres_voters import end_elections
 
 T = TypeVar("T")
+
+LEASES_PER_RENEWAL = 16
+"""How many leases a renewal reads on average. A larger cluster's nodes take turns, in effect."""
+
+OLDER_PEER_TTL_S = 600.0
+"""How long a node of an earlier version may still read the leases after it has left gossip."""
 
 _SCHEMA = (
     "CREATE TABLE hearth_leaders (id BIGINT PRIMARY KEY, name TEXT NOT NULL, host TEXT NOT NULL,"
@@ -42,15 +56,23 @@ SELECT json_agg(json_build_array(
 """  # noqa: S608
 
 # Taking or freeing a partition adds one to the version. The rows are sent only if it has changed.
+# `renewed` is selected because PostgreSQL skips an unused CTE.
+# Parameters: state, holder, known version, whether to update the row, whether to read the leases.
 _RENEW_SQL = f"""
-WITH renewal AS (
-    UPDATE hearth_leaders SET renewed_at = clock_timestamp(), state = greatest(state, ?)
-    WHERE id = ? AND state < {_REVOKED}
+WITH change AS (
+    UPDATE hearth_leaders SET renewed_at = clock_timestamp(), state = greatest(state, ?1)
+    WHERE id = ?2 AND state < {_REVOKED} AND (state < ?1 OR ?4 = 1)
+), renewal AS MATERIALIZED (
+    SELECT setval({LEASE_CLOCK_SQL}, (1000 * extract(epoch FROM clock_timestamp()))::bigint)
+    FROM hearth_leaders WHERE id = ?2 AND state < {_REVOKED}
 )
-SELECT ({_LEASES_SQL}), version, CASE WHEN version <> ? THEN (
+SELECT CASE WHEN renewed < least(?2, 1) OR version <> ?3 OR ?5 = 1
+    THEN coalesce(({_LEASES_SQL}), '[]')
+END, renewed, version, CASE WHEN version <> ?3 THEN (
     SELECT json_agg(json_build_array(holder, epoch, is_clean) ORDER BY partition)
     FROM hearth_partitions
-) END FROM (SELECT sum(2 * epoch + (holder = 0)::int) AS version FROM hearth_partitions) total
+) END FROM (SELECT sum(2 * epoch + (holder = 0)::int) AS version FROM hearth_partitions) total,
+    (SELECT count(*) AS renewed FROM renewal) own
 """  # noqa: S608
 
 
@@ -80,6 +102,13 @@ class PostgresLeaseStore:
     def __init__(self, database: Database) -> None:
         self._database = database
         self._assignment = Assignment()
+        self._leases: dict[int, Lease] = {}
+        self._skippable_reads = 0
+        self._older_peer_at = -inf
+
+    def note_older_peer(self) -> None:
+        """Renew the lease's row as well for a while, because earlier versions read only that."""
+        self._older_peer_at = time.monotonic()
 
     async def register(
         self, name: str, address: NodeAddress, generation: Generation
@@ -109,6 +138,7 @@ class PostgresLeaseStore:
                     bits,
                 ),
             )
+            connection.execute(f"CREATE SEQUENCE IF NOT EXISTS hearth_lease_{bits}")
             connection.execute("INSERT INTO hearth_writers VALUES (?, 0)", (id,))
             return Lease(LeaseHolder(id, name, address), generation, state, bits)
 
@@ -116,15 +146,27 @@ class PostgresLeaseStore:
 
     async def renew(self, holder_id: int, state: LeaseState) -> LeaseTable:
         assignment = self._assignment
-        parameters = int(state), holder_id, assignment.version
+        own = self._leases.get(holder_id)
+        is_changing = holder_id and (own is None or own.state is not state)
+        reads_leases = bool(is_changing) or self._skippable_reads <= 0
+        updates_row = time.monotonic() - self._older_peer_at < OLDER_PEER_TTL_S
+        parameters = int(state), holder_id, assignment.version, int(updates_row), int(reads_leases)
         # This bypasses the write queue, where a change may be waiting for a lock.
-        [(leases, version, rows)] = await self._database.read(
+        [(leases, _, version, rows)] = await self._database.read(
             lambda connection: connection.all(_RENEW_SQL, parameters)
         )
         if rows is not None:
             holders, epochs, is_clean = zip(*rows, strict=True)
             assignment = self._assignment = Assignment(version, holders, epochs, is_clean)
-        return LeaseTable(_decode_leases(leases), assignment)
+        self._skippable_reads -= 1
+        if leases is not None:
+            self._leases = _decode_leases(leases)
+            is_steady = all(
+                lease.state is LeaseState.READY and lease.age_s < LEASE_S / 2
+                for lease in self._leases.values()
+            )
+            self._skippable_reads = (len(leases) - 1) // LEASES_PER_RENEWAL if is_steady else 0
+        return LeaseTable(self._leases, assignment)
 
     async def revoke(self, holder_id: int, min_age_s: float) -> bool:
         def revoke(connection: SqlConnection) -> bool:

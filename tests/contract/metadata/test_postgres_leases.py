@@ -18,7 +18,7 @@ from hearth.core.cluster.reachability import LinkReport
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageOpenError
 from hearth.net.cluster.encryption import ClusterKey
 from hearth.server.cluster.join import check_clock, measure_clock_skew
-from hearth.store.sql import postgres_claim
+from hearth.store.sql import postgres_claim, postgres_leases
 from hearth.store.sql.database import SqlConnection
 from hearth.store.sql.postgres import PostgresEngine
 from hearth.store.sql.postgres_claim import FencingToken
@@ -257,3 +257,50 @@ async def test_link_reports_are_replaced_and_expire(store: PostgresClusterStore)
         await store.report_links(node, latest)
     assert await store.link_reports(600) == {ONE: report}
     assert await store.link_reports(0) == {}
+
+
+@pytest.mark.parametrize("has_older_peer", [False, True])
+async def test_a_renewal_writes_a_row_only_for_earlier_versions(
+    address: str, store: PostgresClusterStore, has_older_peer: bool
+) -> None:
+    holder = await register(store)
+    if has_older_peer:
+        store.leases.note_older_peer()
+    with psycopg.connect(address, autocommit=True) as sql:
+        age = "UPDATE hearth_leaders SET renewed_at = '2000-01-01' RETURNING ctid, node_bits"
+        [(row, bits)] = sql.execute(age)
+        sql.execute(f"SELECT setval('hearth_lease_{bits}', 1)")
+        assert (await store.leases.renew(0, LeaseState.READY)).leases[holder].age_s > 3600
+        await store.leases.renew(holder, LeaseState.READY)
+        assert not await store.leases.revoke(holder, 3600)
+        assert ([*sql.execute("SELECT ctid FROM hearth_leaders")] != [(row,)]) == has_older_peer
+
+
+async def test_a_large_cluster_reads_its_leases_in_turn(
+    store: PostgresClusterStore, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(postgres_leases, "LEASES_PER_RENEWAL", 1)
+    monkeypatch.setattr(postgres_leases, "LEASE_S", 3600)
+    holder, *_ = [await register(store) for _ in range(4)]
+    renew = partial(store.leases.renew, holder, LeaseState.READY)
+    tables = [await renew() for _ in range(9)]
+    assert len({id(table.leases) for table in tables}) == 3
+    await store.leases.revoke(holder, 0)
+    assert (await renew()).leases[holder].state is LeaseState.REVOKED
+
+
+@pytest.mark.parametrize("table", ["hearth_writers", "hearth_server"])
+async def test_a_write_during_a_backup_visits_no_dead_rows(
+    address: str, store: PostgresClusterStore, table: str
+) -> None:
+    def write(connection: Any) -> int:
+        connection.one("SELECT pg_stat_force_next_flush()")
+        return connection.one(f"SELECT pg_stat_get_xact_blocks_fetched('{table}'::regclass)")[0]
+
+    holder = await register(store) if table == "hearth_writers" else None
+    async with writer(address, holder) as database:
+        with psycopg.connect(address) as backup, psycopg.connect(address, autocommit=True) as sql:
+            backup.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+            sql.execute(f"ALTER TABLE {table} ADD padding TEXT DEFAULT repeat('x', 1500)")
+            pages = [await database.write(write) for _ in range(200)]
+    assert min(pages[-10:]) < 10  # The dead rows fill 40 pages.
