@@ -144,6 +144,12 @@ METRICS = {
     },
     "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),
     "valkey.message": MetricLabel(CLUSTER, "a message with one reader", "Valkey memory", "KB"),
+    "scaleout.valkey_failover": MetricLabel(
+        CLUSTER, "Valkey fails over, restarts and is flushed", "sessions that log in again", "%"
+    ),
+    "scaleout.lease_renewal": MetricLabel(
+        CLUSTER, "200 leaders, after 30 s of a backup", "CPU per lease renewal / 20 leaders", "×"
+    ),
     "outage.kill": MetricLabel(CLUSTER, "leader is killed", "chat downtime", "s"),
     **{
         f"scaleout.{key}": MetricLabel(CLUSTER, *label)
