@@ -20,6 +20,9 @@ RETAINED_JOURNAL_ROWS = 100_000
 MIN_JOURNAL_AGE_S = 1800.0
 """How long a partition keeps consumed rows, for backups and search indexes that follow it."""
 
+RESCAN_DELAY_S = 1800.0
+"""When a leader looks for orphans again. Partitions have settled, and no blob is collected yet."""
+
 PURGE_TASK = "purge-channels"
 """The task name for channel purges."""
 
@@ -45,8 +48,28 @@ async def _purge(runtime: Runtime, channel_id: int) -> None:
             return
 
 
+async def resume_purges(runtime: Runtime) -> None:
+    """Finish the purges that a crash or a handover interrupted."""
+    async with runtime.messages.consumer_locks[PURGE_TASK]:
+        deleted = await runtime.metadata.markers(PURGE_MARKER)
+        led = {id for id, aggregate_id in deleted.items() if runtime.jobs.covers(aggregate_id)}
+        await _purge_all(runtime, await unknown_channels(runtime, sorted(led)))
+        finished = led - await _filter_orphans(runtime, led)
+        await runtime.metadata.delete_markers(PURGE_MARKER, [*finished])
+
+
+async def scan_for_orphans(runtime: Runtime) -> None:
+    """Check all channels after a start. A restore restarts every leader, so takeovers need not."""
+    while not runtime.partitions.epochs:  # noqa: ASYNC110
+        await asyncio.sleep(1)
+    await purge_orphans(runtime)
+    if runtime.has_peers:
+        await asyncio.sleep(RESCAN_DELAY_S)
+        await purge_orphans(runtime)
+
+
 async def purge_orphans(runtime: Runtime, *, include_unknown: bool = False) -> None:
-    """Finish purges that a crash interrupted.
+    """Compare all led channels with SQL, and purge the deleted ones.
 
     A channel that is merely missing from SQL may be newer than a restored database. Its messages
     are kept and marked, unless `include_unknown` is set.
@@ -57,10 +80,8 @@ async def purge_orphans(runtime: Runtime, *, include_unknown: bool = False) -> N
         missing = await unknown_channels(runtime, await runtime.log.channels())
         deleted = await metadata.markers(PURGE_MARKER)
         await _purge_all(runtime, [id for id in missing if include_unknown or id in deleted])
-        led = {id for id, aggregate_id in deleted.items() if runtime.jobs.covers(aggregate_id)}
-        finished = led - await _filter_orphans(runtime, led)
-        await metadata.delete_markers(PURGE_MARKER, [*finished])
         await _mark_orphans(runtime, {*missing} - deleted.keys())
+    await resume_purges(runtime)
 
 
 async def _mark_orphans(runtime: Runtime, found: set[int]) -> None:

@@ -239,6 +239,8 @@ class Runtime:
         """Called with each newly loaded aggregate, before its first commit."""
         self.commit_guard: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
         """Surrounds each transaction of an aggregate and its publication. May raise `ApiError`."""
+        self.account_guard: Callable[[Commit], AbstractAsyncContextManager[object]] = nullcontext
+        """Surrounds the storing and publishing of a change that may affect users or tokens."""
         self.confirm_replica: Callable[[Aggregate], Awaitable[None]] | None = None
         """Confirm or drop an `UNCONFIRMED` replica."""
         self._loading: dict[int, asyncio.Future[Aggregate]] = {}
@@ -570,7 +572,8 @@ class Runtime:
 
         async def store_and_publish() -> ApiError | None:
             try:
-                async with self.commit_guard(aggregate.id):
+                change = Commit(aggregate.id, epoch, 1, save, [*delete, *hide])
+                async with self.account_guard(change), self.commit_guard(aggregate.id):
                     await self.write([*save, *store_only], delete)
                     removed = [*delete, *hide]
                     all_saved = with_capped_bots(aggregate.snapshot, save, removed)
@@ -626,8 +629,10 @@ class Runtime:
         The objects must not be in a snapshot yet. Sends no events and needs no lock. The commit is
         unversioned, so any leader may save a new guild or DM.
         """
-        await self.write(entities, delete)
-        self.bus.publish(Commit(aggregate_id, 0, 0, entities, delete))
+        commit = Commit(aggregate_id, 0, 0, entities, delete)
+        async with self.account_guard(commit):
+            await self.write(entities, delete)
+            self.bus.publish(commit)
 
     def publish(
         self,
@@ -791,9 +796,12 @@ class Runtime:
         else:
             self._apply(aggregate, commit)
 
-    def clear_caches(self) -> None:
-        """Invalidate the caches that grant access, because a change may have been missed."""
-        self.tokens.clear()
+    def clear_caches(self, user_ids: Collection[int] | None = None) -> None:
+        """Invalidate the caches that grant access, because a change may have been missed.
+
+        With `user_ids`, other users' tokens are known to be unchanged.
+        """
+        self.tokens.clear(user_ids)
         self.applications.clear()
         self.relationships.clear()
         self.dm_privacy.clear()

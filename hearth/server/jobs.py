@@ -42,7 +42,7 @@ from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
 from hearth.runtime import future_ids
-from hearth.runtime.maintenance import purge_orphans, trim_journal
+from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
 from hearth.server.scheduler import Job, JobScope, start_job
@@ -112,14 +112,15 @@ LOG_JOBS = (
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
     Job("objections", _COORDINATOR, apply_objections),
     Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
-    Job("orphaned-messages", _PARTITIONS, purge_orphans),
+    Job("orphaned-messages", _PROCESS, scan_for_orphans),
+    Job("channel-purges", _PARTITIONS, resume_purges),
     Job("account-deletions", _PARTITIONS, resume_deletions, HOUR_S),
     Job("account-purges", _COORDINATOR, finish_deletions,
         wakeup=lambda runtime: runtime.operator.purge_interrupted),
     Job("ban-sweeps", _PARTITIONS, retry_ban_sweeps, recover=resume_ban_sweeps,
         wakeup=lambda runtime: runtime.messages.sweep_failed),
     Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,
-        recover=lambda runtime, _: remove_temporary_members(runtime)),
+        recover=remove_temporary_members),
     Job("exports", _PARTITIONS, _maintain_exports, HOUR_S, recover=resume_exports),
 )
 # fmt: on

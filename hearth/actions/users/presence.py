@@ -19,6 +19,7 @@ from typing import Any
 from msgspec import Struct, json
 from msgspec.structs import replace
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.events import GuildMemberRemove
@@ -330,9 +331,9 @@ async def _end_temporary_stays(runtime: Runtime, user_ids: list[int]) -> None:
                 await dispatch(runtime, OPERATIONS["end_temporary_stay"], SYSTEM, params)
 
 
-async def remove_temporary_members(runtime: Runtime) -> None:
+async def remove_temporary_members(runtime: Runtime, partitions: PartitionFilter = None) -> None:
     """Remove temporary members who did not return after a restart."""
-    for member in await runtime.metadata.temporary_members():
+    for member in await runtime.metadata.temporary_members(partitions):
         params: dict[str, int | str] = {"guild_id": member.guild_id, "user_id": member.user_id}
         with suppress(ApiError):  # The guild may be deleted, or the disk full.
             await dispatch(runtime, OPERATIONS["end_temporary_stay"], SYSTEM, params)

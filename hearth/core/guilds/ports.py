@@ -36,7 +36,7 @@ class GuildStore(Protocol):
         """Return the IDs of the guilds that a user is a member of, ascending."""
         ...
 
-    async def temporary_members(self) -> list[Member]:
+    async def temporary_members(self, partitions: PartitionFilter = None) -> list[Member]:
         """Return the temporary members without a role, of every guild.
 
         They leave with their last session.

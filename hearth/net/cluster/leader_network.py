@@ -60,7 +60,6 @@ class LeaderNetwork:
         self.recovery = BusRecovery(runtime, self.bus, self.broker, is_durable=self._is_durable)
         self.broadcast = BroadcastListener(runtime, self.bus.deliver, self.bus.publisher.producer)
         self.broadcast.loss_hooks.append(self.recovery.save_all_soon)
-        self.broadcast.reload_hooks.append(runtime.tokens.reload_revoked)
         self.subscriber.listeners[BROADCAST.kind] = self.broadcast
         streams = StreamRepair(
             self.placement, self.discovery, self._recover, is_durable=self._is_durable

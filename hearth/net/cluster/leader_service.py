@@ -194,11 +194,11 @@ class LeaderService:
             return Response(Status.OK, await network.resend(request.payload))
         if aggregate_id is not None and not self._runtime.leads(aggregate_id):
             await self._wait_for_partition(aggregate_id)
-        if kind in (FrameKind.CALL, FrameKind.SYNC):
+        if kind is FrameKind.CALL:
             self._require_led(aggregate_id)
             is_current = await network.check_current(request.broadcast)
             is_degraded = not is_current or request.is_stale or not bus.publisher.is_available
-            if kind is FrameKind.CALL and is_degraded:
+            if is_degraded:
                 try:
                     await self._admit_without_broker(request, is_current=is_current)
                 except ApiError as error:
@@ -291,8 +291,6 @@ class LeaderService:
                 return (self._unready() or "").encode()
             case FrameKind.REPORT:
                 return (await self.collect_metrics(self.peers.get(connection))).encode()
-            case FrameKind.SYNC:
-                pass  # The envelope's position is the whole request.
             case _:
                 raise ValueError(f"unexpected kind {kind}")
         return b""

@@ -73,8 +73,6 @@ class FrameKind(IntEnum):
     """Fetch an aggregate once, possibly with only some of its members."""
     MISSED = 41
     """Return the messages that were lost with an earlier leader and the broker."""
-    SYNC = 42
-    """Respond after applying the invalidations that the caller has seen."""
     RESEND = 50
     """Return recently published entries that the broker has lost."""
 

@@ -7,7 +7,7 @@ them.
 import asyncio
 import logging
 import time
-from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence, Set
 from functools import partial
 from typing import TypeVar
 
@@ -270,10 +270,12 @@ class ReplicaSync:
         )
 
 
-async def reload_tokens(gateway: Gateway) -> None:
+async def reload_tokens(gateway: Gateway, user_ids: Set[int] | None = None) -> None:
     """Reload tokens, because a leader may have revoked some without publishing it."""
-    gateway.runtime.clear_caches()
-    sessions = list(gateway.sessions.values())
+    gateway.runtime.clear_caches(user_ids)
+    sessions = [s for s in gateway.sessions.values() if user_ids is None or s.user_id in user_ids]
+    if not sessions:
+        return
     tokens = [session.token for session in sessions]
     valid = await gateway.runtime.metadata.token_hashes({session.user_id for session in sessions})
     for session, token in zip(sessions, tokens, strict=True):

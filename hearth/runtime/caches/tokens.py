@@ -3,7 +3,7 @@
 import asyncio
 import base64
 import hashlib
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from functools import partial
 
 from hearth.core.commits import Commit
@@ -33,6 +33,7 @@ class TokenCache:
         self._metadata = metadata
         self._users = users
         self._principals: dict[bytes, Principal] = {}
+        self._bot_tokens: dict[int, set[bytes]] = {}
         self._reads = FreshReads()
         self.revoked: dict[bytes, Token] = {}
         """The most recently revoked tokens."""
@@ -66,6 +67,8 @@ class TokenCache:
             if len(self._principals) >= MAX_ENTRIES:
                 self._principals = dict([*self._principals.items()][MAX_ENTRIES // 2 :])
             self._principals[digest] = principal
+            if principal.kind == "bot":
+                self._bot_tokens.setdefault(principal.user_id, set()).add(digest)
             self.used.add(digest)
         return principal
 
@@ -120,26 +123,26 @@ class TokenCache:
         for entity in commit.save:
             if isinstance(entity, Application):
                 # The bot's access to message content may have changed.
-                cached = self._principals.items()
-                for digest in [
-                    token_key for token_key, caller in cached if caller.user_id == entity.bot_id
-                ]:
-                    del self._principals[digest]
+                for digest in self._bot_tokens.pop(entity.bot_id, ()):
+                    self._principals.pop(digest, None)
                 self._reads.invalidate_all()  # Their users are not known yet.
             elif isinstance(entity, Token):  # A paused token is valid again.
                 self.revoked.pop(entity.hash, None)
         for entity in commit.delete:
             if isinstance(entity, Token):
                 self._principals.pop(entity.hash, None)
+                self._bot_tokens.get(entity.user_id, set()).discard(entity.hash)
                 self.used.discard(entity.hash)
                 self.revoked[entity.hash] = entity
                 if len(self.revoked) > MAX_REVOKED:
                     del self.revoked[next(iter(self.revoked))]
                 self._reads.invalidate(entity.hash)
 
-    async def reload_revoked(self) -> None:
+    async def reload_revoked(self, user_ids: Collection[int] | None = None) -> None:
         """Accept paused tokens that are valid again, because that commit may have been missed."""
-        before = {**self.revoked}
+        before = {
+            k: v for k, v in self.revoked.items() if user_ids is None or v.user_id in user_ids
+        }
         if not before:
             return
         valid = await self._metadata.token_hashes({token.user_id for token in before.values()})
@@ -147,9 +150,13 @@ class TokenCache:
             if self.revoked.get(digest) is before[digest]:  # A commit during the read is newer.
                 del self.revoked[digest]
 
-    def clear(self) -> None:
-        """Clear the cache, because a commit may have been missed."""
-        self._principals.clear()
+    def clear(self, user_ids: Collection[int] | None = None) -> None:
+        """Evict some users' tokens or all, because a commit may have been missed."""
+        if user_ids is None:
+            self._principals.clear()
+        elif user_ids:
+            cached = self._principals.items()
+            self._principals = {key: who for key, who in cached if who.user_id not in user_ids}
         self._reads.invalidate_all()
 
 

@@ -1,5 +1,6 @@
 """The process-wide user cache, with one object per user."""
 
+from collections import OrderedDict
 from collections.abc import Iterable, Set
 
 from hearth.core.commits import Commit
@@ -14,6 +15,8 @@ BATCH_SIZE = 500
 MIN_SWEEP_SIZE = 200_000
 """A smaller cache is not worth a sweep."""
 
+MAX_RECENT_CHANGES = 10_000
+
 
 class UserCache:
     """A cache of users. Commits keep it up to date; `loaded` is shared with all snapshots."""
@@ -26,6 +29,8 @@ class UserCache:
         self._unused: set[int] = set()
         """Users that the next sweep evicts, unless they are loaded again before it."""
         self._sweep_size = MIN_SWEEP_SIZE
+        self._recent_changes = OrderedDict[int, User]()
+        """Changed users who are not cached. They override a copy that was already on its way."""
 
     @property
     def needs_sweep(self) -> bool:
@@ -60,8 +65,23 @@ class UserCache:
     def add(self, users: Iterable[User]) -> None:
         """Cache copies of users. A cached object wins, because commits keep it current."""
         for user in users:
-            self.loaded.setdefault(user.id, user)
+            if user.id not in self.loaded:
+                self.loaded[user.id] = self._recent_changes.pop(user.id, user)
             self._unused.discard(user.id)
+
+    def absorb_change(self, user: User) -> bool:
+        """Note a changed user, and return True, if nothing in this process shows that user."""
+        if user.id in self.loaded:
+            return False
+        self._recent_changes[user.id] = user
+        self._recent_changes.move_to_end(user.id)
+        if len(self._recent_changes) > MAX_RECENT_CHANGES:
+            self._recent_changes.popitem(last=False)
+        return True
+
+    def known_ids(self) -> set[int]:
+        """Return the users that a missed change would leave stale."""
+        return self.loaded.keys() | self._recent_changes.keys()
 
     def apply_commit(self, commit: Commit) -> None:
         """Update the cache from a commit."""
@@ -70,12 +90,13 @@ class UserCache:
                 continue
             self._unused.discard(entity.id)
             if (
-                entity.id not in self.loaded
-                or commit.changes_user(entity)
+                commit.changes_user(entity)
                 # In a cluster, a guild's announcement of a change can overtake the change.
                 or any(type(event) is GuildMemberUpdate for event in commit.events)
             ):
                 self._replace(entity)
+            elif entity.id not in self.loaded:
+                self._replace(self._recent_changes.get(entity.id, entity))
 
     async def reload(self) -> None:
         """Reload all cached users, because a commit may have been missed."""
@@ -87,11 +108,14 @@ class UserCache:
         """Read users from SQL, which can be ahead of another leader's broadcast."""
         before = {user_id: self.loaded.get(user_id) for user_id in ids}
         self._unused.difference_update(before)
+        for user_id in before:
+            self._recent_changes.pop(user_id, None)
         for user in await self._metadata.users(before):
             # A commit during the read is newer.
             if self.loaded.get(user.id) is before[user.id] and user != before[user.id]:
-                self._replace(user)
+                self._replace(self._recent_changes.get(user.id, user))
 
     def _replace(self, user: User) -> None:
+        self._recent_changes.pop(user.id, None)
         self.loaded[user.id] = user
         self.version += 1

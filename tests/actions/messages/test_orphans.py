@@ -8,7 +8,7 @@ from hearth.actions.imports.convert_structure import find_conflicting_ids
 from hearth.actions.messages.files.assets import store_blob
 from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S, collect_blobs
 from hearth.core.messages.log import PURGE_MARKER
-from hearth.runtime.maintenance import purge_orphans
+from hearth.runtime.maintenance import purge_orphans, resume_purges
 from hearth.server.operator.alerts import ORPHANS_ALERT, check_orphans
 from tests.support.actions.app import ANN, GUILD, TEXT, AppHarness
 
@@ -32,7 +32,7 @@ async def test_an_interrupted_purge_is_finished(app: AppHarness, deleted: str):
     snapshot = await store.guild(GUILD)
     await store.commit([], [snapshot.guild if deleted == "guild" else snapshot.channels[TEXT]])
     unload_guild(app)
-    await app.run_job(purge_orphans)
+    await app.run_job(resume_purges)
     assert await app.log.channels() == []
     assert (await store.markers(PURGE_MARKER), await alerts(app)) == ({}, [])
 

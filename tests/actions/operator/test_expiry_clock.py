@@ -33,7 +33,7 @@ OTHER_JOBS = {
     "never returns; drafts use the expiry clock": ["imports"],
     "erases what has lost its owner, at any age": [
         "attachments", "copies", "claims", "objections", "orphaned-messages", "account-deletions",
-        "account-purges", "ban-sweeps", "direct-uploads",
+        "account-purges", "ban-sweeps", "channel-purges", "direct-uploads",
     ],
     "counts uptime": ["trim-journal", "temporary-members"],
     "must be punctual, and keeps the content": [

@@ -1,7 +1,8 @@
-"""An export or a purge reaches every SQL row through an index."""
+"""An export, a purge or a takeover reaches every SQL row through an index."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -12,6 +13,8 @@ from hearth.actions.imports.claims.reassign_messages import sweep_all
 from hearth.actions.operator.export_contents import write_export
 from hearth.core.moderation.reports.models import QuotedMessage, Report
 from hearth.core.notifications.models import Decision
+from hearth.server.jobs import CLEANUP_JOBS, EMAIL_JOBS, LOG_JOBS
+from hearth.server.scheduler import JobScope
 from hearth.store.sql.database import SqlConnection, Value
 from hearth.store.sql.migrate import load_migrations, split_statements
 from hearth.store.sql.postgres import PostgresConnection, PostgresEngine
@@ -25,24 +28,34 @@ from tests.support.actions.push import DeviceEnv
 QUEUES = {"author_sweeps"}
 """Tables that hold only unfinished work."""
 
+WORK_LISTS = QUEUES | {"alerts", "ban_sweeps", "cursors", "guild_exports", "harvests", "objections"}
+WORK_LISTS |= {"open_polls", "origins", "retention_rules"}
+"""Tables with a row for each piece of a job's work, as opposed to each account or channel."""
+
+SERVICES = {"unread", "attachments", "search", "crossposts", "notifications", "copies", "imports"}
+SERVICES |= {"alerts", "digests"}
+"""Jobs that never return."""
+
+COORDINATOR_SWEEPS = {"old-rows", "scrub"}
+"""Hourly passes over the whole server."""
+
+PARTIAL_INDEXES = re.findall(
+    r"INDEX (\w+) ON [^;]+WHERE", "".join(migration.sql for migration in load_migrations())
+)
+
 
 def scanned_tables(connection: SqlConnection, sql: str, parameters: Sequence[Value]) -> set[str]:
     if isinstance(connection, SqliteConnection):  # Its plans include cascading deletes.
         plan = "\n".join(row[3] for row in connection.all(f"EXPLAIN QUERY PLAN {sql}", parameters))
+        plan = re.sub(rf"SCAN .* INDEX ({'|'.join(PARTIAL_INDEXES)})\b", "", plan)
         subqueries = {"json_each", "v", *re.findall(r"(?:CO-ROUTINE|MATERIALIZE) (\w+)", plan)}
         return {*re.findall(r"SCAN ([a-z_]+)", plan)} - subqueries
     connection.execute("SET LOCAL enable_seqscan = off")
     return {*re.findall(r"Seq Scan on (\w+)", str(connection.all(f"EXPLAIN {sql}", parameters)))}
 
 
-async def test_exports_and_purges_scan_no_table(app: AppHarness, tmp_path: Path) -> None:
-    await Scene(app).write()
-    await DeviceEnv(app).add(BOB)
-    await app.call("create_application", BOB, {"name": "helper"})
-    imported = await ImportedGuild.open(app)
-    await imported.write(EVE)
-    await imported.steer("assign", BOB)
-    await app.run_job(sweep_all)
+@contextmanager
+def record_statements() -> Generator[dict[str, Sequence[Value]]]:
     statements: dict[str, Sequence[Value]] = {}
 
     def recording(method: Any) -> Any:
@@ -65,6 +78,36 @@ async def test_exports_and_purges_scan_no_table(app: AppHarness, tmp_path: Path)
             patch.setattr(kind, "bulk", recording_bulk(kind.bulk))
             for name in ("execute", "one", "all"):
                 patch.setattr(kind, name, recording(getattr(kind, name)))
+        yield statements
+
+
+async def test_a_takeover_scans_no_large_table(app: AppHarness, tmp_path: Path) -> None:
+    runtime: Any = app.leader
+    runtime.settings.data = tmp_path
+    jobs = [j for j in (*LOG_JOBS, *CLEANUP_JOBS, *EMAIL_JOBS) if j.scope is not JobScope.PROCESS]
+    with record_statements() as statements:
+        for job in jobs:
+            if job.recover is not None:
+                await job.recover(runtime, runtime.jobs.partitions)
+            if job.run is not None and job.name not in SERVICES | COORDINATOR_SWEEPS:
+                await job.run(runtime)
+    scans = await runtime.metadata._database.write(
+        lambda c: {sql: scanned_tables(c, sql, values) for sql, values in statements.items()}
+    )
+    assert any("FROM members" in sql for sql in statements)
+    found = [f"{tables}: {sql}" for sql, tables in scans.items() if tables - WORK_LISTS]
+    assert not found, "\n".join(found)
+
+
+async def test_exports_and_purges_scan_no_table(app: AppHarness, tmp_path: Path) -> None:
+    await Scene(app).write()
+    await DeviceEnv(app).add(BOB)
+    await app.call("create_application", BOB, {"name": "helper"})
+    imported = await ImportedGuild.open(app)
+    await imported.write(EVE)
+    await imported.steer("assign", BOB)
+    await app.run_job(sweep_all)
+    with record_statements() as statements:
         await write_export(app.leader_of(BOB), BOB, tmp_path / "export.zip")
         await operate(app, "delete_user", user=str(BOB), purge=True)
         if app.leader.log.lookup is not None:  # Otherwise, it reads the whole guild.

@@ -355,3 +355,16 @@ async def test_a_batch_that_timed_out_is_stored_once(
             valkey.process.send_signal(signal.SIGCONT)
         await user.broker.publish(7, 1, batch)
         assert await user.broker.read(ONE, before) == [b"during"]
+
+
+async def test_a_batch_that_a_former_primary_took_is_appended_again(tmp_path: Path) -> None:
+    entry = Publication(Topic("aggregate", 1), 0, b"once")
+    with Valkey(tmp_path) as server:
+        for _ in range(2):
+            broker = ValkeyBroker(parse_valkey_url(address(server.port)), bytes(32))
+            [position] = await broker.publish(1, 1, [entry])
+            assert await broker.read(entry.topic, Position(position.generation, 0)) == [b"once"]
+            await broker.close()
+            server.ask("SAVE")
+            server.kill()
+            server.start()

@@ -61,7 +61,7 @@ class FailoverChecks:
         self._announced_rows: dict[int, int] = {}
         gateway.hub.unverified.verify = self._joins.verify
         broadcast.on_takeover, broadcast.on_progress = self._on_takeover, self._on_progress
-        broadcast.reload_hooks.insert(0, partial(reload_tokens, gateway))
+        broadcast.reload_tokens = partial(reload_tokens, gateway)
         broadcast.loss_hooks.append(self._drop_everything)
         router.leader_change_hooks.append(self._on_leader_change)
 
@@ -151,6 +151,7 @@ class FailoverChecks:
         lost = {topic for topic in gaps if topic.kind == USER and self._is_durable}
         if BROADCAST in gaps:
             await reload_tokens(self._gateway)  # Even an acknowledged revocation can be lost here.
+        if BROADCAST in gaps or self._is_durable:  # The leader's checkpoints may be outdated.
             self._broadcast.refresh_soon()
         by_leader = defaultdict[object, list[Replica]](list)
         for topic in (topic for topic in gaps if topic.kind == AGGREGATE):

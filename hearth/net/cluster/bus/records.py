@@ -129,6 +129,8 @@ class TakenOver(_Record, tag=8):
     epochs: dict[int, int]
     unrecoverable: list[int]
     """The partitions whose unpublished messages are unknown."""
+    user_ids: set[int] | None = None
+    """The users whose profile or tokens it may have changed without a broadcast, if known."""
 
 
 class Progress(_Record, tag=9):

@@ -9,8 +9,8 @@ import asyncio
 import logging
 import time
 from collections import defaultdict
-from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping, Sequence, Set
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Mapping, Sequence, Set
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext, suppress
 from functools import partial
 from typing import TypeVar
 
@@ -19,10 +19,12 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
+from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.ports.broker import RETENTION_S, Broker
 from hearth.core.ports.cache import CacheEntry
 from hearth.core.ports.errors import StorageUnavailableError
+from hearth.net.cluster.bus.broadcast import changed_user_ids
 from hearth.net.cluster.bus.leader_bus import ClusterBus
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import (
@@ -62,6 +64,8 @@ class Checkpoint(Struct, array_like=True):
     """The journal is published at least up to this row."""
     committing: list[int]
     """Aggregates that may have an unpublished SQL transaction."""
+    user_ids: list[int] | None = None
+    """Users of any partition whose profile or tokens may have an unpublished change."""
 
 
 class BusRecovery:
@@ -80,13 +84,14 @@ class BusRecovery:
         self._lost_at: dict[int, float] = {}
         """When partitions were found to be unrecoverable."""
         self._committing: list[int] = []
+        self._changing_users: list[int] = []
         self._changed: set[int] = set()
         self._lock = asyncio.Lock()
         self._wake = asyncio.Event()
         bus.on_row = self._changed.add
         runtime.on_loaded = self._on_loaded
         if is_durable:
-            runtime.commit_guard = self._guard_commit
+            runtime.commit_guard, runtime.account_guard = self._guard_commit, self._guard_accounts
         partitions = runtime.partitions
         partitions.acquiring.insert(0, self._acquire)
         partitions.acquired.append(self._on_acquired)
@@ -144,15 +149,28 @@ class BusRecovery:
     def _checkpoint(self, partition: int) -> Checkpoint:
         base = self._inherited.get(partition) or Checkpoint(self._bus.rows[partition], [])
         committing = [each for each in self._committing if partition_of(each) == partition]
-        return Checkpoint(base.row, base.committing + committing)
+        return Checkpoint(base.row, base.committing + committing, [*self._changing_users])
+
+    def _guard_commit(self, aggregate_id: int) -> AbstractAsyncContextManager[None]:
+        """Keep an aggregate in its checkpoint from before a transaction until it is published."""
+        return self._guard(partition_of(aggregate_id), self._committing, [aggregate_id])
+
+    def _guard_accounts(self, commit: Commit) -> AbstractAsyncContextManager[None]:
+        """Do the same for a commit's users. Any checkpoint will do, because all are taken over."""
+        user_ids, led = changed_user_ids(commit), self._bus.rows
+        if not user_ids or not led:
+            return nullcontext()
+        own = partition_of(commit.aggregate_id)
+        return self._guard(own if own in led else min(led), self._changing_users, user_ids)
 
     @asynccontextmanager
-    async def _guard_commit(self, aggregate_id: int) -> AsyncGenerator[None]:
-        """Keep an aggregate in its checkpoint from before a transaction until it is published."""
+    async def _guard(
+        self, partition: int, pending: list[int], ids: Collection[int]
+    ) -> AsyncGenerator[None]:
         if not self._bus.publisher.is_available:
             raise bus_unavailable()
-        self._committing.append(aggregate_id)
-        self._changed.add(partition_of(aggregate_id))
+        pending.extend(ids)
+        self._changed.add(partition)
         try:
             try:
                 async with asyncio.timeout(SAVE_TIMEOUT_S):
@@ -161,8 +179,9 @@ class BusRecovery:
                 raise bus_unavailable() from None
             yield
         finally:
-            self._committing.remove(aggregate_id)
-            self._changed.add(partition_of(aggregate_id))
+            for id in ids:
+                pending.remove(id)
+            self._changed.add(partition)
             self._wake.set()
 
     # Takeover
@@ -180,7 +199,7 @@ class BusRecovery:
             recovered = await asyncio.gather(*map(_retry, attempts))
             lost = [each for each, is_ok in zip(failed, recovered, strict=True) if not is_ok]
             self._lost_at |= dict.fromkeys(lost, time.monotonic())
-            bus.publisher.add(BROADCAST, TakenOver(0, failed, lost))
+            bus.publisher.add(BROADCAST, TakenOver(0, failed, lost, _changing_users(saved)))
             logger.info(
                 "bus recovered partitions=%d unrecoverable=%d aggregates=%d",
                 len(failed),
@@ -246,6 +265,8 @@ class BusRecovery:
         for table in self._bus.epochs, self._bus.rows, self._inherited_rows, self._lost_at:
             for partition in partitions:
                 table.pop(partition, None)
+        if self._changing_users:
+            self.save_all_soon()
 
     async def find_missed(self, rows: Mapping[int, int]) -> dict[int, list[Replayed]]:
         """Return what earlier leaders stored after a worker's last row of each aggregate."""
@@ -269,6 +290,17 @@ class BusRecovery:
 
         await asyncio.gather(*map(find, behind))
         return missed
+
+
+def _changing_users(checkpoints: Sequence[bytes | None]) -> set[int] | None:
+    """Return the users in a failed leader's checkpoints, or None if some are unknown."""
+    user_ids: set[int] = set()
+    for saved in checkpoints:
+        found = None if saved is None else msgspec.msgpack.decode(saved, type=Checkpoint).user_ids
+        if found is None:
+            return None
+        user_ids.update(found)
+    return user_ids
 
 
 def _name(partition: int) -> bytes:

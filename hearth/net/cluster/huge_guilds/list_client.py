@@ -14,7 +14,6 @@ from hearth.core.commits import Commit
 from hearth.core.errors import ApiError
 from hearth.core.guilds.member_lists import member_list_id, visibility_key
 from hearth.core.operations import OPERATIONS, SYSTEM
-from hearth.core.users.models import User
 from hearth.core.users.subscriptions import MemberListEvent, MemberListPoll, RemoteSubscription
 from hearth.core.visibility import VisibilityIndex
 from hearth.net.gateway.hub import Hub
@@ -64,9 +63,7 @@ class MemberListClient:
     ) -> None:
         if not self._pollers or not (commit.save or commit.delete):
             return
-        if any(isinstance(row, User) for row in commit.save):
-            self._wake_all()
-        elif poller := self._pollers.get(commit.aggregate_id):
+        if poller := self._pollers.get(commit.aggregate_id):
             poller.wake()
 
     def _on_presences(self, changes: TableChanges | None) -> None:

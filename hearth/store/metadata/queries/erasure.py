@@ -94,7 +94,8 @@ class ErasureQueries(BaseQueries):
 
     async def objecting_authors(self) -> list[ImportedAuthor]:
         subquery = "SELECT o.state FROM objections o WHERE o.mark = imported_authors.mark"
-        return await self._many(AUTHORS, f"WHERE state < ({subquery})")
+        has_objected = "mark IN (SELECT mark FROM objections)"
+        return await self._many(AUTHORS, f"WHERE {has_objected} AND state < ({subquery})")
 
     async def redact_user(self, user_id: int, *, purge: bool) -> None:
         def write(connection: SqlConnection) -> None:

@@ -2,9 +2,10 @@
 
 from typing import Any
 
+from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.guilds.members import Member
 from hearth.core.users.models import User
-from hearth.store.metadata.base import BaseQueries
+from hearth.store.metadata.base import BaseQueries, in_partitions
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
 from hearth.store.sql.database import SqlConnection
@@ -63,8 +64,9 @@ def _read_page(connection: SqlConnection, guild_id: int, after: int) -> list[lis
 class MemberQueries(BaseQueries):
     """Queries for memberships."""
 
-    async def temporary_members(self) -> list[Member]:
-        return await self._many(MEMBERS, "WHERE temporary = 1 AND roles = '[]'")
+    async def temporary_members(self, partitions: PartitionFilter = None) -> list[Member]:
+        led = " OR ".join(in_partitions(column, partitions) for column in ("guild_id", "user_id"))
+        return await self._many(MEMBERS, f"WHERE temporary = 1 AND roles = '[]' AND ({led})")
 
     async def temporary_memberships(self, user_ids: list[int]) -> list[Member]:
         marks = ", ".join("?" * len(user_ids))

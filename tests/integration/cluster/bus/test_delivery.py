@@ -7,7 +7,7 @@ import pytest
 from hearth.actions.users.read_marks import ReadMark, save_read_marks
 from hearth.core.guilds.members import Member
 from hearth.core.ports.broker import RETENTION_S, Publication
-from hearth.net.cluster.bus import subscriber
+from hearth.net.cluster.bus import sent_log, subscriber
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
     BROADCAST,
@@ -73,8 +73,13 @@ async def test_gaps_and_lost_tails_are_filled(
 
 @pytest.mark.parametrize("loss", ["expired", "emptied", "evicted while empty", "newer version"])
 async def test_a_loss_ends_the_session(
-    cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient, loss: str
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+    loss: str,
 ) -> None:
+    monkeypatch.setattr(sent_log, "MAX_BYTES", 0)  # The leaders cannot resend anything.
     worker.broker.cut()
     await cluster.leader.say("one")
     await cluster.leader.call("update_my_user", BOB, {"global_name": "Robert"})

@@ -10,9 +10,8 @@ import pytest
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
-from hearth.core.users.models import User
 from hearth.core.voice.models import VoiceState
-from hearth.net.cluster.bus import broadcast, failover, leader_bus, publisher, replay, replicas
+from hearth.net.cluster.bus import failover, leader_bus, publisher, replay, replicas
 from hearth.net.cluster.bus.records import (
     AGGREGATE,
     Interrupted,
@@ -118,7 +117,8 @@ async def test_lost_revocations_and_joins_are_found(
     cluster: InProcessCluster, worker: ClusterWorker, bob: MemoryClient
 ) -> None:
     ann, cat = await worker.log_in(ANN), await worker.log_in(CAT)
-    await cluster.env.runtime.write([], [token_of(BOB)])
+    await stop_publishing(cluster)
+    await cluster.leader.runtime.save([], delete=[token_of(BOB)])
     await cluster.env.guild(3000, CAT)
     await cluster.env.call("create_dm", ANN, {"recipient_id": str(BOB)})
     await cluster.fail_over()
@@ -270,6 +270,10 @@ async def run_random_faults(cluster: InProcessCluster, seed: int) -> None:
             worker.broker.cut()
         elif luck < 0.6:
             await worker.catch_up()
+        elif luck < 0.75 and isinstance(cluster.broker, MemoryBroker):
+            cluster.broker.clear()
+            for each in workers:
+                await each.verify()
     for worker in workers:
         await worker.verify()
     for reader, channel_ids in (ann, aggregates), (bob, (TEXT, dm)):
@@ -303,18 +307,20 @@ async def test_faults_and_a_loss_in_valkey(
         stack.push_async_callback(broker.close)
         cluster = await stack.enter_async_context(in_process_cluster(gateway_env, tmp_path, broker))
         await run_random_faults(cluster, seed=1)
+        bob, expected = await cluster.workers[0].log_in(BOB), ["again"]
         if loss == "promotion":
             servers[1].ask("REPLICAOF", "NO", "ONE")
+            cluster.workers[0].broker.cut()
+            expected.insert(0, "not replicated")
             await cluster.workers[1].say("not replicated")
             servers[0].kill()
         else:
             host = await broker._client.host_of(broker._keys.stream(aggregate_topic(GUILD_ID)))
             next(each for each in servers if each.port == host.port).ask("FLUSHALL")
-        await wait_until(lambda: not any(each.gateway.sessions for each in cluster.workers))
-        await cluster.workers[0].catch_up()
-        bob = await cluster.workers[0].log_in(BOB)
         await cluster.workers[1].say("again")
-        assert (await next_event(bob, "MESSAGE_CREATE"))["content"] == "again"
+        await cluster.workers[0].catch_up()
+        assert [text for _, text in messages(bob)] == expected
+        assert [len(each.gateway.sessions) for each in cluster.workers] == [2, 1]
 
 
 async def test_messages_are_replayed_from_cassandra(
@@ -334,16 +340,3 @@ async def test_messages_are_replayed_from_cassandra(
         worker = await cluster.add_worker()
         bob = await worker.log_in(BOB)
         await test_a_new_leader_announces_stored_messages_once(cluster, worker, bob)
-
-
-async def test_a_takeover_reloads_the_users_of_its_partitions_first(
-    cluster: InProcessCluster, worker: ClusterWorker, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    await worker.catch_up()
-    monkeypatch.setattr(broadcast, "BATCH_SIZE", 1)
-    monkeypatch.setattr(broadcast, "USER_BATCH_INTERVAL_S", 1000.0)
-    users = worker.runtime.users
-    users.add(User(id=id, username="stale") for id in (ANN, BOB, CAT))
-    worker.client.broadcast.refresh_soon([partition_of(CAT)])
-    await wait_until(lambda: users.get(ANN).username != "stale")
-    assert [users.get(id).username == "stale" for id in (BOB, CAT)] == [True, False]

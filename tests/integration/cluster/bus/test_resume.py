@@ -10,7 +10,7 @@ from hearth.core.operations import Principal
 from hearth.core.permissions import P
 from hearth.net.cluster.bus.digests import writer
 from hearth.net.cluster.huge_guilds import replicas
-from hearth.net.cluster.sessions import journal, mailbox, service
+from hearth.net.cluster.sessions import journal, locations, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
 from hearth.net.gateway import ready
 from tests.support.harness import wait_until
@@ -259,6 +259,7 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
     await old.leave()
     if loss == "flush":
         cluster.broker.clear()
+        await new.catch_up()
         await pass_time(cluster, mailbox.HEARTBEAT_TTL_S)
     elif loss == "unpublished kick":
         await User.at(new, ANN)  # Her replica must not vouch for this takeover.
@@ -272,6 +273,36 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
     await new.say("secret")
     assert await bob.resume(new) == (4004 if loss == "token" else 9)
     assert (bob.texts(), new.gateway.sessions) == (["before"], {})
+
+
+@pytest.mark.parametrize("how", ["running", "drain", "crash"])
+@pytest.mark.parametrize("is_location_stale", [False, True])
+async def test_a_session_moves_after_the_broker_lost_its_records(
+    cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch, how: str, is_location_stale: bool
+) -> None:
+    for name in "REPLY_TIMEOUT_S", "RETRY_DELAY_S", "HEARTBEAT_INTERVAL_S":
+        monkeypatch.setattr(service, name, 0.02)
+    old, new = await add_worker(cluster), await add_worker(cluster)
+    bob, values = await User.at(old), cluster.broker._values
+    key = locations.GROUP, bob.session_id.encode()
+    assert await bob.resume(new) == "RESUMED"
+    stale = values[key]
+    assert await bob.resume(old) == "RESUMED"
+    claim = values[key][0]
+    old.broker.muted = {"aggregate"}
+    await new.say("lost")
+    cluster.broker.clear()
+    if is_location_stale:
+        values[key] = stale
+    if how == "crash":
+        await old.catch_up()
+        await wait_until(lambda: values.get(key, stale)[0] == claim)
+        await wait_until(lambda: (journal.JOURNAL, b"%d" % old.sessions._worker) in values)
+    if how != "running":
+        await old.leave(how)
+    await new.say("later")
+    assert await bob.resume(new) == "RESUMED"
+    assert bob.texts() == ["lost", "later"]
 
 
 async def test_a_replica_that_outlived_an_interrupted_commit_vouches_for_the_stream(
