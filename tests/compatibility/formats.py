@@ -52,6 +52,7 @@ from hearth.core.users.settings import ReadStateObject
 from hearth.net.admin_server import AdminRequest
 from hearth.net.cluster.bus.records import Entry as BusEntry
 from hearth.net.cluster.bus.recovery import Checkpoint as BusCheckpoint
+from hearth.net.cluster.bus.repair import ResendRequest
 from hearth.net.cluster.leader_discovery import ClusterView, WorkerLoad
 from hearth.net.cluster.presence.relay import OriginReport, RelayNotice
 from hearth.net.cluster.protocol import ProcessIdentity, ReplicaSeed, Request, Response, Welcome
@@ -178,6 +179,7 @@ FORMATS: dict[str, object] = {
     "cluster_identity": ServerIdentity,
     "cluster_process": ProcessIdentity,
     "cluster_replica_seed": ReplicaSeed,
+    "resend_request": ResendRequest,
     "cluster_request": Request,
     "cluster_response": Response,
     "cluster_load": WorkerLoad,

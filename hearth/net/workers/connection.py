@@ -73,6 +73,8 @@ class FrameKind(IntEnum):
     """Fetch an aggregate once, possibly with only some of its members."""
     MISSED = 41
     """Return the messages that were lost with an earlier leader and the broker."""
+    SYNC = 42
+    """Reserved: leaders of earlier versions send it to each other."""
     RESEND = 50
     """Return recently published entries that the broker has lost."""
 

@@ -84,7 +84,8 @@ class OperatorQueries(BaseQueries):
         columns = ["u.id", "u.username", "a.disabled", "m.verified_at_ms"]
         source = (
             "FROM accounts a JOIN users u ON u.id = a.user_id"
-            " LEFT JOIN mail_addresses m ON m.user_id = u.id WHERE a.operator = 1 ORDER BY a.user_id"
+            " LEFT JOIN mail_addresses m ON m.user_id = u.id WHERE a.operator = 1"
+            " ORDER BY a.user_id"
         )
         rows = await self._database.read(lambda c: c.bulk(columns, source))
         return [OperatorListRow(id, name, state, at is not None) for id, name, state, at in rows]
