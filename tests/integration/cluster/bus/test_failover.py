@@ -26,7 +26,7 @@ from hearth.store.broker.memory import MemoryBroker
 from hearth.store.broker.valkey import ValkeyBroker
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
-from tests.support.harness import WAIT_TIMEOUT_S, wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, reserve_port, wait_until
 from tests.support.integration.bus import (
     ClusterLeader,
     ClusterWorker,
@@ -300,7 +300,24 @@ async def test_random_faults_lose_and_double_nothing(cluster: InProcessCluster, 
     await run_random_faults(cluster, seed)
 
 
-@pytest.mark.parametrize("loss", ["flush", "promotion", "shard"])
+async def fail_over_shard(
+    stack: AsyncExitStack, folder: Path, shards: list[Valkey], port: int
+) -> None:
+    """Give the shard at a port a replica, and promote that after killing the primary."""
+    [old], bus_port = [each for each in shards if each.port == port], reserve_port()
+    new = stack.enter_context(
+        Valkey(folder, "--cluster-enabled", "yes", "--cluster-port", bus_port)
+    )
+    for shard in shards:
+        shard.ask("CLUSTER", "MEET", "127.0.0.1", new.port, bus_port)
+    await wait_until(lambda: "cluster_state:ok" in str(new.ask("CLUSTER", "INFO")))
+    new.ask("CLUSTER", "REPLICATE", old.ask("CLUSTER", "MYID"))
+    await wait_until(lambda: new.ask("INFO")["master_link_status"] == "up")
+    old.kill()
+    new.ask("CLUSTER", "FAILOVER", "TAKEOVER")
+
+
+@pytest.mark.parametrize("loss", ["flush", "promotion", "switchover", "shard"])
 async def test_faults_and_a_loss_in_valkey(
     gateway_env: GatewayEnv, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, loss: str
 ) -> None:
@@ -324,9 +341,14 @@ async def test_faults_and_a_loss_in_valkey(
             expected.insert(0, "not replicated")
             await cluster.workers[1].say("not replicated")
             servers[0].kill()
-        else:
+        elif loss == "switchover":  # The old primary keeps its subscribers.
+            servers[1].ask("REPLICAOF", "NO", "ONE")
+            servers[0].ask("REPLICAOF", "127.0.0.1", servers[1].port)
+        elif loss == "shard":
             host = await broker._client.host_of(broker._keys.stream(aggregate_topic(GUILD_ID)))
-            next(each for each in servers if each.port == host.port).ask("FLUSHALL")
+            await fail_over_shard(stack, tmp_path, servers, host.port)
+        else:
+            servers[0].ask("FLUSHALL")
         await cluster.workers[1].say("again")
         await cluster.workers[0].catch_up()
         assert [text for _, text in messages(bob)] == expected
