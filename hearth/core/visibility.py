@@ -12,6 +12,9 @@ from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Guild, Snapshot
 from hearth.core.permissions import P
 
+_NOBODY = frozenset[int]()
+"""Shared, because each empty set takes 216 bytes."""
+
 
 class PermissionTable(Struct, frozen=True):
     """One permission in the channels where it matters.
@@ -87,11 +90,12 @@ def build_visibility(snapshot: Snapshot) -> VisibilityIndex:
         owner_id=snapshot.required_guild.owner_id,
         administrators=frozenset(
             role.id for role in snapshot.roles.values() if role.permissions & P.ADMINISTRATOR
-        ),
+        )
+        or _NOBODY,
         view=_build_table(snapshot, channel_ids, P.VIEW_CHANNEL, -1),
         connect=_build_table(snapshot, channel_ids, P.CONNECT, voice),
         voice=voice,
-        special_users=frozenset(special_users | sponsors.keys()),
+        special_users=frozenset(special_users | sponsors.keys()) or _NOBODY,
         sponsors=sponsors,
     )
 

@@ -209,6 +209,7 @@ def decode_snapshot(frame: bytes) -> Snapshot | None:
     # The structs are frozen, but not shared yet.
     for id, channel in snapshot.channels.items():
         force_setattr(channel, "id", id)
+        force_setattr(channel, "parent_id", values.setdefault(channel.parent_id, channel.parent_id))
         force_setattr(channel, "guild_id", values.setdefault(channel.guild_id, channel.guild_id))
     for _, member in _rows(parts["members"], Member):
         force_setattr(member, "guild_id", values.setdefault(member.guild_id, member.guild_id))

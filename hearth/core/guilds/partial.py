@@ -1,6 +1,6 @@
 """Partial replicas: in a cluster, a worker holds only some members of a guild."""
 
-from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager
 from hashlib import blake2b
 
@@ -89,24 +89,29 @@ def members_required_by(entities: Iterable[object]) -> Iterator[int]:
             yield entity.user_id
 
 
+def find_bots(snapshot: Snapshot) -> set[int]:
+    """Return the members that are bots, which every replica holds."""
+    # An interaction token names its bot, but only the operation's scope can read it.
+    return {user.id for user in map(snapshot.users.get, snapshot.members) if user and user.bot}
+
+
 def required_members(snapshot: Snapshot) -> set[int]:
-    """Return the members that every replica holds, whoever it serves."""
+    """Return the other members that every replica holds, whoever it serves."""
     tables = (
         snapshot.voice_states,
         snapshot.integrations,
         snapshot.scheduled_events,
         snapshot.webhooks,
     )
-    # An interaction token names its bot, but only the operation's scope can read it.
-    bots = {user.id for user in map(snapshot.users.get, snapshot.members) if user and user.bot}
-    return bots.union(*(members_required_by(table.values()) for table in tables))
+    return set[int]().union(*(members_required_by(table.values()) for table in tables))
 
 
-def replica_snapshot(snapshot: Snapshot | None) -> Snapshot | None:
-    """Return the part of a leader's snapshot with which a worker's replica begins."""
+def replica_snapshot(snapshot: Snapshot | None, user_ids: Set[int]) -> Snapshot | None:
+    """Return the snapshot with which a replica begins. `user_ids` must include the bots."""
     if snapshot is None or snapshot.summary is None:
         return snapshot
-    members = {i: snapshot.members[i] for i in required_members(snapshot) if i in snapshot.members}
+    kept = required_members(snapshot) | user_ids
+    members = {i: snapshot.members[i] for i in kept if i in snapshot.members}
     return replace(snapshot, members=members, presences={}, is_partial=True)
 
 

@@ -57,39 +57,43 @@ class ChannelHeadCache:
     """The methods of `MessageLog` that READY and events use."""
 
     def __init__(self) -> None:
-        self._heads: dict[int, ChannelHead] = {}
-        self._recent: set[int] = set()
-        """Channels that were updated since `prune`. Their snapshot may still be on its way."""
+        self._recent: dict[int, ChannelHead] = {}
+        """Heads that were updated since `prune`. Their snapshot may still be on its way."""
+        self._older: dict[int, ChannelHead] = {}
+
+    def _get(self, channel_id: int) -> ChannelHead:
+        return self._recent.get(channel_id) or self._older.get(channel_id, _EMPTY)
 
     def update_heads(self, heads: Iterable[ChannelHead]) -> None:
         """Store the heads sent by the leader."""
         for head in heads:
-            pins = self._heads.get(head.channel_id, _EMPTY).pins if head.pins is None else head.pins
-            self._heads[head.channel_id] = msgspec.structs.replace(head, pins=pins or None)
-            self._recent.add(head.channel_id)
+            pins = self._get(head.channel_id).pins if head.pins is None else head.pins
+            self._recent[head.channel_id] = msgspec.structs.replace(head, pins=pins or None)
 
     def prune(self, replicas: Iterable[Snapshot]) -> None:
         """Drop the heads of channels that no replica has."""
-        needed, self._recent = self._recent.union(*map(channel_ids_of, replicas)), set()
-        self._heads = {i: head for i, head in self._heads.items() if i in needed}
+        older, needed = self._older, chain.from_iterable(map(channel_ids_of, replicas))
+        self._older = {i: older[i] for i in needed if i in older}
+        self._older |= self._recent
+        self._recent = {}
 
     def last_id(self, channel_id: int) -> int | None:
         """Return the ID of the newest message of a channel."""
-        return self._heads.get(channel_id, _EMPTY).last_id
+        return self._get(channel_id).last_id
 
     def channel_version(self, channel_id: int) -> int:
         """Return the cache key of a channel's content, or 0."""
-        return self._heads.get(channel_id, _EMPTY).version
+        return self._get(channel_id).version
 
     async def pins(self, channel_id: int) -> list[tuple[int, int]]:
         """Return the time and the message of each pin, newest first."""
-        return [*(self._heads.get(channel_id, _EMPTY).pins or ())]
+        return [*(self._get(channel_id).pins or ())]
 
     def is_pinned(self, channel_id: int, id: int) -> bool:
         """Return whether a message is pinned."""
-        return any(pinned == id for _, pinned in self._heads.get(channel_id, _EMPTY).pins or ())
+        return any(pinned == id for _, pinned in self._get(channel_id).pins or ())
 
     def last_pin_ms(self, channel_id: int) -> int | None:
         """Return the time of a channel's newest pin."""
-        pins = self._heads.get(channel_id, _EMPTY).pins
+        pins = self._get(channel_id).pins
         return pins[0][0] if pins else None

@@ -270,7 +270,7 @@ class LeaderService:
             case FrameKind.HEADS:
                 return await handle_heads(runtime.log, payload)
             case FrameKind.SNAPSHOT:
-                return _encode(self._seed(await self._load(aggregate_id)))
+                return _encode(self._seed(await self._load(aggregate_id), int.from_bytes(payload)))
             case FrameKind.COPY:
                 aggregate = await self._load(aggregate_id)
                 members = _decode(payload, type=set[int] | None)
@@ -333,8 +333,10 @@ class LeaderService:
             await self._load(aggregate_id)
             await throttle_since(started_at)
 
-    def _seed(self, aggregate: Aggregate) -> ReplicaSeed:
-        bus, snapshot = self._network.bus, replica_snapshot(aggregate.snapshot)
+    def _seed(self, aggregate: Aggregate, user_id: int) -> ReplicaSeed:
+        bus, snapshot = self._network.bus, aggregate.snapshot
+        if snapshot is not None and snapshot.summary is not None:
+            snapshot = replica_snapshot(snapshot, {user_id, *aggregate.member_cache.bots(snapshot)})
         return ReplicaSeed(
             rpc.encode_snapshot(snapshot, bus.qualify(aggregate.id, aggregate.version)),
             bus.next_sequence(aggregate.id),

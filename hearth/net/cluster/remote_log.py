@@ -58,15 +58,15 @@ class RemoteLog(ChannelHeadCache):
 
     async def load_heads(self, channel_ids: Collection[int]) -> None:
         """Learn the heads of channels that no snapshot has."""
-        before = {channel_id: self._heads.get(channel_id) for channel_id in channel_ids}
+        before = {channel_id: self._get(channel_id) for channel_id in channel_ids}
         if not before:
             return
         heads = await self._ask(min(before), [*before], list[ChannelHead], FrameKind.HEADS)
         for head in heads:
             # The response isn't ordered with commits. It must not undo one, or validate a page.
-            known = self._heads.get(head.channel_id)
-            if known is None or known is before[head.channel_id]:
-                self.update_heads([replace(head, version=known.version if known else 0)])
+            known = self._get(head.channel_id)
+            if not known.channel_id or known is before[head.channel_id]:
+                self.update_heads([replace(head, version=known.version)])
 
     async def page(
         self, channel_id: int, limit: int, *, before: int | None = None, after: int | None = None

@@ -7,6 +7,7 @@ from msgspec import Raw, Struct
 
 from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
+from hearth.core.guilds.partial import find_bots
 from hearth.core.users.models import User
 from hearth.runtime.caches.users import UserCache
 
@@ -42,6 +43,7 @@ class _Derived(Struct, gc=False):
     """Results that hold for one snapshot. Any commit that changes a member replaces it."""
 
     snapshot: Snapshot
+    bots: set[int] | None = None
     sorted_ids: list[int] | None = None
     with_role_or_nick: dict[int, Member] | None = None
     validated: dict[int, tuple[int, list[int]]] = {}
@@ -73,6 +75,13 @@ class MemberCache:
         rendered = Raw(msgspec.json.encode(member_object(member, user)))
         self._json[member.user_id] = _MemberJson(member, user, rendered)
         return rendered
+
+    def bots(self, snapshot: Snapshot) -> set[int]:
+        """Return the members that are bots."""
+        derived = self._derive(snapshot)
+        if derived.bots is None:
+            derived.bots = find_bots(snapshot)
+        return derived.bots
 
     def sorted_ids(self, snapshot: Snapshot) -> list[int]:
         """Return the user IDs of all members in ascending order."""

@@ -9,10 +9,12 @@ MemberListPoller = Callable[[Aggregate, MemberListPoll], Awaitable[list[MemberLi
 
 
 class HugeGuildServices:
-    """Both are None outside a cluster."""
+    """These are unused outside a cluster."""
 
     def __init__(self) -> None:
         self.load_member: Callable[[int, int], Awaitable[Aggregate]] | None = None
         """In a worker, returns a guild's replica that has a user if they are a member."""
+        self.loading_for: dict[int, int] = {}
+        """By guild, a user to include in a new replica, which saves a round trip."""
         self.poll_member_lists: MemberListPoller | None = None
         """Set in a leader."""

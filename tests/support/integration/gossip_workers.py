@@ -5,7 +5,7 @@ from collections.abc import Collection
 from typing import Any
 
 from hearth.core.guilds.models import Snapshot
-from hearth.core.guilds.partial import replica_snapshot
+from hearth.core.guilds.partial import find_bots, replica_snapshot
 from hearth.core.operations import OperationResult
 from hearth.net.gateway.connection import Gateway
 from hearth.runtime import rpc
@@ -45,7 +45,8 @@ class WorkerLink(InProcessRpc):
         self, aggregate_id: int, members: Collection[int] | None = None
     ) -> Snapshot | None:
         aggregate = await self._leader.load_aggregate(aggregate_id)
-        snapshot = replica_snapshot(aggregate.snapshot) if self._is_partial else aggregate.snapshot
+        if (snapshot := aggregate.snapshot) and self._is_partial:
+            snapshot = replica_snapshot(snapshot, find_bots(snapshot))
         return rpc.decode_snapshot(rpc.encode_snapshot(snapshot, aggregate.version))
 
 

@@ -176,6 +176,9 @@ class ReplicaFeed:
         replica.complete_from = min(replica.joins.values(), default=seed.sequence)
         replica.epoch, replica.joins = epoch_of(seed.sequence), {}
         replica.first_epoch = replica.epoch
+        for head in seed.heads:
+            if snapshot is not None and (channel := snapshot.channel(head.channel_id)):
+                head.channel_id = channel.id  # Equal IDs share one object.
         self._update_heads(replica, seed.heads)
         for record in early:
             is_due = replica.complete_from <= record.sequence < seed.sequence
@@ -197,7 +200,8 @@ class ReplicaFeed:
 
     async def _fetch(self, aggregate_id: int) -> tuple[ReplicaSeed, Snapshot | None]:
         """Return the leader's snapshot, once all earlier entries have arrived."""
-        response = await self._router.request(aggregate_id, FrameKind.SNAPSHOT)
+        user_id = self._runtime.huge_guilds.loading_for.get(aggregate_id, 0)
+        response = await self._router.request(aggregate_id, FrameKind.SNAPSHOT, user_id.to_bytes(8))
         await self._router.settle(aggregate_id, response)
         seed = msgspec.msgpack.decode(response.payload, type=ReplicaSeed)
         return seed, rpc.decode_snapshot(seed.snapshot)

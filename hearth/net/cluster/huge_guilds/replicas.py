@@ -15,6 +15,7 @@ from hearth.core.guilds.members import Member, member_object
 from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import (
     MemberRows,
+    find_bots,
     is_worth_filling,
     keep_rows,
     member_rows,
@@ -81,7 +82,6 @@ class PartialReplicas:
         with_all, remaining = ready.needs_all_members(session), iter(guild_ids)
         replicas: list[Aggregate] = []
         while batch := [*islice(remaining, MAX_CONCURRENT_LOADS)]:
-            await self._runtime.load_aggregates(batch)
             loads = (self.load_member(i, session.user_id, with_all=with_all) for i in batch)
             replicas += await asyncio.gather(*loads)
         return replicas
@@ -100,8 +100,13 @@ class PartialReplicas:
         self, guild_id: int, user_id: int, *, with_all: bool = False
     ) -> Aggregate:
         """Return a replica that has a user if they are a member, and then `with_all` others."""
+        loading_for = self._runtime.huge_guilds.loading_for
         while True:
-            replica = await self._runtime.load_aggregate(guild_id)
+            loading_for[guild_id] = user_id
+            try:
+                replica = await self._runtime.load_aggregate(guild_id)
+            finally:
+                loading_for.pop(guild_id, None)
             snapshot = replica.snapshot
             if snapshot is None or snapshot.summary is None:
                 return replica
@@ -219,7 +224,7 @@ class PartialReplicas:
         ):
             return
         self._set_partial(replica, is_partial=True)
-        needed = required_members(snapshot) | recent
+        needed = find_bots(snapshot) | required_members(snapshot) | recent
         kept = {
             user_id: member
             for user_id, member in snapshot.members.items()
