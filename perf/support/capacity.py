@@ -11,15 +11,19 @@ from typing import Any
 
 from hearth.core.ports.broker import RETENTION_S
 from hearth.net.cluster.bus.digests.writer import INTERVAL_S
-from hearth.net.gateway.member_lists.tracker import LARGE_GUILD_THRESHOLD
 from perf.support.evening.clients import MARK_DELAY_S
 from perf.support.evening.crowd import MENTION_SHARE, RATES, WATCHING_SHARE
-from perf.support.evening.dataset import FRIENDS, MIN_MENTIONS_ONLY_MEMBERS, TIERS
+from perf.support.evening.dataset import MIN_MENTIONS_ONLY_MEMBERS, TIERS
 
 ONLINE, GOAL_SERVERS = 10_000_000, 100
-SERVER_CORES, SERVER_GB = 64, 128
+SERVER_CORES, SERVER_GB = 12, 32
 UTILIZATION = 0.6
 CASSANDRA_REPLICAS = 3
+
+LOGIN_RATE = RATES["resume"] + RATES["reload"]
+"""Every reconnect is assumed to reach a worker that has none of the person's communities."""
+
+PRESENCE_RATE = 2 * (RATES["idle"] + LOGIN_RATE)
 
 INPUTS = (
     "scaleout.crowd",
@@ -40,12 +44,11 @@ Results = Mapping[str, Mapping[str, Any]]
 
 @dataclass
 class Traffic:
-    """What one person causes per second. The first four count arrivals at a process."""
+    """One person's load per second. The first three count arrivals at a worker."""
 
     events: float = 0
     digests: float = 0
     catch_ups: float = 0
-    presences: float = 0
     read_marks: float = 0
 
 
@@ -57,8 +60,6 @@ def workers_reached(sessions: float, workers: int) -> float:
 def traffic(workers: int) -> Traffic:
     """Spread the evening's communities over some workers."""
     total = Traffic(read_marks=RATES["post"] + RATES["switch"])
-    logins = RATES["resume"] + RATES["reload"]
-    presence_watchers = float(FRIENDS + len(TIERS))  # Each community's leader is one.
     for tier in TIERS:
         share = sqrt(tier.online) / sum(sqrt(each.online) for each in TIERS)
         posts, events = (
@@ -66,15 +67,13 @@ def traffic(workers: int) -> Traffic:
             share * sum(RATES[k] for k in ("type", "post", "react")),
         )
         following = live = workers_reached(tier.online, workers)
-        if tier.members <= LARGE_GUILD_THRESHOLD:
-            presence_watchers += following
-        elif tier.members >= MIN_MENTIONS_ONLY_MEMBERS:
+        if tier.members >= MIN_MENTIONS_ONLY_MEMBERS:
             live = workers_reached(tier.online * share * WATCHING_SHARE, workers)
             mentions = posts * MENTION_SHARE
             digests = events / (1 + events * tier.online * INTERVAL_S) + mentions
             total.digests += digests * (following - live)
             # A viewer or a login makes its worker resume the topic, and later pause it.
-            total.catch_ups += mentions + 2 * (share * RATES["switch"] + logins)
+            total.catch_ups += mentions + 2 * (share * RATES["switch"] + LOGIN_RATE)
         total.events += events * live
         ranks = range(1, tier.channels + 1)
         for popularity in (1 / rank / sum(1 / other for other in ranks) for rank in ranks):
@@ -82,7 +81,6 @@ def traffic(workers: int) -> Traffic:
             total.read_marks += (
                 WATCHING_SHARE * share * popularity * rate / (1 + rate * MARK_DELAY_S)
             )
-    total.presences = 2 * (RATES["idle"] + logins) * presence_watchers
     return total
 
 
@@ -102,7 +100,8 @@ class Estimate:
         # The benchmark's communities share their members' accounts, which many leaders cannot.
         memberships = sum(tier.members / tier.online for tier in TIERS)
         leader_kb = max(leader_kb, memberships * costs["scaleout.guild.full"][0] / 100)
-        worker_kb = connection_kb + costs["scaleout.evening.memory"][0]
+        presence_kb = costs["scaleout.change"][2] / 1000
+        worker_kb = connection_kb + costs["scaleout.evening.memory"][0] + presence_kb
         process_gb = costs["worker.memory"][0] / 1000
         self.leader_gb = leader_kb * ONLINE / 1e6 + self.leaders * process_gb
         self.worker_gb = worker_kb * ONLINE / 1e6 + self.workers * process_gb
@@ -125,15 +124,12 @@ class Estimate:
 
     def worker_cores(self) -> dict[str, float]:
         """Return the workers' load by cause."""
-        costs, logins_per_s = self._costs, (RATES["resume"] + RATES["reload"]) * ONLINE
+        costs, logins_per_s = self._costs, LOGIN_RATE * ONLINE
         return {
             "requests, delivery and TLS": self._request_cores,
             "loading unshared communities": logins_per_s * costs["scaleout.evening.cpu"][0] / 1000,
             "fan-out": self._fanout(costs["scaleout.fanout.cost"]),
-            "presence": traffic(self.workers).presences
-            * costs["scaleout.change"][0]
-            * ONLINE
-            / 1e6,
+            "presence": PRESENCE_RATE * costs["scaleout.change"][0] * ONLINE / 1e6,
         }
 
     def _fanout(self, costs_us: list[float]) -> float:

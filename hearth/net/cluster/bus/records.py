@@ -97,7 +97,7 @@ class Digest(_Record, tag=20):
     channels: dict[int, int] = {}
     """The channels whose history has changed, each with its newest new message or 0."""
     user_ids: set[int] = set()
-    """Who wrote the messages or is mentioned."""
+    """The authors and the mentioned users."""
     role_ids: set[int] = set()
     oldest_edited_id: int = 0
     next_entry: bytes = b""

@@ -188,6 +188,14 @@ async def test_a_digest_dies_with_its_leader_and_the_next_writes_none(scene, mon
     assert texts(scene.bob) == [MENTION, MENTION + "?", MENTION + "!"]
 
 
+async def test_a_loss_in_the_broker_keeps_what_a_paused_worker_has_not_read(scene):
+    await scene.say(MENTION)
+    scene.cluster.broker.clear()
+    await scene.say(MENTION + "!")
+    await scene.events()
+    assert texts(scene.bob) == [MENTION, MENTION + "!"]
+
+
 @pytest.mark.parametrize("seed", range(2))
 async def test_mentions_arrive_once_and_by_the_permissions_of_their_time(scene, seed):
     rng, broker, expected, is_denied = random.Random(seed), scene.worker.broker, [], False

@@ -1,0 +1,45 @@
+"""The manual's ten-million example follows from the recorded costs."""
+
+import pytest
+
+from perf.support import capacity, report
+from perf.support.metrics import METRICS
+
+COSTS = {
+    "scaleout.crowd": "6 / 12 / 1 / 2 / 3",
+    "scaleout.crowd.memory": "10 / 100",
+    "scaleout.fanout.cost": "0 / 0 / 0",
+    "scaleout.change": "0 / 0 / 0",
+    "scaleout.mark": "0 / 0",
+}
+
+
+def results(**changed):
+    costs = dict.fromkeys(capacity.INPUTS, "0 (0 to 1); note") | COSTS | changed
+    return {k: {"result": v, "detail": {"valkey_us": [0, 0, 0]}} for k, v in costs.items()}
+
+
+def test_the_scarcer_of_cores_and_memory_sets_the_number_of_servers():
+    estimate = capacity.Estimate(results())
+    assert (estimate.leaders, estimate.workers, estimate.cassandra_cores) == (100, 200, 30)
+    assert (estimate.leader_gb, estimate.worker_gb, estimate.servers) == (100, 1000, 58)
+    assert capacity.Estimate(results(**{"scaleout.crowd.memory": "0 / 0"})).servers == 25
+
+
+def test_every_input_is_a_figure_that_changes_the_page():
+    marker = "<!-- figure capacity --><!-- /figure -->"
+    for key in capacity.INPUTS:
+        assert key in METRICS
+        higher = results(**{key: " / ".join("500" for _ in COSTS.get(key, "").split("/"))})
+        assert report.fill_figures(marker, higher) != report.fill_figures(marker, results()), key
+        del higher[key]
+        assert f"aren't measured: {key}." in capacity.render(higher)
+
+
+def test_fan_out_grows_with_the_workers_that_it_needs():
+    assert capacity.workers_reached(500, 600) == pytest.approx(339, abs=1)
+    alone = capacity.traffic(1)
+    assert (alone.events, alone.digests) == pytest.approx((0.2 * 2.5 / 60, 0))
+    estimate = capacity.Estimate(results(**{"scaleout.fanout.cost": "100 / 100 / 100"}))
+    load = sum(estimate.worker_cores().values()) / estimate.workers
+    assert load == pytest.approx(capacity.UTILIZATION, abs=0.01)
