@@ -8,7 +8,9 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from math import inf
 
 from hearth.core.commits import Commit
+from hearth.core.errors import ApiError
 from hearth.core.messages.dms.models import Recipient
+from hearth.core.ports.errors import StorageFullError
 from hearth.core.voice.events import VoiceServerUpdate
 from hearth.net.gateway.audience import EventRouter
 from hearth.net.gateway.pending_sessions import PendingSessionRegistry
@@ -37,12 +39,14 @@ class DmReplicas:
         router: EventRouter,
         by_user: Mapping[int, Sequence[Session]],
         pending_sessions: PendingSessionRegistry,
+        invalidate_user: Callable[[int], None],
     ) -> None:
         self._runtime = runtime
         self._pump = pump
         self._router = router
         self._by_user = by_user
         self._pending_sessions = pending_sessions
+        self._invalidate_user = invalidate_user
         self.unverified = UnverifiedUsers()
         self.users: dict[int, set[int]] = {}
         """The users with sessions here, by DM."""
@@ -151,6 +155,9 @@ class DmReplicas:
         try:
             aggregate = await self._runtime.load_aggregate(channel_id)
             self.flush_buffered(aggregate, aggregate.version + 1 if aggregate.snapshot else inf)
+        except (ApiError, StorageFullError):  # Without a replica, no message would arrive.
+            for user_id in [*self.users.get(channel_id, ())]:
+                self._invalidate_user(user_id)
         finally:
             self._loading.pop(channel_id, None)
 

@@ -19,6 +19,7 @@ from hearth.actions.users.server_config import server_config_object
 from hearth.core.bots.commands.events import CommandIndexUpdate
 from hearth.core.cluster.invalidations import TokenRotation
 from hearth.core.commits import Commit
+from hearth.core.errors import ApiError
 from hearth.core.events.base import Event
 from hearth.core.guilds.events import (
     ChannelCreate,
@@ -35,6 +36,7 @@ from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.events import MessageAck
 from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.events import ThreadEvent
 from hearth.core.users.events import AuthSessionChange
 from hearth.core.users.models import Token
@@ -94,7 +96,14 @@ class Hub:
         self.router = EventRouter(
             runtime, self.pump, self.by_user, self.pending_sessions, self.subscriptions, self.focus
         )
-        self.dms = DmReplicas(runtime, self.pump, self.router, self.by_user, self.pending_sessions)
+        self.dms = DmReplicas(
+            runtime,
+            self.pump,
+            self.router,
+            self.by_user,
+            self.pending_sessions,
+            self.invalidate_user,
+        )
         self.unverified = self.dms.unverified
         self.gossip: SessionPresenceSource | None = None
         """Set in a cluster."""
@@ -475,7 +484,14 @@ class Hub:
     def add_to_guild_later(self, session: Session, guild_id: int) -> None:
         """Run `add_to_guild` in the background, if the guild is new and in the session's shard."""
         if session.cohort(guild_id) is None and in_shard(guild_id, session.shard):
-            self.runtime.tasks.start(self.add_to_guild(session, guild_id), name="welcome")
+            self.runtime.tasks.start(self._add_or_invalidate(session, guild_id), name="welcome")
+
+    async def _add_or_invalidate(self, session: Session, guild_id: int) -> None:
+        try:
+            await self.add_to_guild(session, guild_id)
+        except (ApiError, StorageFullError):  # Nothing else would announce the guild.
+            if self.sessions.get(session.id) is session and session.cohort(guild_id) is None:
+                self._invalidate(session)
 
     async def add_to_guild(self, session: Session, guild_id: int) -> None:
         """Add a session to a guild that its user joined, and send GUILD_CREATE."""

@@ -14,9 +14,10 @@ from hearth.net.cluster.bus.records import (
     aggregate_topic,
     user_topic,
 )
+from hearth.net.cluster.router import leader_unavailable
 from hearth.runtime.caches import read_states
 from hearth.runtime.runtime import IDLE_TTL_S
-from tests.support.harness import wait_until
+from tests.support.harness import WAIT_TIMEOUT_S, wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
 from tests.support.integration.followers import INVALID_SESSION, id_of, messages, next_event
 from tests.support.integration.gateway import (
@@ -100,6 +101,23 @@ async def test_a_loss_ends_the_session(
     await worker.say("two")
     await worker.catch_up()
     assert messages(again) == [("CREATE", "two")]
+
+
+@pytest.mark.parametrize("operation", ["create_my_guild", "create_dm"])
+async def test_a_session_ends_if_what_its_user_joined_cannot_be_loaded(
+    cluster: InProcessCluster,
+    worker: ClusterWorker,
+    bob: MemoryClient,
+    monkeypatch: pytest.MonkeyPatch,
+    operation: str,
+) -> None:
+    async def fail(aggregate_id: int) -> None:
+        raise leader_unavailable()
+
+    monkeypatch.setattr(worker.client.replicas, "load", fail)
+    body = {"name": "New"} if operation == "create_my_guild" else {"recipient_id": str(ANN)}
+    await cluster.leader.call(operation, BOB, body)
+    await asyncio.wait_for(wait_until(lambda: INVALID_SESSION in bob.ops()), WAIT_TIMEOUT_S)
 
 
 async def test_a_topic_is_left_and_followed_again_during_its_subscription(
