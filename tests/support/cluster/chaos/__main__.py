@@ -35,12 +35,13 @@ def parse_options() -> argparse.Namespace:
     add("--keep-going", action="store_true", help="restart the nodes after a failure, and go on")
     add("--logs", type=Path, default=ROOT / "build/chaos", help="where failed rounds' logs go")
     add("--nodes", type=int, choices=(1, 3), default=3, help="1 is a machine without a cluster")
-    add("--workers", type=int, default=1, help="workers per node")
+    add("--workers", type=int, default=1, help="workers per node; several get a voice process too")
     add("--cassandra", type=int, choices=(1, 3), default=1, help="Cassandra nodes")
     add("--shards", type=int, choices=(0, 1, 3), default=3, help="Valkey primaries")
     add("--sandboxed", type=Path, help=argparse.SUPPRESS)
     options = parser.parse_args()
     absent = ["peer"] * (options.nodes == 1) + ["valkey"] * (options.shards == 0)
+    absent += ["helper"] * (options.workers == 1)
     possible = [kind for kind in KINDS if not any(word in kind for word in absent)]
     patterns, options.kinds = options.kinds or ["*"], []
     for pattern, _, seconds in (each.partition(":") for each in patterns):

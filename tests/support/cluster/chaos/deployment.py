@@ -75,6 +75,7 @@ class Deployment:
         for node in self.nodes:
             node.configure("STORAGE", **self.engines.settings())
             node.configure("SERVER", WORKERS=workers)
+            node.configure("VOICE", PROCESSES=int(workers > 1))
             node.configure("METRICS", TOKEN=KEY)
             node.configure("HTTP", CONNECTIONS_PER_ADDRESS=10_000)
             if self.is_cluster:

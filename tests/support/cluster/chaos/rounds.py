@@ -5,6 +5,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AsyncExitStack
 from functools import partial
+from itertools import pairwise
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -65,8 +66,13 @@ class Round:
         self.failures += self._api.violations
         self._api.violations.clear()
         for node in self._deployment.nodes:
-            if b"Traceback" in node.log.read_bytes()[self._log_starts[node] :]:
-                self.failures.append(f"{node.name} logged a traceback")
+            lines = node.log.read_bytes()[self._log_starts[node] :].decode().splitlines()
+            # The callers that share a load handle its error.
+            self.failures += (
+                f"{node.name} logged {line}"
+                for line, after in pairwise(lines)
+                if after.startswith("Traceback") and "name=load-" not in line
+            )
 
     def save_logs(self, folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
