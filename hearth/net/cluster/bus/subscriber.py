@@ -57,7 +57,7 @@ class TopicListener(Protocol):
 
 
 class Gap(NamedTuple):
-    """What may be missing between a position and the start of another generation."""
+    """The unknown range between a position and the start of another generation."""
 
     after: Position
     generation: int
