@@ -3,16 +3,13 @@
 import asyncio
 import logging
 import time
-from collections.abc import Awaitable, Callable, Iterable, Set
+from collections.abc import Callable, Set
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
-from msgspec import Struct
 
 from hearth.actions.messages.consumers.journal import throttle_since
-from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import UNAUTHORIZED, ApiError
 from hearth.core.guilds.partial import replica_snapshot
@@ -23,7 +20,6 @@ from hearth.net.cluster.bus.leader_bus import revoked_tokens
 from hearth.net.cluster.bus.publisher import bus_unavailable
 from hearth.net.cluster.bus.records import BROADCAST, aggregate_topic
 from hearth.net.cluster.bus.subscriber import MAX_STALENESS_S
-from hearth.net.cluster.channel_heads import handle_heads
 from hearth.net.cluster.leader_network import LeaderNetwork
 from hearth.net.cluster.protocol import (
     ProcessIdentity,
@@ -35,14 +31,12 @@ from hearth.net.cluster.protocol import (
 )
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.connection import FrameKind, RpcConnection
-from hearth.net.workers.log_reads import handle_log_read
+from hearth.net.workers.service import DRAIN_TIMEOUT_S, RpcService, ask_all
 from hearth.net.workers.voice_relay import listen_unix, unlink_socket
 from hearth.runtime import rpc
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.runtime import Runtime
 from hearth.util.metrics import merge_metrics
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -53,12 +47,6 @@ _decode_request = msgspec.msgpack.Decoder(Request).decode
 ACQUIRE_TIMEOUT_S = 1.0
 """How long a request waits here for a partition that is still opening."""
 
-DRAIN_TIMEOUT_S = 20.0
-"""How long running requests get to finish before this leader exits."""
-
-PEER_TIMEOUT_S = 3.0
-"""How long a connected process gets to answer. It may be frozen."""
-
 MAX_BACKGROUND_LOADS = 8
 
 
@@ -66,12 +54,8 @@ class _MovedError(Exception):
     """This process does not lead the request's aggregate."""
 
 
-class LeaderService:
-    """Listens at `path` for this node's processes. Other nodes connect through `accept`.
-
-    `count` charges a request to its user's rate limit, `metrics` returns this process's metrics,
-    and `unready` returns why it cannot store messages.
-    """
+class LeaderService(RpcService):
+    """Listens at `path` for this node's processes. Other nodes connect through `accept`."""
 
     def __init__(
         self,
@@ -84,12 +68,10 @@ class LeaderService:
         metrics: Callable[[], str],
         unready: Callable[[], str | None],
     ) -> None:
-        self._network, self._runtime, self._gateway, self._path = network, runtime, gateway, path
-        self._count, self._metrics, self._unready = count, metrics, unready
+        super().__init__(runtime, gateway, path, count=count, metrics=metrics, unready=unready)
+        self._network = network
         self._identity = network.placement.identity
         self.peers: dict[RpcConnection, ProcessIdentity] = {}
-        self._server: asyncio.Server | None = None
-        self._serving = asyncio.Event()
         self._is_draining = False
         self._acquired = asyncio.Event()
         self._served_epochs: dict[int, int] = {}
@@ -101,14 +83,6 @@ class LeaderService:
         """Start listening. Callers wait for `start_serving`."""
         self._server = await listen_unix(self._path, self.accept)
 
-    def accept(self, node: str = "") -> RpcConnection:
-        """Return the protocol for a new connection."""
-        return RpcConnection(self._on_frame, self._on_close)
-
-    def start_serving(self) -> None:
-        """Start answering requests."""
-        self._serving.set()
-
     async def drain(self) -> None:
         """Finish the running requests, and have callers hold new ones for the next leader.
 
@@ -117,7 +91,7 @@ class LeaderService:
         self._is_draining = True
         with suppress(TimeoutError):
             await asyncio.wait_for(self._runtime.tasks.wait("request"), DRAIN_TIMEOUT_S)
-        await _ask_all(self.peers, FrameKind.HOLD)
+        await ask_all(self.peers, FrameKind.HOLD)
 
     async def close(self) -> None:
         """Stop listening, and close all connections."""
@@ -136,7 +110,7 @@ class LeaderService:
         address = (node or self._identity).address
         workers = [c for c, peer in self.peers.items() if peer.address == address and peer.number]
         texts = [self._metrics()] if address == self._identity.address else []
-        texts += map(bytes.decode, await _ask_all(workers, FrameKind.METRICS))
+        texts += map(bytes.decode, await ask_all(workers, FrameKind.METRICS))
         return merge_metrics(texts)
 
     # Connections
@@ -265,10 +239,6 @@ class LeaderService:
         match kind:
             case FrameKind.CALL:
                 return await self._call(payload)
-            case FrameKind.READ:
-                return await handle_log_read(runtime.log, payload)
-            case FrameKind.HEADS:
-                return await handle_heads(runtime.log, payload)
             case FrameKind.SNAPSHOT:
                 return _encode(self._seed(await self._load(aggregate_id), int.from_bytes(payload)))
             case FrameKind.COPY:
@@ -282,17 +252,10 @@ class LeaderService:
                 if not all(map(runtime.leads, rows)):
                     raise bus_unavailable()  # The worker groups them by leader again.
                 return _encode(await self._network.recovery.find_missed(rows))
-            case FrameKind.FLUSH:
-                await runtime.read_states.flush()
-                await catch_up(runtime)
-            case FrameKind.KEEP:
-                await runtime.blobs.touch(payload)
-            case FrameKind.UNREADY:
-                return (self._unready() or "").encode()
             case FrameKind.REPORT:
                 return (await self.collect_metrics(self.peers.get(connection))).encode()
             case _:
-                raise ValueError(f"unexpected kind {kind}")
+                return await self._handle_storage_request(kind, payload)
         return b""
 
     async def _call(self, frame: bytes) -> bytes:
@@ -302,17 +265,6 @@ class LeaderService:
         if revoked:
             await self._network.publish_revocations()
         return result
-
-    def _admit(self, request: rpc.RpcRequest, body: Struct | None) -> None:
-        """Reject a call with a revoked token, and count the others."""
-        caller, tokens = request.who, self._runtime.tokens
-        if caller.token in tokens.revoked:
-            raise ApiError(UNAUTHORIZED)
-        if caller.token:
-            tokens.used.add(caller.token)
-        operation = OPERATIONS.get(request.name)
-        if caller.user_id and (operation is None or operation.method):
-            self._count(caller)
 
     async def _load(self, aggregate_id: int) -> Aggregate:
         if self._network.bus.publisher.is_full and aggregate_id not in self._runtime.aggregates:
@@ -343,15 +295,3 @@ class LeaderService:
             bus.rows[partition_of(aggregate.id)],
             [] if snapshot is None else bus.heads(snapshot),
         )
-
-
-async def _ask_all(connections: Iterable[RpcConnection], kind: FrameKind) -> list[bytes]:
-    requests = [connection.request(kind) for connection in connections if connection.is_open]
-    return await _gather(requests, PEER_TIMEOUT_S)
-
-
-async def _gather(requests: Iterable[Awaitable[T]], timeout_s: float) -> list[T]:
-    """Return the results of the requests that succeed in time."""
-    limited = (asyncio.wait_for(request, timeout_s) for request in requests)
-    results = await asyncio.gather(*limited, return_exceptions=True)
-    return [result for result in results if not isinstance(result, BaseException)]

@@ -14,9 +14,8 @@ import msgspec
 from msgspec import Struct
 
 from hearth.actions.messages.consumers.journal import throttle_since
-from hearth.actions.messages.consumers.unread import catch_up
 from hearth.core.commits import AggregateLoaded, Commit, encode_commit
-from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.errors import ApiError
 from hearth.core.fingerprints import fingerprint, fingerprint_format
 from hearth.core.guilds.channels import Channel
 from hearth.core.guilds.models import Snapshot
@@ -29,13 +28,12 @@ from hearth.net.cluster.channel_heads import (
     ChannelHead,
     channel_head,
     channel_ids_of,
-    handle_heads,
 )
 from hearth.net.gateway.connection import OFFLINE_DELAY_S, Gateway
 from hearth.net.rest.app import VoiceProtocolFactory
 from hearth.net.voice.protocol import VoiceClientInfo
 from hearth.net.workers.connection import FrameKind, PeerClosedError, RemoteError, RpcConnection
-from hearth.net.workers.log_reads import handle_log_read
+from hearth.net.workers.service import DRAIN_TIMEOUT_S, RpcService, ask_all
 from hearth.net.workers.session_transfer import (
     SessionTransfers,
     TransferBarrier,
@@ -58,9 +56,6 @@ _decode = msgspec.msgpack.decode
 
 STOP_TIMEOUT_S = 5.0
 """How long workers get to drain their requests on shutdown, and then to exit."""
-
-DRAIN_TIMEOUT_S = 20.0
-"""How long workers' in-flight calls get to finish before a leader change."""
 
 TRANSFER_GRACE_S = 1.0
 """After this long, unfinished session transfers are left to the next leader."""
@@ -230,13 +225,8 @@ class LeaderBus(MemoryBus):
                 connection.flush_soon()
 
 
-class Leader:
-    """Listens at `path` and serves the connected workers.
-
-    `migrations` is the metadata store's migration count. `count` charges a request to a user's rate
-    limit, `metrics` returns this process's metrics, and `unready` returns why the server is not
-    ready.
-    """
+class Leader(RpcService):
+    """Serves one machine's workers. `migrations` is the metadata store's migration count."""
 
     def __init__(
         self,
@@ -250,7 +240,7 @@ class Leader:
         unready: Callable[[], str | None],
     ) -> None:
         assert isinstance(runtime.bus, LeaderBus)
-        self._runtime = runtime
+        super().__init__(runtime, gateway, path, count=count, metrics=metrics, unready=unready)
         self._bus = runtime.bus
         self._connections = runtime.bus.connections
         self._legacy_readers: WeakSet[RpcConnection] = WeakSet()
@@ -260,15 +250,9 @@ class Leader:
         runtime.bus.start_at(runtime.log)
         runtime.before_batch_hooks.append(partial(runtime.bus.begin_batch, runtime.log))
         runtime.after_batch_hooks.insert(0, runtime.bus.end_batch)
-        self._gateway = gateway
-        self._path = path
         self._migrations = migrations
-        self._count = count
-        self._metrics = metrics
-        self._unready = unready
         self._may_have_committed = False
         """Whether this leader may have committed something."""
-        self._serving = asyncio.Event()
         self._stopping = asyncio.Event()
         """Set when the whole server stops."""
         self._drained: set[RpcConnection] = set()
@@ -287,7 +271,6 @@ class Leader:
         """Serializes background loads, so they don't delay loads that a client is waiting for."""
         self._sessions: dict[str, tuple[int, RpcConnection]] = {}
         """The user and worker of each session with a published presence."""
-        self._server: asyncio.Server | None = None
         self._voice_server: asyncio.Server | None = None
         self._voice_path: Path | None = None
 
@@ -299,14 +282,6 @@ class Leader:
         self._server = await listen_unix(self._path, self.accept)
         await self._wait_until(lambda: len(self._connections) >= others, JOIN_TIMEOUT_S)
         self._may_have_committed = True
-
-    def accept(self) -> RpcConnection:
-        """Return the protocol of a worker's connection."""
-        return RpcConnection(self._on_frame, self._on_close)
-
-    def start_serving(self) -> None:
-        """Start serving the other workers' requests."""
-        self._serving.set()
 
     async def accept_voice(self, path: Path, factory: VoiceProtocolFactory) -> None:
         """Accept connections to the voice gateway that other workers relay."""
@@ -327,11 +302,7 @@ class Leader:
             await self._wait_until(lambda: self._drained >= set(self._connections))
             return
         asyncio.get_running_loop().call_later(TRANSFER_GRACE_S, self._abort_transfers)
-        with suppress(TimeoutError):
-            async with asyncio.timeout(DRAIN_TIMEOUT_S):
-                for future in _request_all(self._connections, FrameKind.HOLD, b""):
-                    with suppress(PeerClosedError, RemoteError):
-                        await future
+        await ask_all(self._connections, FrameKind.HOLD, DRAIN_TIMEOUT_S)
 
     def _abort_transfers(self) -> None:
         """Make workers retry later. The third worker is already waiting for the next leader."""
@@ -377,11 +348,8 @@ class Leader:
 
     async def collect_metrics(self) -> str:
         """Return the merged metrics of all workers."""
-        texts = [self._metrics()]
-        for future in _request_all(self._connections, FrameKind.METRICS, b""):
-            with suppress(PeerClosedError, RemoteError):
-                texts.append((await future).decode())
-        return merge_metrics(texts)
+        texts = await ask_all(self._connections, FrameKind.METRICS)
+        return merge_metrics([self._metrics(), *map(bytes.decode, texts)])
 
     def is_in_use(self, aggregate_id: int) -> bool:
         """Return whether an aggregate must stay in memory for any worker."""
@@ -512,10 +480,6 @@ class Leader:
             return await rpc.handle_call(
                 self._runtime, data, partial(self._before_call, connection)
             )
-        if kind is FrameKind.READ:
-            return await handle_log_read(self._runtime.log, data)
-        if kind is FrameKind.HEADS:
-            return await handle_heads(self._runtime.log, data)
         if kind is FrameKind.SNAPSHOT:
             aggregate_id = int.from_bytes(data)
             aggregate = await self._runtime.load_aggregate(aggregate_id)
@@ -526,10 +490,6 @@ class Leader:
         if kind is FrameKind.FOLLOW:
             await self._refollow(connection, _decode(data, type=RefollowRequest))
             return b""
-        if kind is FrameKind.FLUSH:
-            await self._runtime.read_states.flush()
-            await catch_up(self._runtime)
-            return b""
         if kind is FrameKind.FIND:
             return await self._find(data.decode(), connection)
         if kind is FrameKind.TAKE:
@@ -539,14 +499,9 @@ class Leader:
         if kind is FrameKind.INHERIT:
             self._leaving.add(connection)
             return await self._hand_over(data)
-        if kind is FrameKind.KEEP:
-            await self._runtime.blobs.touch(data)
-            return b""
-        if kind is FrameKind.UNREADY:
-            return (self._unready() or "").encode()
         if kind is FrameKind.REPORT:
             return (await self.collect_metrics()).encode()
-        raise ValueError(f"unexpected kind {kind}")
+        return await self._handle_storage_request(kind, data)
 
     async def _hand_over(self, sessions: bytes) -> bytes:
         """Ask an available worker to adopt these sessions, because theirs is exiting."""
@@ -569,15 +524,8 @@ class Leader:
         self, connection: RpcConnection, request: rpc.RpcRequest, body: Struct | None
     ) -> None:
         """Do the leader's bookkeeping for a follower's call. May reject the call."""
-        caller = request.who
-        if caller.token in self._runtime.tokens.revoked:
-            raise ApiError(UNAUTHORIZED)
-        if caller.token:
-            self._runtime.tokens.used.add(caller.token)
-        operation = OPERATIONS.get(request.name)
-        if caller.user_id and (operation is None or operation.method):
-            self._count(caller)
-        elif isinstance(body, SessionPresences):
+        self._admit(request, body)
+        if isinstance(body, SessionPresences):
             for session in body.sessions:
                 self._set_location(
                     session.session_id,

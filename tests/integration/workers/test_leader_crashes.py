@@ -7,7 +7,7 @@ import pytest
 
 from hearth.core.errors import ApiError
 from hearth.core.operations import Principal
-from hearth.net.workers import leader, stale_state
+from hearth.net.workers import leader, service, stale_state
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
     Follower,
@@ -174,3 +174,12 @@ async def test_a_user_with_two_sessions_goes_offline_once(
         await worker.gateway.announce(session, gone=True)
     await worker.reconnect()
     assert received_statuses(bob, ANN) == ["offline"]
+
+
+async def test_a_frozen_worker_does_not_block_the_metrics(
+    group: InProcessMachine, worker: Follower, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(service, "PEER_TIMEOUT_S", 0.05)
+    group.owner._metrics = lambda: "# HELP up Up.\n# TYPE up gauge\nup 1\n"
+    (await group.follower(2)).line._connection._transport.pause_reading()
+    assert "up 1" in await worker.line.collect_metrics()

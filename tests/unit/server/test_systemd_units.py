@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from hearth.net.workers.leader import DRAIN_TIMEOUT_S
+from hearth.net.workers.service import DRAIN_TIMEOUT_S
 from hearth.server.cluster.lifecycle import SHUTDOWN_TIMEOUT_S
 from hearth.server.workers.supervisor import HANDOVER_TIMEOUT_S
 from tests.support.paths import ROOT
