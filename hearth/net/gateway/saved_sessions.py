@@ -11,7 +11,7 @@ instead: see `net/cluster/sessions`.
 import asyncio
 import logging
 import os
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from pathlib import Path
 
@@ -21,16 +21,13 @@ from msgspec import Struct
 from hearth.actions.voice.participants import RestoreVoiceRequest, collect_voice_states
 from hearth.core.encryption import NONCE_BYTES, seal_ticket, unseal_ticket
 from hearth.core.errors import ApiError
-from hearth.core.events.base import USER_INTENTS
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageUnavailableError
-from hearth.core.users.presence import PresencePut
-from hearth.core.users.subscriptions import Focus
 from hearth.core.voice.models import SavedVoiceStates
+from hearth.net.gateway.arrivals import Arrival, GapError, SavedSession, dump_sessions
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.member_lists.tracker import SubscriptionState
-from hearth.net.gateway.session import ONLINE, RESUME_TIMEOUT_S, Session
+from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.gateway.websocket.codec import Payload
 from hearth.runtime.dispatch import dispatch
 
@@ -41,27 +38,6 @@ SessionFinder = Callable[[str], Awaitable[bytes]]
 
 FIND_TIMEOUT_S = 2.0
 """Timeout for that lookup, which blocks the whole server."""
-
-
-class SavedSession(Struct, array_like=True):
-    """One session: its own values, and the indices of its events."""
-
-    id: str
-    user_id: int
-    token: bytes
-    intents: int
-    bot: bool
-    shard: tuple[int, int] | None
-    client: str
-    base: int
-    sent: int
-    events: list[int]
-    guilds: list[int]
-    large_threshold: int = 50
-    presence: PresencePut | None = None
-    present: bool = False
-    follows: dict[int, SubscriptionState] = {}
-    focus: Focus | None = None
 
 
 class SessionFile(Struct, array_like=True):
@@ -97,67 +73,6 @@ def _decrypt(key: bytes, json: bytes) -> bytes:
     return unseal_ticket(key, CACHE_GROUP, json.decode().strip('"')) or b"null"
 
 
-class PayloadTable:
-    """A table of distinct payloads, as (name, JSON)."""
-
-    def __init__(self) -> None:
-        self.rows: list[tuple[str, bytes]] = []
-        self._indexes: dict[int, int] = {}
-
-    def add_events(self, session: Session) -> list[int]:
-        """Add a session's events, and return their indexes."""
-        indexes: list[int] = []
-        for event in session.events:
-            payload = event if isinstance(event, Payload) else event.payload
-            index = self._indexes.get(id(payload))
-            if index is None:
-                index = self._indexes[id(payload)] = len(self.rows)
-                self.rows.append((payload.t, payload.d))
-            indexes.append(index)
-        return indexes
-
-
-def dump_session(gateway: Gateway, session: Session, indexes: list[int]) -> SavedSession:
-    """Serialize a session, given its events' indexes in a `PayloadTable`."""
-    return SavedSession(
-        session.id,
-        session.user_id,
-        session.token,
-        session.intents,
-        not session.is_user,
-        session.shard,
-        session.client,
-        session.base,
-        session.sent,
-        indexes,
-        session.guilds,
-        session.large_threshold,
-        session.presence,
-        session.present,
-        gateway.hub.subscriptions.for_session(session),
-        gateway.hub.focus.sessions.get(session),
-    )
-
-
-def load_session(saved: SavedSession, payloads: Sequence[Payload]) -> Session:
-    """Return the session that `dump_session` described. It is in no guild yet."""
-    session = Session(
-        saved.id,
-        saved.user_id,
-        saved.token,
-        # This version may send users more events than the version that saved the session.
-        intents=saved.intents if saved.bot else USER_INTENTS,
-        bot=saved.bot,
-        shard=saved.shard,
-        client=saved.client,
-    )
-    session.base, session.sent = saved.base, saved.sent
-    session.events = [payloads[index] for index in saved.events]
-    session.large_threshold = saved.large_threshold
-    session.presence = saved.presence or ONLINE
-    return session
-
-
 async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -> None:
     """Write all sessions to the shared cache or to `path`. If writing fails, there is no file."""
     if _write(path, await pack(gateway, collect_voice_states(gateway.runtime), cache)):
@@ -166,13 +81,9 @@ async def save(gateway: Gateway, path: Path, cache: SharedCache | None = None) -
 
 async def pack(gateway: Gateway, voice: list[SavedVoiceStates], cache: SharedCache | None) -> bytes:
     """Return the encoded sessions and voice states, or their key in the shared cache."""
-    table = PayloadTable()
-    sessions = [
-        dump_session(gateway, session, table.add_events(session))
-        for session in gateway.sessions.values()
-    ]
+    rows, sessions = dump_sessions(gateway, gateway.sessions.values())
     key = gateway.runtime.settings.key
-    payloads = [(t, _encrypt(key, d) if t == EVENT_WITH_TOKEN else d) for t, d in table.rows]
+    payloads = [(t, _encrypt(key, d) if t == EVENT_WITH_TOKEN else d) for t, d in rows]
     data = SessionFile(FORMAT, gateway.runtime.clock.wall(), payloads, sessions, voice)
     content = msgspec.msgpack.encode(data)
     if cache is not None:
@@ -291,20 +202,13 @@ async def _restore_sessions(gateway: Gateway, data: SessionFile) -> None:
         for t, d in data.payloads
     ]
     for saved in data.sessions:
-        session = load_session(saved, payloads)
-        aggregates = await gateway.hub.load_guilds(session, saved.guilds)
-        await runtime.load_users([saved.user_id])
-        await gateway.hub.dms.follow(saved.user_id)
-        if [aggregate.id for aggregate in aggregates] != saved.guilds:
-            continue
-        gateway.hub.join(session, aggregates, ())
-        gateway.hub.await_resume(session, runtime.clock.now())
-        gateway.hub.subscriptions.restore(session, saved.follows)
-        gateway.hub.focus.restore(session, saved.focus)
-        if saved.present:
-            # Its user is shown as offline if the client does not resume.
-            session.present = True
-            gateway.announce(session, quiet=True)
+        with suppress(GapError), Arrival(gateway, saved) as arrival:
+            await arrival.load()
+            arrival.join()
+            arrival.complete(saved, payloads)
+            if saved.present:
+                # Its user is shown as offline if the client does not resume.
+                gateway.announce(arrival.session, quiet=True)
 
 
 async def _find_live_sessions(

@@ -8,14 +8,16 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from hearth.net.gateway.saved_sessions import dump_session
+from hearth.core.users.events import AuthSessionChange
+from hearth.net.gateway.arrivals import dump_session
 from hearth.net.workers import follower
 from hearth.net.workers.connection import FrameKind, RemoteError, RpcConnection
 from hearth.net.workers.follower import LeaderClient
 from hearth.net.workers.leader import LeaderInfo
 from hearth.net.workers.session_transfer import SessionTransfers, TransferBarrier
 from hearth.runtime.bus import MemoryBus
-from tests.support.integration.gateway import GatewayEnv
+from tests.support.integration.followers import in_process_machine
+from tests.support.integration.gateway import BOB, GatewayEnv, token_of
 
 Heard = Callable[[RpcConnection, FrameKind, int], None]
 """Gets each question of the worker, with its number."""
@@ -166,3 +168,27 @@ async def test_a_gateway_that_closes_begins_no_session(gateway_env: GatewayEnv) 
     assert early.ops() == [10, 7]
     assert early.code == 4000
     assert list(gateway_env.gateway.sessions) == [bob.session.id]
+
+
+@pytest.mark.parametrize("is_rotated", [True, False])
+@pytest.mark.parametrize("when", ["before", "after"])
+async def test_a_token_change_next_to_the_barrier_holds(
+    gateway_env: GatewayEnv, tmp_path: Path, when: str, is_rotated: bool
+) -> None:
+    async with in_process_machine(gateway_env, tmp_path) as group:
+        old, new = await group.follower(1), await group.follower(2)
+        session, run_barrier = (await old.connect(BOB)).session, new.line.run_barrier
+        events = [AuthSessionChange(BOB, session.token, b"new", "")] if is_rotated else []
+
+        async def change_token(barrier: TransferBarrier) -> bytes:
+            moved = await run_barrier(barrier) if when == "after" else b""
+            user = group.runtime.user_aggregate(BOB)
+            async with user.call_state.lock:
+                await group.runtime.commit(user, [], [token_of(BOB)], events)
+            await new.line.unready_reason()  # The answer follows all commits.
+            return moved or await run_barrier(barrier)
+
+        new.line.run_barrier = change_token
+        await new.line.transfers.fetch(session.id, session.token)
+        assert [each.token for each in new.gateway.sessions.values()] == [b"new"] * is_rotated
+        assert not old.gateway.sessions

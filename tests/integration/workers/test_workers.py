@@ -13,6 +13,7 @@ import pytest
 
 from hearth.server.shutdown import LATE_IDLE_TIMEOUT_S
 from tests.support.cluster.voice_traffic import Caller, run_call, wait_for_audio
+from tests.support.earlier_versions import check_out, write_executable
 from tests.support.harness import Gateway, Server, poll_until, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.workers import (
@@ -23,6 +24,7 @@ from tests.support.integration.workers import (
     leader_pid,
     workers,
 )
+from tests.support.paths import ROOT
 from tests.support.requirements import unsupported
 from tests.support.voice_bot import VoiceBot
 
@@ -271,6 +273,24 @@ async def knock(port: int, pause_s: float, over: asyncio.Future[str]) -> int:
 
 
 async def test_an_upgrade_replaces_every_worker_and_loses_no_session(guild_env: GuildEnv) -> None:
+    await check_reload(guild_env)
+
+
+async def test_released_workers_hand_their_sessions_to_this_version(tmp_path: Path) -> None:
+    program = str(write_executable(tmp_path / "hearth", ROOT))
+    server = Server(
+        tmp_path / "data", HEARTH_SERVER_WORKERS=str(WORKERS), HEARTH_EXECUTABLE=program
+    )
+    server.prefix = check_out("107eb605", tmp_path / "old")
+    guild_env = GuildEnv(server.start())
+    try:
+        await check_reload(guild_env)
+    finally:
+        await asyncio.gather(*(client.close() for client in guild_env.clients))
+        server.kill()
+
+
+async def check_reload(guild_env: GuildEnv) -> None:
     """SIGHUP starts the installed program anew, while messages and other requests arrive."""
     assert guild_env.server.process is not None
     sessions, before = await connect_many(guild_env, 12), set(workers(guild_env.server))

@@ -17,8 +17,8 @@ from hearth.core.commits import SNAPSHOT_TABLES, Commit, Entity, decode_commit, 
 from hearth.core.ports.broker import Position, Topic
 from hearth.core.voice.models import Call, StageInstance, VoiceChannel, VoiceState
 from hearth.net.cluster.bus.records import aggregate_topic, user_topic
+from hearth.net.gateway.arrivals import SavedSession, dump_session
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.saved_sessions import SavedSession, dump_session
 from hearth.net.gateway.session import QueuedPayload, Session
 from hearth.net.gateway.websocket.codec import Payload
 
@@ -111,7 +111,7 @@ class RecordBuilder:
             record.ended.append(slot)  # Elsewhere, its client would wait for them forever.
             return
         dm_ids = followed_dms(gateway, self._position_of, session.user_id)
-        state = SessionState(claim, dump_session(gateway, session, []), dm_ids)
+        state = SessionState(claim, dump_session(gateway, session), dm_ids)
         state.saved.base = base
         try:
             record.states[slot] = _encode(state)

@@ -27,6 +27,7 @@ from hearth.net.cluster.bus.records import (
     epoch_of,
 )
 from hearth.net.gateway import ready
+from hearth.net.gateway.arrivals import GapError
 from hearth.net.gateway.cohorts import GuildSessions
 from hearth.net.gateway.hub import Hub
 from hearth.net.gateway.session import Session
@@ -37,10 +38,6 @@ MAX_GAP_ENTRIES = 10_000
 """A session that is further behind in one topic identifies again."""
 
 _PAGE_SIZE = 256
-
-
-class GapError(Exception):
-    """Some of a session's events cannot be recovered. The message is the reason for the log."""
 
 
 class Change(NamedTuple):

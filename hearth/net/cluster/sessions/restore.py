@@ -22,7 +22,6 @@ from hearth.net.cluster.client import ClusterClient
 from hearth.net.cluster.sessions.records import Checkpoint, followed_dms
 from hearth.net.cluster.sessions.replay import (
     Change,
-    GapError,
     ReplayHub,
     copy_snapshot,
     find_join,
@@ -30,12 +29,10 @@ from hearth.net.cluster.sessions.replay import (
     read_changes,
     users_shown,
 )
+from hearth.net.gateway.arrivals import Arrival, GapError, load_session
 from hearth.net.gateway.audience import in_shard
 from hearth.net.gateway.connection import Gateway
-from hearth.net.gateway.pending_sessions import PendingSession
-from hearth.net.gateway.saved_sessions import load_session
 from hearth.net.voice.dispatch import call_as_system
-from hearth.runtime.aggregate import Aggregate
 from hearth.util.batches import Batcher
 
 logger = logging.getLogger(__name__)
@@ -46,14 +43,13 @@ CHANGES_PER_STEP = 50
 """How many commits are replayed per event loop iteration."""
 
 
-class Arrival:
-    """A session on its way into the hub. `stand_in` collects the replayed events."""
+class ReplayedArrival(Arrival):
+    """An arrival from a checkpoint. `stand_in` collects the replayed events."""
 
-    def __init__(self, checkpoint: Checkpoint) -> None:
+    def __init__(self, gateway: Gateway, checkpoint: Checkpoint) -> None:
+        super().__init__(gateway, checkpoint.state.saved)
         self.checkpoint = checkpoint
-        self.session = load_session(checkpoint.state.saved, ())
-        self.stand_in = load_session(checkpoint.state.saved, ())
-        self.guilds: list[Aggregate] = []
+        self.stand_in = load_session(self.saved)
         self.topics: list[Topic] = []
         self.lost_calls: list[SavedVoiceStates] = []
         """The session's voice states that no leader has."""
@@ -75,42 +71,34 @@ class SessionRestorer:
     def __init__(self, gateway: Gateway, client: ClusterClient) -> None:
         self._gateway, self._hub, self._runtime = gateway, gateway.hub, gateway.runtime
         self._client = client
-        self._batches = Batcher[tuple[Arrival, PendingSession]](
+        self._batches = Batcher[ReplayedArrival](
             gateway.runtime.tasks, "restore-sessions", BATCH_SIZE, sequential=True
         )
 
-    async def restore(self, arrival: Arrival) -> None:
-        """Add a detached session to the hub. After an error, the caller must remove it.
+    async def restore(self, arrival: ReplayedArrival) -> None:
+        """Add a session to the hub, with the events that it has missed.
 
         Raises `GapError`, or an `ApiError` or `StorageUnavailableError` that is worth a retry.
         """
         session, checkpoint = arrival.session, arrival.checkpoint
-        with self._hub.pending_sessions.watch(session) as pending:
-            await self._load(arrival)
-            await asyncio.shield(self._batches.add((arrival, pending), self._restore_batch))
+        await self._load(arrival)
+        await asyncio.shield(self._batches.add(arrival, self._restore_batch))
         if arrival.error is not None:
             raise arrival.error
-        has_ended = pending.revoked or self._hub.sessions.get(session.id) is not session
-        if has_ended or pending.has_gap:
-            raise GapError("the session has ended meanwhile")
-        session.base = session.sent = checkpoint.seq
-        session.events[:0] = [*checkpoint.events, *arrival.stand_in.events]
+        arrival.prepend(checkpoint.seq, checkpoint.seq, checkpoint.events + arrival.stand_in.events)
         if not session.trim():
             raise GapError("too many events were missed")
 
-    def activate(self, arrival: Arrival) -> None:
+    def activate(self, arrival: ReplayedArrival) -> None:
         """Resume the voice states, presence and subscriptions of a session that is ours now."""
         hub, session, checkpoint = self._hub, arrival.session, arrival.checkpoint
-        hub.await_resume(session, self._runtime.clock.now())
-        hub.voice.adopt(session, [i for _, i in arrival.topics if self._is_in_call(arrival, i)])
-        hub.subscriptions.restore(session, checkpoint.state.saved.follows)
-        hub.focus.restore(session, checkpoint.state.saved.focus)
+        arrival.activate(i for _, i in arrival.topics if self._is_in_call(arrival, i))
         if hub.gossip is not None:
             hub.gossip.catch_up(session, checkpoint.wall)
         for call in arrival.lost_calls:
             self._runtime.tasks.start(self._rejoin(arrival, call), name="rejoin-voice")
 
-    async def _load(self, arrival: Arrival) -> None:
+    async def _load(self, arrival: ReplayedArrival) -> None:
         """Follow the session's old and current topics, at least as far as its checkpoint."""
         runtime, session, state = self._runtime, arrival.session, arrival.checkpoint.state
         assert self._hub.follow_user is not None
@@ -118,18 +106,16 @@ class SessionRestorer:
         current = await runtime.metadata.ready_data(session.user_id, bot=True)
         guild_ids = {*state.saved.guilds}
         guild_ids.update(i for i in current.guild_ids if in_shard(i, session.shard))
-        await runtime.load_users([session.user_id])
         await runtime.load_aggregates([*guild_ids, *state.dm_ids])
-        await self._hub.dms.follow(session.user_id, current.private_ids)
         for topic, position in arrival.checkpoint.positions.items():
             await self._client.subscriber.catch_up(topic, position)
-        arrival.guilds = await self._hub.load_guilds(session, guild_ids)
+        await arrival.load(guild_ids, current.private_ids)
 
-    async def _restore_batch(self, batch: list[tuple[Arrival, PendingSession]]) -> None:
-        cut, arrivals = _Cut(), [arrival for arrival, _ in batch]
-        for arrival, pending in batch:
-            self._join(arrival, pending, cut)
-        groups: dict[tuple[Topic, Position], list[Arrival]] = {}
+    async def _restore_batch(self, arrivals: list[ReplayedArrival]) -> None:
+        cut = _Cut()
+        for arrival in arrivals:
+            self._join(arrival, cut)
+        groups: dict[tuple[Topic, Position], list[ReplayedArrival]] = {}
         for arrival in arrivals:
             try:
                 for topic in () if arrival.error else arrival.topics:
@@ -149,9 +135,9 @@ class SessionRestorer:
                 for arrival in group:
                     arrival.error = error if is_expected else GapError("the replay has failed")
 
-    def _join(self, arrival: Arrival, pending: PendingSession, cut: _Cut) -> None:
+    def _join(self, arrival: ReplayedArrival, cut: _Cut) -> None:
         session, checkpoint = arrival.session, arrival.checkpoint
-        self._hub.join(session, arrival.guilds, pending.joined_guilds)
+        arrival.join()
         dm_ids = followed_dms(self._gateway, self._client.position, session.user_id)
         current = {*map(aggregate_topic, (*session.guilds, *dm_ids))}
         arrival.topics = [*current.union(checkpoint.positions)]
@@ -175,7 +161,7 @@ class SessionRestorer:
             ):
                 arrival.error = ApiError(SHUTTING_DOWN)  # The membership has changed since `_load`.
 
-    async def _start_of(self, arrival: Arrival, topic: Topic, cut: _Cut) -> Position:
+    async def _start_of(self, arrival: ReplayedArrival, topic: Topic, cut: _Cut) -> Position:
         """Return the position after which a session lacks a topic's events."""
         if (known := arrival.checkpoint.positions.get(topic)) is not None:
             return known
@@ -193,7 +179,7 @@ class SessionRestorer:
         return start
 
     async def _replay(
-        self, topic: Topic, start: Position, cut: _Cut, group: Sequence[Arrival]
+        self, topic: Topic, start: Position, cut: _Cut, group: Sequence[ReplayedArrival]
     ) -> None:
         end, first_epoch = cut.positions[topic], cut.first_epochs.get(topic, inf)
         changes = await read_changes(self._client.broker, topic, start, end, first_epoch)
@@ -228,7 +214,9 @@ class SessionRestorer:
                 )
                 arrival.lost_calls.append(call)
 
-    async def _check_new_dms(self, changes: Sequence[Change], group: Sequence[Arrival]) -> None:
+    async def _check_new_dms(
+        self, changes: Sequence[Change], group: Sequence[ReplayedArrival]
+    ) -> None:
         """Try again if a DM was joined between `_load` and the cut, and so is not replayed."""
         joined = {r.channel_id for c, _ in changes for r in c.save if isinstance(r, Recipient)}
         for arrival in group:
@@ -237,7 +225,7 @@ class SessionRestorer:
                 if not missing.isdisjoint(current):
                     arrival.error = ApiError(SHUTTING_DOWN)
 
-    async def _rejoin(self, arrival: Arrival, call: SavedVoiceStates) -> None:
+    async def _rejoin(self, arrival: ReplayedArrival, call: SavedVoiceStates) -> None:
         """Submit a voice state to the new leader, or else tell the client that it has ended."""
         await call_as_system(self._runtime, "adopt_voice", call, home_id=call.home_id)
         aggregate, [state] = self._runtime.aggregates.get(call.home_id), call.states
@@ -250,7 +238,7 @@ class SessionRestorer:
             self._hub.router.send_all([arrival.session], [left], aggregate)
             self._hub.pump.wake()
 
-    def _is_in_call(self, arrival: Arrival, aggregate_id: int) -> bool:
+    def _is_in_call(self, arrival: ReplayedArrival, aggregate_id: int) -> bool:
         aggregate = self._runtime.aggregates.get(aggregate_id)
         snapshot = None if aggregate is None else aggregate.snapshot
         state = None if snapshot is None else snapshot.voice_states.get(arrival.session.user_id)

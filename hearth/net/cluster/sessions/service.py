@@ -7,11 +7,8 @@ the session where it was.
 
 import asyncio
 import logging
-import re
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import islice
-from weakref import WeakValueDictionary
 
 from hearth.core.errors import SHUTTING_DOWN, ApiError
 from hearth.core.ports.cache import CacheEntry
@@ -28,18 +25,16 @@ from hearth.net.cluster.sessions.records import (
     RecordedSessions,
     SessionRecord,
 )
-from hearth.net.cluster.sessions.replay import GapError
-from hearth.net.cluster.sessions.restore import Arrival, SessionRestorer
+from hearth.net.cluster.sessions.restore import ReplayedArrival, SessionRestorer
+from hearth.net.gateway.arrivals import GapError
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S, Session
+from hearth.net.gateway.session_mover import FETCH_TIMEOUT_S, SessionMover
 from hearth.net.gateway.websocket.codec import Payload
 
 logger = logging.getLogger(__name__)
 
 PARKED = "parked"
-
-FETCH_TIMEOUT_S = 20.0
-"""How long a resume is retried before the client is asked to reconnect."""
 
 PARK_TIMEOUT_S = 10.0
 """A stopping worker abandons its remaining sessions after this long without progress."""
@@ -47,7 +42,6 @@ PARK_TIMEOUT_S = 10.0
 REPLY_TIMEOUT_S = 0.5
 """How long to wait for a worker before trying its journal."""
 
-RETRY_DELAY_S = 0.25
 
 HEARTBEAT_INTERVAL_S = 1.0
 
@@ -56,17 +50,16 @@ CACHE_TTL_S = 30.0
 
 BATCH_SIZE = 50
 
-_SESSION_ID = re.compile("[0-9a-f]{32}")
 
 _AFTER_ALL_EVENTS = 1 << 62
 
 
-class ClusterSessions:
+class ClusterSessions(SessionMover):
     """One worker's part in session moves. Call `start` and `set_lineage` before clients connect."""
 
     def __init__(self, gateway: Gateway, client: ClusterClient) -> None:
-        runtime = self._runtime = gateway.runtime
-        self._gateway, self._client, self._broker = gateway, client, client.broker
+        super().__init__(gateway)
+        runtime, self._client, self._broker = gateway.runtime, client, client.broker
         self._locations = Locations(client.broker)
         self._worker, self._claims = self._locations.worker, self._locations.claims
         self._mailbox = Mailbox(
@@ -84,8 +77,7 @@ class ClusterSessions:
         )
         self._readers: dict[int, JournalReader] = {}
         self._batches: dict[bytes, RecordedSessions] = {}
-        self._locks = WeakValueDictionary[str, asyncio.Lock]()
-        gateway.fetch_session = self.fetch
+        self._parked_count = 0
         gateway.hub.make_session_id = self._locations.make_session_id
         gateway.hub.on_end = self._on_end
 
@@ -121,27 +113,7 @@ class ClusterSessions:
 
     # The new worker
 
-    async def fetch(self, session_id: str, token: bytes, seq: int) -> None:
-        """Make the gateway have a session if and only if it can resume. Raises `ApiError`."""
-        if not _SESSION_ID.fullmatch(session_id):
-            return
-        deadline = self._runtime.clock.now() + FETCH_TIMEOUT_S
-        async with self._lock(session_id):
-            while self._runtime.clock.now() < deadline and not self._gateway.closing:
-                try:
-                    if await self._try_fetch(session_id, token, seq):
-                        return
-                except GapError as error:
-                    logger.info("session not resumed session=%s reason=%s", session_id, error)
-                    return
-                except (ApiError, StorageUnavailableError, TimeoutError):
-                    if self._client.isolated.is_set():
-                        break
-                await asyncio.sleep(RETRY_DELAY_S)
-        raise ApiError(SHUTTING_DOWN)
-
     async def _try_fetch(self, session_id: str, token: bytes, seq: int) -> bool:
-        """Return False to try again, because another worker has interfered."""
         [location] = await self._locations.find([session_id])
         if (session := self._gateway.sessions.get(session_id)) is not None:
             if self._locations.is_ours(session_id, location):
@@ -154,16 +126,12 @@ class ClusterSessions:
             if was_recovering or await self._locations.find([session_id]) != [location]:
                 return False
             raise GapError("no worker has its events")
-        arrival, is_claimed = Arrival(checkpoint), False
-        try:
+        with ReplayedArrival(self._gateway, checkpoint) as arrival:
             await self._restorer.restore(arrival)
-            is_claimed = not self._gateway.closing and await self._claim(arrival.session, location)
-        finally:
-            if not is_claimed:
-                self._gateway.release(arrival.session)
-        if is_claimed:
+            if self._gateway.closing or not await self._claim(arrival.session, location):
+                return False
             self._restorer.activate(arrival)
-        return is_claimed
+            return True
 
     async def _claim(self, session: Session, location: Location) -> bool:
         claim = await self._locations.claim(session.id, location)
@@ -224,30 +192,18 @@ class ClusterSessions:
 
     async def drain(self) -> None:
         """Disconnect all clients, and park their sessions in the broker."""
-        gateway, now = self._gateway, self._runtime.clock.now
-        await gateway.close()
-        deadline, parked = now() + PARK_TIMEOUT_S, 0
-        while gateway.sessions and now() < deadline:
-            if self._client.subscriber.has_gaps:  # Positions in lost streams would be useless.
-                with suppress(ApiError, TimeoutError):
-                    await asyncio.wait_for(
-                        self._client.subscriber.require_current(), PARK_TIMEOUT_S / 2
-                    )
-            idle = (each for each in gateway.sessions.values() if not self._is_busy(each.id))
-            batch = [*islice(idle, BATCH_SIZE)]
-            with suppress(StorageUnavailableError):
-                if batch:
-                    parked += await self._park(batch)
-                    deadline = now() + PARK_TIMEOUT_S
-                    continue
-            if self._client.isolated.is_set():
-                break
-            await asyncio.sleep(RETRY_DELAY_S)
-        logger.info("parked sessions=%d", parked)
-        if gateway.sessions:
-            logger.warning("sessions lost count=%d", len(gateway.sessions))
+        await self._gateway.close()
+        await self._hand_over_all(self._park, BATCH_SIZE, PARK_TIMEOUT_S)
+        logger.info("parked sessions=%d", self._parked_count)
 
-    async def _park(self, sessions: Sequence[Session]) -> int:
+    async def _park(self, session_ids: Sequence[str]) -> None:
+        subscriber = self._client.subscriber
+        if subscriber.has_gaps:  # Positions in lost streams would be useless.
+            with suppress(ApiError, TimeoutError):
+                await asyncio.wait_for(subscriber.require_current(), PARK_TIMEOUT_S / 2)
+        idle = (i for i in session_ids if not self._lock(i).locked())
+        if not (sessions := [*filter(None, map(self._gateway.sessions.get, idle))]):
+            return
         nonce = new_nonce(self._locations.own(session.id) for session in sessions)
         parked = Location(self._worker, nonce, is_parked=True)
         record = self._describe(sessions, parked.value, 0)
@@ -258,10 +214,9 @@ class ClusterSessions:
             for session, location in zip(sessions, found, strict=True)
             if self._locations.is_ours(session.id, location)
         ]
-        count = sum(await asyncio.gather(*moves))
+        self._parked_count += sum(await asyncio.gather(*moves))
         for session in sessions:
-            self._gateway.release(session)
-        return count
+            self._release(session)
 
     def _on_message(self, message: Request | Claimed | CallerRequest) -> None:
         with suppress(RuntimeError):  # This worker is exiting.
@@ -343,8 +298,5 @@ class ClusterSessions:
             elif claim := self._claims.get(session.id):
                 await self._locations.replace(session.id, location.value, claim)
 
-    def _is_busy(self, session_id: str) -> bool:
-        return (lock := self._locks.get(session_id)) is not None and lock.locked()
-
-    def _lock(self, name: str) -> asyncio.Lock:
-        return self._locks.setdefault(name, asyncio.Lock())
+    def _is_isolated(self) -> bool:
+        return self._client.isolated.is_set()

@@ -12,7 +12,7 @@ from hearth.net.cluster.bus.digests import writer
 from hearth.net.cluster.huge_guilds import replicas
 from hearth.net.cluster.sessions import journal, locations, mailbox, service
 from hearth.net.cluster.sessions.service import ClusterSessions
-from hearth.net.gateway import ready
+from hearth.net.gateway import ready, session_mover
 from tests.support.harness import wait_until
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, with_and_without_valkey
 from tests.support.integration.digests import send_digest, set_focus
@@ -98,8 +98,8 @@ async def add_worker(cluster: InProcessCluster) -> Worker:
 
 @pytest.fixture
 async def old(cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch) -> Worker:
-    for name in "REPLY_TIMEOUT_S", "RETRY_DELAY_S":
-        monkeypatch.setattr(service, name, 0.02)
+    monkeypatch.setattr(service, "REPLY_TIMEOUT_S", 0.02)
+    monkeypatch.setattr(session_mover, "RETRY_DELAY_S", 0.02)
     return await add_worker(cluster)
 
 
@@ -280,8 +280,9 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
 async def test_a_session_moves_after_the_broker_lost_its_records(
     cluster: InProcessCluster, monkeypatch: pytest.MonkeyPatch, how: str, is_location_stale: bool
 ) -> None:
-    for name in "REPLY_TIMEOUT_S", "RETRY_DELAY_S", "HEARTBEAT_INTERVAL_S":
+    for name in "REPLY_TIMEOUT_S", "HEARTBEAT_INTERVAL_S":
         monkeypatch.setattr(service, name, 0.02)
+    monkeypatch.setattr(session_mover, "RETRY_DELAY_S", 0.02)
     old, new = await add_worker(cluster), await add_worker(cluster)
     bob, values = await User.at(old), cluster.broker._values
     key = locations.GROUP, bob.session_id.encode()
