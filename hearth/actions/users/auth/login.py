@@ -22,6 +22,7 @@ from hearth.actions.users.auth.security_emails import notify_if_new_device
 from hearth.actions.users.auth.tickets import is_valid_proof, require_active_session
 from hearth.actions.users.auth.tokens import issue_token, reenable_account, require_enabled
 from hearth.actions.users.email_addresses import user_by_email
+from hearth.core.commits import Commit
 from hearth.core.encryption import unseal_ticket
 from hearth.core.errors import (
     ACCOUNT_DISABLED,
@@ -284,5 +285,6 @@ async def reauthenticate(scope: Scope, password: str | None, *, field: str = "pa
 async def logout(scope: HumanScope) -> None:
     """Revoke the caller's token and close its gateway sessions."""
     token = Token(hash=scope.caller.token, user_id=scope.caller.user_id, created_at_ms=0)
-    await scope.runtime.write([], [token])
-    scope.publish([], delete=[token])
+    async with scope.runtime.account_guard(Commit(token.user_id, 0, 0, (), [token])):
+        await scope.runtime.write([], [token])
+        scope.publish([], delete=[token])
