@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Iterable, Sequence
 from functools import partial
 from math import inf
 
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import CONSUMERS, ORPHAN_MARKER, PURGE_MARKER
 from hearth.core.messages.record import decode_record
 from hearth.core.ports.errors import StorageFullError, StorageOpenError, StorageUnavailableError
@@ -141,15 +142,25 @@ async def trim_journal(runtime: Runtime) -> int:
         return await log.trim(consumed[0] - RETAINED_JOURNAL_ROWS)
     # Rows have no timestamps, so each pass trims up to the cursors that an earlier one saw.
     marks, now, trimmed = runtime.messages.trim_marks, runtime.clock.now(), 0
+    snapshots = await log.lookup.search_snapshots(journals) if log.lookup else {}
     for journal, row in consumed.items():
         marked_row, marked_at = marks.get(journal, (0, inf))
         if now - marked_at >= MIN_JOURNAL_AGE_S and runtime.jobs.covers(journal):
+            if journal in snapshots:  # The next leader replays the rows after it.
+                marked_row = min(marked_row, snapshots[journal].cursor)
             trimmed += await log.trim(marked_row, partition=journal)
             marked_at = inf
         marks[journal] = (
             (row, now) if marked_at == inf and row > marked_row else (marked_row, marked_at)
         )
     return trimmed
+
+
+async def search_snapshot_blobs(runtime: Runtime) -> set[bytes]:
+    """Return the blobs of all search snapshots, which SQL does not refer to."""
+    lookup = runtime.log.lookup
+    snapshots = await lookup.search_snapshots(range(PARTITIONS)) if lookup else {}
+    return {hash for snapshot in snapshots.values() for hash in snapshot.blobs}
 
 
 async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
@@ -161,8 +172,7 @@ async def check_stores(runtime: Runtime, *, files: bool = True) -> list[str]:
     if files:
         parts.append(partial(_check_files, runtime))
     parts.append(partial(_check_consumers, runtime))
-    if runtime.search.index is not None:
-        parts.append(runtime.search.index.check)
+    parts += [index.check for index in runtime.search.indexes()]
     problems: list[str] = []
     for part in parts:
         try:
@@ -180,7 +190,8 @@ async def _check_files(runtime: Runtime) -> list[str]:
     while referenced := await runtime.metadata.referenced_blobs(after, 500):
         after = referenced[-1]
         lost += [blob for blob in referenced if await runtime.blobs.size(blob) is None]
-    damaged = [blob for blob in runtime.blobs.damaged() if blob not in lost]
+    ignored = {*lost, *await search_snapshot_blobs(runtime)}  # Those are only a cache.
+    damaged = [blob for blob in runtime.blobs.damaged() if blob not in ignored]
     return [
         *(f"File {blob.hex()} is gone, and something refers to it." for blob in lost),
         *(f"File {blob.hex()} is damaged: its bytes do not match its name." for blob in damaged),

@@ -57,6 +57,7 @@ from hearth.core.messages.log import (
 from hearth.core.messages.models import Message, message_user_ids
 from hearth.core.messages.outlines import outline_events
 from hearth.core.messages.search.index import SearchIndex
+from hearth.core.messages.search.shards import ShardFiles
 from hearth.core.notifications.push.models import StoredDevice
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
@@ -155,6 +156,7 @@ class Runtime:
         tasks: BackgroundTasks,
         settings: RuntimeSettings | None = None,
         search: SearchIndex | None = None,
+        search_shards: ShardFiles | None = None,
         backups: BackupWriter | None = None,
         partitions: LedPartitions | None = None,
     ) -> None:
@@ -215,7 +217,7 @@ class Runtime:
         self.notifications = NotificationState()
         self.operator = OperatorState()
         self.presence_fanout = PresenceFanout(tasks)
-        self.search = SearchState(search, is_lazy=search is not None and log.is_partitioned)
+        self.search = SearchState(search, search_shards if log.is_partitioned else None)
         self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}

@@ -35,6 +35,7 @@ from hearth.store.messages.backend import open_messages
 from hearth.store.messages.log import LmdbLog
 from hearth.store.metadata.backends import open_metadata
 from hearth.store.search.fts import FtsIndex
+from hearth.store.search.shards import ShardDirectory
 from hearth.store.secret_key import load_secret_key
 from hearth.store.transfer.state import get_storage_layout, require_no_transfer
 from hearth.store.upgrades.snapshot import write_data_version
@@ -87,6 +88,8 @@ async def open_runtime(
         # Closes after the tasks, because one of them writes to it.
         index = await FtsIndex.open(data / "search.db")
         stack.push_async_callback(index.close)
+        shards = ShardDirectory(data / "search", index, reserve_bytes)
+        stack.push_async_callback(shards.close)
         tasks = BackgroundTasks()
         stack.push_async_callback(tasks.close)
         with addresses.fail_if_changed():
@@ -145,6 +148,7 @@ async def open_runtime(
             tasks=tasks,
             settings=build_runtime_settings(config, key),
             search=index,
+            search_shards=shards,
             backups=backups,
         )
         await runtime.expiry_clock.start(max(greatest_id, ids.last))
@@ -156,6 +160,8 @@ async def open_runtime(
         compacted: dict[str, CompactFile] = {}
         if isinstance(log, LmdbLog):
             compacted[MESSAGES_FILE] = log.compact
+        else:
+            compacted["search/*.db"] = shards.compact
         compacted["search.db"] = index.compact
         if metadata is None:
             compacted[METADATA_FILE] = directory.compact

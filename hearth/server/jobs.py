@@ -18,6 +18,7 @@ from hearth.actions.messages.copy_sync import run_copy_sync
 from hearth.actions.messages.expressions.availability import apply_expression_limits
 from hearth.actions.messages.files.direct_uploads import collect_direct_uploads
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
+from hearth.actions.messages.indexing import lifecycle
 from hearth.actions.messages.polls.votes import end_due_polls
 from hearth.actions.messages.settings_cleanup import delete_orphaned_settings
 from hearth.actions.moderation.reports import delete_expired_reports
@@ -105,6 +106,8 @@ LOG_JOBS = (
         wakeup=lambda runtime: runtime.messages.retention_edited),
     Job("expiry-alerts", _COORDINATOR, expiry_alerts.update_expiry_alerts,
         expiry_alerts.POLL_INTERVAL_S, wakeup=lambda runtime: runtime.messages.expiry_changed),
+    Job("search-shards", _PARTITIONS, lifecycle.maintain_shards, lifecycle.POLL_INTERVAL_S,
+        wakeup=lambda runtime: runtime.search.built),
     Job("retention", _PARTITIONS, retention.delete_expired, HOUR_S),
     Job("expression-limits", _PARTITIONS, apply_expression_limits, DAY_S,
         wakeup=lambda runtime: runtime.messages.limits_changed),

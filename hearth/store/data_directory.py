@@ -5,6 +5,7 @@ treat an empty file as new, so data loss would look like a fresh install.
 """
 
 import os
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from struct import Struct as Layout
@@ -98,6 +99,8 @@ def delete_search_index(data: Path) -> None:
     """Delete the search index, whose cursors are invalid once the journal is renumbered."""
     for path in sorted(data.glob("search.db*"), reverse=True):  # The WAL must not outlive its file.
         path.unlink()
+    if (data / "search").exists():
+        shutil.rmtree(data / "search")
 
 
 def _size(path: Path) -> int:

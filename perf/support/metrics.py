@@ -142,6 +142,9 @@ METRICS = {
         )
         for key, measure, unit in (("memory", "worker memory", "KB"), ("cpu", "worker CPU", "ms"))
     },
+    "search.takeover": MetricLabel(
+        CLUSTER, "first search after a crash, ten times the history", "leader CPU", "×"
+    ),
     "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),
     "valkey.message": MetricLabel(CLUSTER, "a message with one reader", "Valkey memory", "KB"),
     "scaleout.valkey_failover": MetricLabel(

@@ -41,6 +41,7 @@ from hearth.core.messages.search.index import (
     SearchDocument,
     _Embed,
 )
+from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.core.moderation.automod.models import ActionType, Trigger
 from hearth.core.notifications.email.ports import OutgoingEmail
 from hearth.core.notifications.models import Decision, NotificationPreferences
@@ -263,6 +264,7 @@ FORMATS: dict[str, object] = {
     "search_document": SearchDocument,
     "search_embed": _Embed,
     "search_progress": IndexProgress,
+    "search_snapshot": ShardSnapshot,
     "session_broker_note": BrokerNote,
     "session_caller": callers.KnownCaller,
     "session_caller_request": mailbox.CallerRequest,

@@ -25,6 +25,7 @@ from hearth.core.messages.log_rules import ChannelState, replaces_record
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import RowOutlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
+from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.core.ports.errors import StorageFullError
 
 
@@ -41,6 +42,7 @@ class LogData:
         self.journals = defaultdict[int, list[JournalRow]](list)
         self.outlines = defaultdict[int, dict[int, RowOutlines]](dict)
         self.max_id = 0
+        self.snapshots: dict[int, ShardSnapshot | None] = {}
 
 
 class MemoryLookup:
@@ -67,6 +69,15 @@ class MemoryLookup:
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
         others = (stored for other, stored in self._data.ids.items() if other != channel_id)
         return {id for stored in others for id in stored}.intersection(ids)
+
+    async def search_snapshots(self, partitions: Sequence[int]) -> dict[int, ShardSnapshot]:
+        return {n: each for n, each in self._data.snapshots.items() if each and n in partitions}
+
+    async def swap_search_snapshot(
+        self, partition: int, snapshot: ShardSnapshot | None
+    ) -> ShardSnapshot | None:
+        previous, self._data.snapshots[partition] = self._data.snapshots.get(partition), snapshot
+        return previous
 
 
 class MemoryLog:

@@ -9,6 +9,7 @@ import msgspec
 from msgspec import UNSET
 
 from hearth.actions.messages.consumers.search import prepare_search
+from hearth.actions.messages.indexing.lifecycle import clear_shards
 from hearth.actions.messages.render import (
     can_read_content,
     decode_messages,
@@ -39,6 +40,9 @@ from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, MessageScope, OperatorScope, SystemScope
 
 RETRY_AFTER_S = 5
+
+MAX_INDEX_LAG_S = 10.0
+"""Beyond this, results are marked as incomplete. A busy server must still answer searches."""
 
 
 @operation("GET", "/guilds/{guild_id}/messages/search", rate=Rate(10, per=10))
@@ -106,7 +110,8 @@ async def _require_index(scope: GuildScope) -> SearchIndex:
     # A bot that may not read messages must not learn their words by searching.
     if not can_read_content(scope):
         raise ApiError(MISSING_ACCESS)
-    index = scope.runtime.search.index
+    state, journal = scope.runtime.search, scope.runtime.log.journal_of(scope.aggregate.id)
+    index = None if state.index is None else state.index_of(journal)
     if index is None or not await prepare_search(scope.runtime, scope.aggregate.id):
         count = 0 if index is None else await index.count()
         raise ApiError(INDEX_NOT_READY, {"documents_indexed": count, "retry_after": RETRY_AFTER_S})
@@ -127,12 +132,13 @@ async def _search(
     ids = sorted({channel_id for channel_id, _ in hits.found})
     snapshot = await runtime.archived_threads.extend_snapshot(scope.snapshot, ids)
     threads = [thread for thread in map(snapshot.thread, ids) if thread is not None]
+    is_lagging = runtime.search.lag_s(runtime.clock.now()) > MAX_INDEX_LAG_S
     return SearchResultsObject(
         threads=[render_thread(scope.aggregate, thread) for thread in threads],
         members=own_memberships(threads, scope.caller.user_id),
         messages=await _render_hits(scope, hits),
         total_results=hits.total,
-        doing_deep_historical_index=runtime.search.reindexing,
+        doing_deep_historical_index=runtime.search.reindexing or is_lagging,
     )
 
 
@@ -199,9 +205,7 @@ async def clear_search_index(runtime: Runtime) -> int:
     """Clear the index and wake its consumer, which rebuilds it; return the number of messages."""
     if runtime.search.index is None:
         return 0
-    async with runtime.search.lock:
-        documents = await runtime.search.index.count()
-        runtime.search.ready, runtime.search.aggregates = runtime.search.is_lazy, None
-        await runtime.search.index.clear()
+    documents = await runtime.search.count()
+    await clear_shards(runtime)
     runtime.search.wakeup.set()
     return documents

@@ -10,7 +10,7 @@ from msgspec import UNSET, Meta, Struct
 from msgspec.structs import replace
 
 from hearth import __version__
-from hearth.actions.messages.search import clear_search_index
+from hearth.actions.messages.search import rebuild_search
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import flush_alerts
 from hearth.actions.operator.operator_log import log_operator_action
@@ -307,7 +307,7 @@ async def _execute_task(
                 ),
             ]
         case "search":
-            await clear_search_index(runtime)
+            await rebuild_search(scope)
             return []
         case "stats":
             task.value = await show_stats(scope)

@@ -48,6 +48,7 @@ DISK_CATEGORIES = {
     "metadata.db-wal": "metadata",
     "metadata.db-shm": "metadata",
     "messages": "messages",
+    "search": "search",
     "search.db": "search",
     "search.db-wal": "search",
     "search.db-shm": "search",
@@ -351,7 +352,7 @@ async def show_stats(scope: OperatorScope) -> ServerStats:
     index = None
     if runtime.search.index is not None:
         index = SearchStats(
-            documents=await runtime.search.index.count(),
+            documents=await runtime.search.count(),
             behind_s=round(runtime.search.lag_s(runtime.clock.now()), 3),
             built=runtime.search.is_lazy or (await runtime.search.index.progress()).built,
         )

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import EventOutline, RowOutlines
+from hearth.core.messages.search.shards import ShardSnapshot
 
 
 class EntryKind(IntEnum):
@@ -183,6 +184,16 @@ class MessageLookup(Protocol):
 
     async def ids_in_other_channels(self, ids: Sequence[int], channel_id: int) -> set[int]:
         """Return the IDs that messages in other channels have."""
+        ...
+
+    async def search_snapshots(self, partitions: Sequence[int]) -> dict[int, ShardSnapshot]:
+        """Return the manifests of those partitions whose search index has a snapshot."""
+        ...
+
+    async def swap_search_snapshot(
+        self, partition: int, snapshot: ShardSnapshot | None
+    ) -> ShardSnapshot | None:
+        """Replace or delete a led partition's manifest, and return the previous one."""
         ...
 
 

@@ -1,92 +1,89 @@
 """The state of the search index in this process."""
 
 import asyncio
-from collections import OrderedDict
-from collections.abc import Callable, Iterable
+from math import inf
 
-from msgspec import Struct
+from msgspec import Struct, field
 
-from hearth.core.messages.search.index import IndexedAggregate, SearchIndex
+from hearth.core.messages.search.index import IndexedAggregate, IndexProgress, SearchIndex
+from hearth.core.messages.search.shards import ShardFiles, ShardSnapshot
 
 
-class FollowedJournal(Struct):
-    """The indexed aggregates of one journal, which follow it together."""
+class Shard(Struct):
+    """The part of the index that follows one journal. Hold `lock` to modify it."""
 
-    ids: set[int]
-    cursor: int | None = None
-    """The last row applied to all of them, once known. Their stored cursors can be older."""
-    checkpoint_at: float | None = None
-    """When to store `cursor` for all of them, if it has moved."""
-
-    def is_due(self, now: float) -> bool:
-        """Return whether it is time for a checkpoint."""
-        return self.checkpoint_at is not None and self.checkpoint_at <= now
+    journal: int
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    progress: IndexProgress | None = None
+    """The stored progress, or None if the file must be read again."""
+    aggregates: dict[int, IndexedAggregate] = {}
+    """The guilds and DMs of a partition that someone has searched."""
+    unfinished: dict[int, IndexedAggregate] = {}
+    """Those that are being built or evicted. They take turns."""
+    ready_row: int = 0
+    """The end of the journal when the file was read. Searches wait for this row."""
+    followed_at: float = -inf
+    searched_at: float = -inf
+    size: tuple[int, int] | None = None
+    """The documents and bytes, or None after a change."""
+    epoch: int | None = None
+    """The partition's epoch in which the shard was opened."""
+    opening: asyncio.Task[None] | None = None
+    unused_since: float | None = None
+    snapshot: ShardSnapshot | None = None
 
     @property
-    def any_id(self) -> int:
-        """An aggregate that stands for the partition."""
-        return next(iter(self.ids))
+    def cursor(self) -> int:
+        """The last journal row that was applied."""
+        return -1 if self.progress is None else self.progress.cursor
 
-
-class IndexCatalog:
-    """A lazy index's contents, arranged so that finding work never walks all aggregates."""
-
-    def __init__(
-        self, journal_of: Callable[[int], int], stored: Iterable[IndexedAggregate]
-    ) -> None:
-        self._journal_of = journal_of
-        self.entries = OrderedDict[int, IndexedAggregate]()
-        """Least recently searched first."""
-        self.journals: dict[int, FollowedJournal] = {}
-        self.unbuilt: dict[int, IndexedAggregate] = {}
-        self.evicting: dict[int, IndexedAggregate] = {}
-        for entry in sorted(stored, key=lambda entry: entry.used_at_ms):
-            self.put(entry)
-
-    def put(self, entry: IndexedAggregate) -> None:
-        """Add or replace an entry."""
-        id, number = entry.id, self._journal_of(entry.id)
-        if self.entries.get(id, entry).used_at_ms != entry.used_at_ms:
-            self.entries.move_to_end(id)
-        self.entries[id] = entry
-        self.unbuilt.pop(id, None)  # It goes to the end, so that the others take turns.
-        journal = self.journals.setdefault(number, FollowedJournal(set()))
-        if entry.is_evicting:
-            self.evicting[id] = entry
-            journal.ids.discard(id)
-            if not journal.ids:
-                del self.journals[number]
-        else:
-            journal.ids.add(id)
-            if not entry.progress.built:
-                self.unbuilt[id] = entry
-
-    def cursor_of(self, entry: IndexedAggregate) -> int:
-        """Return the last row applied to an aggregate that is not being evicted."""
-        return max(entry.progress.cursor, self.journals[self._journal_of(entry.id)].cursor or 0)
+    def remember(self, entry: IndexedAggregate) -> None:
+        """Add or replace the state of an aggregate."""
+        self.aggregates[entry.id] = entry
+        self.unfinished.pop(entry.id, None)
+        if entry.is_evicting or not entry.progress.built:
+            self.unfinished[entry.id] = entry
 
 
 class SearchState:
-    """The search index's readiness and lag.
+    """The search index's shards, readiness and lag.
 
     `ready` is set once all messages are indexed. `reindexing` means that some were tokenized by an
     older version. `behind_since` is the monotonic time of the oldest unindexed message, or None.
-    Hold `lock` to modify the index.
     """
 
-    def __init__(self, index: SearchIndex | None, *, is_lazy: bool = False) -> None:
+    def __init__(self, index: SearchIndex | None, files: ShardFiles | None = None) -> None:
         self.index = index
-        self.is_lazy = is_lazy
+        """The only shard of an unpartitioned log."""
+        self.files = files
+        """The shards of a partitioned log."""
+        self.is_lazy = files is not None
         """Whether an aggregate is indexed only once someone searches it."""
-        self.aggregates: IndexCatalog | None = None
-        """A lazy index's contents, or None until they are loaded."""
-        self.keep_foreign_until = 0.0
-        """The monotonic time until which a lazy index keeps other leaders' aggregates."""
-        self.wakeup = asyncio.Event()
-        self.ready = is_lazy
+        self.shards = {} if index is None or self.is_lazy else {0: Shard(0)}
+        self.discovered: dict[int, int] = {}
+        """The epoch in which each partition was checked for a snapshot."""
+        self.wakeup, self.built = asyncio.Event(), asyncio.Event()
+        self.maintenance_lock = asyncio.Lock()
+        self.ready = self.is_lazy
         self.reindexing = False
         self.behind_since: float | None = None
-        self.lock = asyncio.Lock()
+
+    def shard(self, journal: int) -> Shard:
+        """Return the state of a journal's shard, which may not be open."""
+        return self.shards.get(journal) or self.shards.setdefault(journal, Shard(journal))
+
+    def index_of(self, journal: int) -> SearchIndex:
+        """Return the file of a journal's shard."""
+        assert self.index is not None
+        return self.index if self.files is None else self.files.get(journal)
+
+    def indexes(self) -> list[SearchIndex]:
+        """Return all files."""
+        return [*map(self.index_of, self.shards if self.files is None else self.files.partitions())]
+
+    async def count(self) -> int:
+        """Return the number of documents in all files."""
+        return sum([await index.count() for index in self.indexes()])
 
     def lag_s(self, now: float) -> float:
         """Return the age of the oldest missing message in seconds."""

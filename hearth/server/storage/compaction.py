@@ -15,6 +15,7 @@ from hearth.actions.messages.consumers import attachments, search
 from hearth.actions.messages.consumers.journal import drain
 from hearth.actions.messages.copy_sync import sync_stale
 from hearth.actions.messages.files.garbage_collection import collect_blobs
+from hearth.actions.messages.indexing.lifecycle import maintain_shards
 from hearth.actions.moderation.undo.expiry import erase_expired
 from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.alerts import clear_alert, raise_alert
@@ -94,7 +95,8 @@ class DataCompactor:
         expire_snapshot(self._config, self._runtime.expiry_clock.wall())
 
     def _size(self) -> int:
-        paths = (self._data / f"{name}{suffix}" for name in self._files for suffix in ("", "-wal"))
+        patterns = (f"{name}{suffix}" for name in self._files for suffix in ("", "-wal"))
+        paths = (path for pattern in patterns for path in self._data.glob(pattern))
         return sum(path.stat().st_size for path in paths if path.exists())
 
     def _find_other_copies(self) -> list[str]:
@@ -122,6 +124,7 @@ async def finish_pending(runtime: Runtime) -> None:
     await sync_stale(runtime)
     for consumer in (crossposts, attachments):
         await drain(runtime, consumer.NAME, consumer.derive)
+    await maintain_shards(runtime, erase=True)
     await search.catch_up(runtime)
     await search.prune_deleted_channels(runtime)
     await collect_blobs(runtime)

@@ -13,9 +13,12 @@ from contextlib import suppress
 from itertools import groupby
 from operator import itemgetter
 
+import msgspec
+
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import RowOutlines, decode_outlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
+from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.store.cassandra.mutations import in_lists
 from hearth.store.cassandra.state import LogState
 from hearth.store.cassandra.tables import SEGMENT_BITS, AuthorBucket, slot_of
@@ -32,6 +35,8 @@ _FORGET = (
 )
 _LOCATIONS = "SELECT channel_id, id FROM {}.locations WHERE slot IN ? AND id IN ?"
 _OUTLINES = "SELECT n, outlines FROM {}.journal WHERE part = ? AND segment = ? AND n > ? AND n <= ?"
+_SNAPSHOTS = "SELECT part, manifest, WRITETIME(manifest) FROM {}.snapshots WHERE part IN ?"
+_SET_SNAPSHOT = "UPDATE {}.snapshots USING TIMESTAMP ? SET manifest = ? WHERE part = ?"
 
 FORGET_BATCH_SIZE = 1_000
 """Rows that share one range tombstone."""
@@ -51,6 +56,13 @@ def author_of(record: bytes | None) -> int | None:
     """Return a record's author, or None if it is missing or corrupt."""
     message = try_decode(record)
     return None if message is None else message.author_id
+
+
+def _decode_snapshot(stored: bytes) -> ShardSnapshot | None:
+    try:
+        return msgspec.msgpack.decode(stored, type=ShardSnapshot | None)
+    except msgspec.DecodeError:
+        return None
 
 
 class CassandraLookup:
@@ -89,6 +101,20 @@ class CassandraLookup:
         rows = [row for found in await asyncio.gather(*reads) for row in found]
         places = [(other_id, id) for other_id, id in rows if other_id != channel_id]
         return {id for _, id in await self._load(places)}
+
+    async def search_snapshots(self, partitions: Sequence[int]) -> dict[int, ShardSnapshot]:
+        rows = [
+            row for some in in_lists(partitions) for row in await self._select(_SNAPSHOTS, some)
+        ]
+        return {row[0]: snapshot for row in rows if (snapshot := _decode_snapshot(row[1]))}
+
+    async def swap_search_snapshot(
+        self, partition: int, snapshot: ShardSnapshot | None
+    ) -> ShardSnapshot | None:
+        [(_, stored, timestamp)] = await self._select(_SNAPSHOTS, [partition]) or [(0, b"", 0)]
+        values = timestamp + 1, msgspec.msgpack.encode(snapshot), partition
+        await self._session.write((_SET_SNAPSHOT, values))
+        return _decode_snapshot(stored)
 
     async def _scan(
         self, user_id: int, limit: int, *, marked: bool = False

@@ -11,6 +11,7 @@
     nonces       (nonce)                            a recent message's ID
     journal      (part, segment), n                 the IDs that each batch changed, and its events
     partitions   (part)                             its writer, checkpoint and last batch
+    snapshots    (part)                             the manifest of its search index's snapshot
     fenced       (writer)                           processes that must not write again
     epochs       (log), epoch                       lower bounds for write timestamps
     server       (name)                             the data directory's ID, and the format
@@ -69,6 +70,7 @@ TABLES = {
     "journal": "(part int, segment bigint, n bigint, changes blob, outlines blob,"
     " PRIMARY KEY ((part, segment), n))",
     "partitions": "(part int PRIMARY KEY, writer bigint, checkpoint blob, last_batch blob)",
+    "snapshots": "(part int PRIMARY KEY, manifest blob)",
     "fenced": "(writer bigint PRIMARY KEY)",
     "epochs": "(log int, epoch bigint, first bigint, PRIMARY KEY (log, epoch))",
     "server": "(name text PRIMARY KEY, value text)",

@@ -7,7 +7,8 @@ so a query can never become FTS5 syntax.
 import asyncio
 import logging
 import sys
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 
@@ -65,10 +66,16 @@ SELECT (SELECT count(*) FROM hits), (
 
 
 class FtsIndex:
-    """Implements the `SearchIndex` port."""
+    """Implements the `SearchIndex` port, and opens its file on demand."""
 
-    def __init__(self, database: Database, path: Path | None) -> None:
-        self._database, self._path = database, path
+    def __init__(
+        self, path: Path | None, on_use: Callable[[], Awaitable[None]] | None = None
+    ) -> None:
+        self._path, self._on_use = path, on_use
+        self._database: Database | None = None
+        self._file_lock = asyncio.Lock()
+        self.users = 0
+        """The number of running calls."""
         self._bulk: BulkWriter | None = None
         self._write_lock = asyncio.Lock()
         self._shares: dict[int, tuple[int, float]] = {}
@@ -80,57 +87,93 @@ class FtsIndex:
 
         Raises `StorageFullError`.
         """
+        index = cls(path)
+        async with index._use():
+            return index
 
-        def connect() -> Database:
-            try:
-                return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
-            except StorageOpenError as error:
-                if path is None:
-                    raise
-                logger.warning("index recreated reason=%s", error)
-                for suffix in ("", "-wal", "-shm"):
-                    path.with_name(path.name + suffix).unlink(missing_ok=True)
-                return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+    @asynccontextmanager
+    async def _use(self) -> AsyncGenerator[Database]:
+        self.users += 1
+        try:
+            if self._on_use is not None:
+                await self._on_use()
+            while self._database is None:
+                await asyncio.shield(self._connect())
+            yield self._database
+        finally:
+            self.users -= 1
 
-        return cls(await asyncio.to_thread(connect), path)
+    async def _connect(self) -> None:
+        async with self._file_lock:
+            self._database = self._database or await asyncio.to_thread(_open_database, self._path)
+
+    async def _disconnect(self, then: Callable[[], None]) -> None:
+        async with self._file_lock:
+            database, self._database = self._database, None
+            if database is not None:
+                await database.close()
+            await asyncio.to_thread(then)
+
+    async def suspend(self) -> None:
+        """Close the file until its next use."""
+        await asyncio.shield(self._disconnect(lambda: None))
+
+    async def replace_file(self, source: Path | None) -> None:
+        """Delete the file, and move `source` to its place."""
+
+        def swap() -> None:
+            if self._path is not None:
+                _delete_database(self._path)
+                if source is not None:
+                    source.rename(self._path)
+
+        await asyncio.shield(self._disconnect(swap))
+
+    async def _read(self, read: Callable[[SqlConnection], T], *, consistent: bool = False) -> T:
+        async with self._use() as database:
+            return await database.read(read, consistent=consistent)
 
     async def progress(self) -> IndexProgress:
-        return await self._database.read(tables.read_progress)
+        return await self._read(tables.read_progress)
 
     async def put(
         self,
         documents: Sequence[SearchDocument],
         deleted_ids: Iterable[int],
         progress: IndexProgress,
+        aggregates: Sequence[IndexedAggregate] = (),
         *,
         bulk: bool = False,
     ) -> None:
         change = tables.IndexChange(documents, list(deleted_ids), progress)
-        if bulk and self._path is not None and sys.platform == "linux":
+        if bulk and not aggregates and self._path is not None and sys.platform == "linux":
             from hearth.store.search.bulk import BulkWriter
 
             self._bulk = self._bulk or BulkWriter(self._path)
             async with self._write_lock:
                 if await self._bulk.put(change):
                     return
-        await self._write(lambda connection: tables.apply(connection, change))
+
+        def write(connection: SqlConnection) -> None:
+            tables.apply(connection, change)
+            if aggregates:
+                tables.save_aggregates(connection, aggregates)
+
+        await self._write(write)
 
     async def aggregates(self) -> list[IndexedAggregate]:
         return await self._write(tables.read_aggregates)
 
-    async def put_aggregates(
-        self,
-        aggregates: Sequence[IndexedAggregate],
-        documents: Sequence[SearchDocument],
-        deleted_ids: Iterable[int],
-    ) -> None:
-        change = tables.IndexChange(documents, list(deleted_ids), IndexProgress())
-
-        def write(connection: SqlConnection) -> None:
-            tables.apply(connection, change)
-            tables.save_aggregates(connection, aggregates)
-
-        await self._write(write)
+    async def documents(self, aggregate_id: int, after: int, limit: int) -> list[SearchDocument]:
+        """Return a page of an aggregate's documents, ascending."""
+        source = (
+            "FROM documents WHERE id IN (SELECT rowid FROM found WHERE found MATCH ? AND rowid > ?"
+            " ORDER BY rowid LIMIT ?) ORDER BY id"
+        )
+        parameters = f'tags : "g{aggregate_id}"', after, limit
+        columns = "id", "channel_id", "tags", "words"
+        rows = await self._read(lambda c: c.bulk(columns, source, parameters))
+        return [SearchDocument(*row) for row in rows]
 
     async def evict(self, aggregate_id: int, limit: int) -> bool:
         self._shares.pop(aggregate_id, None)
@@ -141,14 +184,15 @@ class FtsIndex:
             "SELECT (page_count - freelist_count) * page_size"
             " FROM pragma_page_count, pragma_freelist_count, pragma_page_size"
         )
-        row = await self._database.read(lambda c: c.one(statement))
+        row = await self._read(lambda c: c.one(statement))
         return 0 if row is None else row[0]
 
     async def _write(self, write: Callable[[SqlConnection], T]) -> T:
         async with self._write_lock:
             if self._bulk is not None:
                 await self._bulk.wait_idle()
-            return await self._database.write(write)
+            async with self._use() as database:
+                return await database.write(write)
 
     async def find(self, query: SearchCriteria) -> SearchHits:
         order = "ASC" if query.ascending and not query.by_relevance else "DESC"
@@ -175,7 +219,7 @@ class FtsIndex:
             assert row is not None
             return SearchHits(tuple(_decode_hits(row[1])), row[0])
 
-        return await self._database.read(read, consistent=True)
+        return await self._read(read, consistent=True)
 
     def _share(self, connection: SqlConnection, aggregate_id: int) -> float:
         """Return an aggregate's share of all documents, recounting after a 10% change."""
@@ -191,11 +235,11 @@ class FtsIndex:
         return share
 
     async def count(self) -> int:
-        row = await self._database.read(lambda c: c.one("SELECT documents FROM state"))
+        row = await self._read(lambda c: c.one("SELECT documents FROM state"))
         return 0 if row is None else row[0]
 
     async def channels(self) -> list[int]:
-        rows = await self._database.read(lambda c: c.all("SELECT id FROM channels ORDER BY id"))
+        rows = await self._read(lambda c: c.all("SELECT id FROM channels ORDER BY id"))
         return [row[0] for row in rows]
 
     async def channel_message_ids(self, channel_id: int, limit: int) -> list[int]:
@@ -217,7 +261,7 @@ class FtsIndex:
             " WHERE id IN (SELECT value FROM json_each(?)) AND channel_id <> ?"
         )
         parameters = msgspec.json.encode(ids).decode(), channel_id
-        return {row[0] for row in await self._database.read(lambda c: c.all(statement, parameters))}
+        return {row[0] for row in await self._read(lambda c: c.all(statement, parameters))}
 
     async def clear(self) -> None:
         await self._write(tables.recreate)
@@ -228,27 +272,47 @@ class FtsIndex:
             if self._bulk is not None:
                 await self._bulk.wait_idle()
                 await self._bulk.close()
-            await compact_sqlite(self._database, reserve_bytes, "found")
+            async with self._use() as database:
+                await compact_sqlite(database, reserve_bytes, "found")
 
     async def check(self) -> list[str]:
+        name = f"search/{self._path.name}" if self._on_use and self._path else "search.db"
 
         def read(connection: SqlConnection) -> list[str]:
-            faults = [f"search.db: {problem}" for problem in connection.check_integrity()]
+            faults = [f"{name}: {problem}" for problem in connection.check_integrity()]
             row = connection.one(
                 "SELECT (SELECT count(*) FROM documents), (SELECT documents FROM state)"
             )
             if row is not None and row[0] != row[1]:
-                faults.append(f"search.db counts {row[1]} messages but contains {row[0]}")
+                faults.append(f"{name} counts {row[1]} messages but contains {row[0]}")
             return faults
 
-        return await self._database.read(read)
+        return await self._read(read)
 
     async def close(self) -> None:
         if self._bulk is not None:
             async with self._write_lock:
                 await self._bulk.wait_idle()
                 await self._bulk.close()
-        await self._database.close()
+        async with self._file_lock:
+            if self._database is not None:
+                await self._database.close()
+
+
+def _open_database(path: Path | None) -> Database:
+    if path is not None:
+        path.parent.mkdir(0o700, exist_ok=True)
+        try:
+            return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+        except StorageOpenError as error:
+            logger.warning("index recreated reason=%s", error)
+            _delete_database(path)
+    return Database(SqliteEngine(path), tables.initialize, niceness=NICENESS)
+
+
+def _delete_database(path: Path) -> None:
+    for suffix in ("-wal", "-shm", ""):  # The WAL must not outlive its file.
+        path.with_name(path.name + suffix).unlink(missing_ok=True)
 
 
 def match_expression(query: SearchCriteria, *, by_aggregate: bool = True) -> str:

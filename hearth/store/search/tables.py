@@ -38,6 +38,10 @@ In ID order, each import batch would rewrite pages all over the table. Older fil
 still work. The index covers the text length, so that relevance sorting need not read the table.
 """
 
+_AGGREGATES = (
+    "CREATE TABLE IF NOT EXISTS aggregates (id INTEGER PRIMARY KEY, state TEXT NOT NULL) STRICT"
+)
+
 
 class IndexChange(Struct):
     """Documents to add or replace, the IDs of those to remove, and the progress afterward."""
@@ -106,16 +110,15 @@ def apply(connection: SqlConnection, change: IndexChange) -> None:
 
 
 def read_aggregates(connection: SqlConnection) -> list[IndexedAggregate]:
-    """Return the aggregates of a lazy index, and create their table at its first use."""
-    connection.execute(
-        "CREATE TABLE IF NOT EXISTS aggregates (id INTEGER PRIMARY KEY, state TEXT NOT NULL) STRICT"
-    )
+    """Return the aggregates of a partition's shard."""
+    connection.execute(_AGGREGATES)
     rows = connection.bulk(["state"], "FROM aggregates")
     return [msgspec.json.decode(row[0], type=IndexedAggregate) for row in rows]
 
 
 def save_aggregates(connection: SqlConnection, aggregates: Sequence[IndexedAggregate]) -> None:
     """Store the state of aggregates."""
+    connection.execute(_AGGREGATES)
     connection.execute(
         "INSERT OR REPLACE INTO aggregates"
         " SELECT json_extract(value, '$.id'), value FROM json_each(?)",
@@ -128,7 +131,7 @@ def evict(connection: SqlConnection, aggregate_id: int, limit: int) -> bool:
     rows = connection.all(
         "SELECT rowid FROM found WHERE found MATCH ? LIMIT ?", (f'tags : "g{aggregate_id}"', limit)
     )
-    apply(connection, IndexChange((), [row[0] for row in rows], IndexProgress()))
+    apply(connection, IndexChange((), [row[0] for row in rows], read_progress(connection)))
     if len(rows) < limit:
         connection.execute("DELETE FROM aggregates WHERE id = ?", (aggregate_id,))
     return len(rows) < limit

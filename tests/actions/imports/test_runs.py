@@ -77,8 +77,7 @@ async def test_a_check_writes_nothing_and_the_import_disturbs_nobody(move: Impor
     assert (news["pinned"], news["reactions"][0]["count"]) == (True, 1)
     assert [item.size for item in await runtime.metadata.message_files([old_id(50)])] == [7]
     assert (await app.call("get_channel", move.owner, channel_id=THREAD))["message_count"] == 3
-    assert runtime.search.index is not None
-    assert await runtime.search.index.count() == (0 if runtime.search.is_lazy else 39)
+    assert await runtime.search.count() == (0 if runtime.search.is_lazy else 39)
     assert await check_stores(runtime) == []
 
 
@@ -262,8 +261,7 @@ async def test_an_undo_counts_first_and_leaves_nothing(move: ImportEnv) -> None:
     assert [run.state for run in await runtime.metadata.list_import_runs()] == ["undone"] * 2
     assert await runtime.metadata.guild_ids() == [GUILD]
     assert await runtime.metadata.users([EVE]) == []
-    assert runtime.search.index is not None
-    assert runtime.log.count() == await runtime.search.index.count() == 0
+    assert runtime.log.count() == await runtime.search.count() == 0
     assert (await move.whole())["done"]["messages"] == 36
 
 

@@ -11,8 +11,9 @@ from msgspec.structs import replace
 
 from hearth.actions.imports.claims.reassign_messages import sweep_all
 from hearth.actions.messages import scheduled
-from hearth.actions.messages.consumers import attachments, lazy_search, search, unread
+from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
+from hearth.actions.messages.indexing import lifecycle, steps
 from hearth.actions.operator.account_deletion import UserDeleteForm, finish_deletions
 from hearth.actions.operator.export_contents import write_export
 from hearth.actions.operator.purge import purge_users
@@ -56,8 +57,8 @@ async def found(app: AppHarness, word: str, channel_id: int = TEXT) -> list[int]
 
 async def indexed(leader: Runtime) -> int:
     await search.catch_up(leader)
-    assert leader.search.index is not None
-    return await leader.search.index.count()
+    await lifecycle.maintain_shards(leader, erase=True)
+    return await leader.search.count()
 
 
 async def dm_at(app: AppHarness, leader: Runtime) -> int:
@@ -255,19 +256,12 @@ async def test_a_failed_ban_sweep_is_retried(
 # Search
 
 
-async def test_an_unchanged_aggregate_is_written_only_at_checkpoints(app: AppHarness) -> None:
-    index, neighbor = app.leader.search.index, GUILD + PARTITIONS
-    assert index is not None
-    assert await lazy_search.prepare(app.leader, index, neighbor)
-    before = await index.aggregates()
+async def test_a_shard_follows_its_journal_but_omits_other_aggregates(app: AppHarness) -> None:
+    assert await search.prepare_search(app.leader, GUILD + PARTITIONS)
     await say(app, ANN, "word")
-    assert await lazy_search.prepare(app.leader, index, neighbor)
-    await search.catch_up(app.leader)
-    assert await index.aggregates() == before
-    app.clock.seconds += lazy_search.CHECKPOINT_INTERVAL_S + 1
-    await search.catch_up(app.leader)
-    (entry,) = await index.aggregates()
-    assert entry.progress.cursor == app.leader.log.last_row(partition=PARTITION) > 0
+    assert await indexed(app.leader) == 0
+    progress = await app.leader.search.index_of(PARTITION).progress()
+    assert progress.cursor == app.leader.log.last_row(partition=PARTITION) > 0
 
 
 async def test_only_searched_aggregates_are_indexed(app: AppHarness) -> None:
@@ -288,21 +282,21 @@ async def test_only_searched_aggregates_are_indexed(app: AppHarness) -> None:
 async def test_a_large_guild_is_indexed_in_the_background(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(lazy_search, "PAGE_SIZE", 2)
+    monkeypatch.setattr(steps, "PAGE_SIZE", 2)
     ids = [await say(app, ANN, "word") for _ in range(9)]
     app.take_events()
     await app.expect_error(INDEX_NOT_READY, "guild_search", ANN, guild_id=GUILD)
     for message_id in (ids.pop(0), ids.pop()):
         await app.call("delete_message", ANN, channel_id=TEXT, message_id=message_id)
     ids.append(await say(app, ANN, "word"))
-    app.leader.search.aggregates = None  # As after a restart.
+    app.leader.search.shard(PARTITION).progress = None  # As after a restart.
     assert await indexed(app.leader) == len(ids)
     assert await found(app, "word") == ids[::-1]
 
 
-@pytest.mark.parametrize("meanwhile", ["evicted", "half evicted", "kept", "trimmed"])
+@pytest.mark.parametrize("meanwhile", ["evicted", "kept", "trimmed"])
 async def test_deleted_text_does_not_return_with_its_partition(
-    app: AppHarness, monkeypatch: pytest.MonkeyPatch, meanwhile: str
+    app: AppHarness, meanwhile: str
 ) -> None:
     former = app.leader
     deleted, edited, kept = [await say(app, ANN, "secret") for _ in range(3)]
@@ -312,10 +306,6 @@ async def test_deleted_text_does_not_return_with_its_partition(
     await app.call("update_message", ANN, {"content": "other"}, channel_id=TEXT, message_id=edited)
     if meanwhile == "evicted":
         assert await indexed(former) == 0
-    elif meanwhile == "half evicted":
-        with monkeypatch.context() as patch:
-            patch.setattr(lazy_search, "PAGE_SIZE", 2)
-            await search.step(former)
     elif meanwhile == "trimmed":
         await app.leader.log.trim(MAX_ID, partition=PARTITION)
     await app.move(GUILD, former)

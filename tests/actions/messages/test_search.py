@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from hearth.actions.messages.consumers import search
+from hearth.actions.messages.indexing import steps
 from hearth.actions.messages.search import clear_search_index
 from hearth.core.errors import INDEX_NOT_READY, INVALID_FORM, MISSING_ACCESS, MISSING_PERMISSIONS
 from hearth.core.guilds.channels import Channel, ChannelType
@@ -269,7 +270,7 @@ async def test_edits_and_deletions_update_the_index(app: AppHarness) -> None:
     assert await result_ids(app, content="other") == []
     assert await check_stores(app.leader) == []
     assert app.leader.search.index is not None
-    assert await app.leader.search.index.count() == 0
+    assert await app.leader.search.count() == 0
 
 
 async def test_deleted_messages_are_not_shown_before_the_index_follows(app: AppHarness) -> None:
@@ -366,11 +367,13 @@ async def test_a_search_without_a_ready_index_gets_202(solo_app: AppHarness) -> 
         "retry_after": 5,
     }
     assert len(await result_ids(app, content="x")) == 1
-    app.leader.search.behind_since = app.clock.now() - 11
+    for lag_s, is_incomplete in (600, True), (9, False):
+        app.leader.search.behind_since = app.clock.now() - lag_s
+        reply = await app.call("guild_search", BOB, **request)
+        assert (reply["total_results"], reply["doing_deep_historical_index"]) == (1, is_incomplete)
+    app.leader.search.ready = False
     error = await app.expect_error(INDEX_NOT_READY, "guild_search", BOB, **request)
     assert error.extra["documents_indexed"] == 1
-    app.leader.search.behind_since = app.clock.now() - 9
-    await app.call("guild_search", BOB, **request)
     assert app.leader.search.index is not None
     await app.leader.search.index.close()
     app.leader.search.index = None
@@ -380,7 +383,7 @@ async def test_a_search_without_a_ready_index_gets_202(solo_app: AppHarness) -> 
 async def test_a_rebuilt_index_finds_the_same_messages(
     solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "BUILD_PAGE_SIZE", 2)
+    monkeypatch.setattr(steps, "PAGE_SIZE", 2)
     ids = [await say(solo_app, ANN, f"word {i}", (TEXT, HIDDEN)[i % 2]) for i in range(7)]
     await solo_app.call("create_pin", ANN, channel_id=TEXT, message_id=ids[2])
     assert await result_ids(solo_app, content="word") == ids[::-1]
@@ -400,7 +403,7 @@ async def test_a_rebuilt_index_finds_the_same_messages(
 async def test_another_process_indexes_a_busy_chat(
     solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
-    monkeypatch.setattr(search, "BUSY_BULK_SIZE", 5)
+    monkeypatch.setattr(steps, "BUSY_BULK_SIZE", 5)
     monkeypatch.setattr(load, "RATE_WINDOW_S", 0)
     monkeypatch.setattr(load, "BUSY_CALLS_PER_S", 0)
     monkeypatch.setattr(bulk, "STEP_TIMEOUT_S", 100)  # Other tests leave little spare time.
@@ -418,7 +421,7 @@ async def test_another_process_indexes_a_busy_chat(
 async def test_new_messages_are_found_while_the_index_is_renewed(
     solo_app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(search, "BUILD_PAGE_SIZE", 2)
+    monkeypatch.setattr(steps, "PAGE_SIZE", 2)
     ids = [await say(solo_app, ANN, f"word {i}") for i in range(7)]
     assert await result_ids(solo_app, content="word") == ids[::-1]
     index = solo_app.leader.search.index

@@ -233,12 +233,12 @@ async def test_a_forum_returns_whole_and_leaves_no_file_or_word_in_the_end(
         app, action_ids=[action["id"] for action in await list_undoable(app, deleted="true")]
     )
     after = await capture_state(app), unsigned(await history(app, post)), await traces(app, 0)
-    assert runtime.search.index is not None
-    assert (after, await blobs(app), await runtime.search.index.channels()) == (before, 1, [post])
+    (index,) = runtime.search.indexes()
+    assert (after, await blobs(app), await index.channels()) == (before, 1, [post])
     await app.call("delete_channel", ANN, channel_id=forum)
     await expire(app)
     await traces(app, 0)
-    assert (await blobs(app), await runtime.search.index.channels()) == (0, [])
+    assert (await blobs(app), await index.channels()) == (0, [])
     assert await runtime.log.channels() == []
 
 

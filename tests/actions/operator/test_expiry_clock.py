@@ -41,7 +41,7 @@ OTHER_JOBS = {
     ],
     "erases no content": [
         "unread", "search", "crossposts", "notifications", "alerts", "expiry-alerts", "scrub",
-        "token-uses", "digests", "report-alert", "expression-limits",
+        "token-uses", "digests", "report-alert", "expression-limits", "search-shards",
     ],
 }
 # fmt: on

@@ -16,7 +16,7 @@ from hearth.core.serialization import timestamp
 from tests.support.cluster.nodes import Node, leader_of, wait_balanced
 from tests.support.cluster.outages import take_down, three_nodes
 from tests.support.fakes.push_service import PushService, SubscriptionKeys, serve_app
-from tests.support.harness import poll_until, reserve_port, wait_until
+from tests.support.harness import poll_until, reserve_port
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.personal_data import download_export, has_indexed, wait_for_export
 from tests.support.samples.images import still
@@ -117,7 +117,8 @@ async def test_jobs_follow_their_guild(nodes: list[Node], port: int) -> None:
             await check_push(env, service, keys, "after")
         await wait_balanced(nodes)
         assert await search(env, "plum") == []
-        await wait_until(lambda: not has_indexed(first, "plum"))
+        await asyncio.to_thread(first.admin_call, "compact_data", {})
+        assert not any(has_indexed(node, "plum") for node in nodes)
 
         async def is_sent() -> bool:
             return (await env.bob.get("/users/@me/scheduled-messages")).body == []

@@ -1,6 +1,7 @@
 """An in-memory server for operation tests: a single process, or a cluster."""
 
 import asyncio
+import shutil
 import tempfile
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
@@ -37,6 +38,7 @@ from hearth.store.images.pool import ImagePool
 from hearth.store.metadata import SqlMetadataStore
 from hearth.store.metadata.schema import TABLES
 from hearth.store.search.fts import FtsIndex
+from hearth.store.search.shards import ShardDirectory
 from hearth.store.sql.database import SqlConnection
 from hearth.util.tasks import BackgroundTasks
 from tests.support.actions.cluster import LEADERS, InProcessRpc, MemoryCluster
@@ -184,8 +186,10 @@ class AppHarness:
             server.receivers.append(lambda aggregate, before, commit: commits.append(commit))
         else:
             server = MemoryCluster(GUILD, commits)
-            for _ in range(LEADERS):
-                server.add_leader(**extra, search=await FtsIndex.open(None))
+            for number in range(LEADERS):
+                index = FtsIndex(None)
+                shards = ShardDirectory(Path(f"{drafts.name}-search-{number}"), index)
+                server.add_leader(**extra, search=index, search_shards=shards)
             server.add_follower(**extra, log=FollowerLog(server.stored_messages()))
             share_presence([*server.leaders, server.follower])
         app = cls(server, commits, clock)
@@ -390,6 +394,9 @@ class AppHarness:
             await leader.log.close()
             if leader.search.index is not None:
                 await leader.search.index.close()
+            if leader.search.files is not None:
+                await leader.search.files.close()
+                shutil.rmtree(leader.search.files._path, ignore_errors=True)
         if self.leader.metadata is not SharedStores.directory:
             await self.leader.metadata.close()
         for leader in self.leaders:

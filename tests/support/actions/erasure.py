@@ -36,8 +36,9 @@ async def remains(app: AppHarness) -> dict[str, set[str]]:
     leaders: Any = app.leaders
     stores = {"log": [await r.log.page(id, 999) for r in leaders for id in await r.log.channels()]}
     stores["index"] = [
-        await leader.search.index._database.read(lambda c: c.all("SELECT * FROM documents"))
+        await index._read(lambda c: c.all("SELECT * FROM documents"))
         for leader in leaders
+        for index in leader.search.indexes()
     ]
     stores |= await runtime.metadata._database.read(
         lambda c: {t.name: t.few(c, "") for t in TABLES}

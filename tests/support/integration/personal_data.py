@@ -4,7 +4,7 @@ import asyncio
 import io
 import sqlite3
 import zipfile
-from contextlib import closing
+from contextlib import closing, suppress
 from typing import Any
 
 import aiohttp
@@ -35,8 +35,9 @@ async def download_export(who: Client, server: Server, export: Any) -> bytes:
 
 def has_indexed(server: Server, word: str) -> bool:
     """Return whether the search index on the disk of a server has a message of this word."""
-    try:
-        with closing(sqlite3.connect(f"file:{server.data}/search.db?mode=ro", uri=True)) as index:
-            return bool(index.execute("SELECT 1 FROM found(?)", (word,)).fetchall())
-    except sqlite3.Error:
-        return False
+    for path in (server.data / "search.db", *server.data.glob("search/*.db")):
+        uri = f"file:{path}?mode=ro"
+        with suppress(sqlite3.Error), closing(sqlite3.connect(uri, uri=True)) as index:
+            if index.execute("SELECT 1 FROM found(?)", (word,)).fetchall():
+                return True
+    return False

@@ -87,9 +87,10 @@ async def list_imported_authors(scope: GuildScope, query: AuthorsQuery) -> Autho
 async def _count_messages(scope: GuildScope, authors: Sequence[AuthorObject]) -> None:
     """Fill in message counts for unclaimed authors. Only the search index has them."""
     runtime, guild_id = scope.runtime, scope.guild.id
-    search, started_at = runtime.search.index, runtime.clock.now()
-    if search is None or not await prepare_search(runtime, guild_id, MAX_INDEX_LAG_S):
+    started_at = runtime.clock.now()
+    if not await prepare_search(runtime, guild_id, MAX_INDEX_LAG_S):
         return
+    search = runtime.search.index_of(runtime.log.journal_of(guild_id))
     channels = [*scope.snapshot.channels, *await runtime.metadata.thread_ids(guild_id)]
     for author in authors:
         if (

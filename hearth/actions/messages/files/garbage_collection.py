@@ -7,6 +7,7 @@ from hearth.actions.messages.consumers.journal import message_keys
 from hearth.core.ids import created_ms, first_id
 from hearth.core.messages.log import ORPHAN_MARKER, EntryKind
 from hearth.runtime.cursors import lagging_cursors, led_journals, load_cursors
+from hearth.runtime.maintenance import search_snapshot_blobs
 from hearth.runtime.runtime import Runtime
 
 logger = logging.getLogger(__name__)
@@ -68,10 +69,10 @@ async def collect_blobs(runtime: Runtime) -> int:
     if await runtime.metadata.markers(ORPHAN_MARKER):  # SQL lacks their files too.
         return 0
     cutoff = await _references_complete_until(runtime) - BLOB_GRACE_S
-    deleted = 0
+    deleted, snapshots = 0, await search_snapshot_blobs(runtime)
     async with runtime.files.gc_lock:  # a backup may still need these blobs
         async for batch in runtime.blobs.iter_older_than(cutoff):
-            referenced = await runtime.metadata.filter_referenced_blobs(batch)
+            referenced = await runtime.metadata.filter_referenced_blobs(batch) | snapshots
             for hash in batch:
                 if hash not in referenced and await runtime.blobs.delete(hash, cutoff):
                     deleted += 1

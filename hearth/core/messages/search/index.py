@@ -102,7 +102,7 @@ class IndexProgress(Struct, frozen=True):
 
 
 class IndexedAggregate(Struct, frozen=True):
-    """The state of one guild or DM in a lazy index. Its cursor is in its partition's journal."""
+    """The state of one guild or DM in a partition's shard. Only the shard's cursor counts."""
 
     id: int
     progress: IndexProgress
@@ -122,6 +122,7 @@ class SearchIndex(Protocol):
         documents: Sequence[SearchDocument],
         deleted_ids: Iterable[int],
         progress: IndexProgress,
+        aggregates: Sequence[IndexedAggregate] = (),
         *,
         bulk: bool = False,
     ) -> None:
@@ -133,16 +134,7 @@ class SearchIndex(Protocol):
         ...
 
     async def aggregates(self) -> list[IndexedAggregate]:
-        """Return what a lazy index contains, after all pending writes."""
-        ...
-
-    async def put_aggregates(
-        self,
-        aggregates: Sequence[IndexedAggregate],
-        documents: Sequence[SearchDocument],
-        deleted_ids: Iterable[int],
-    ) -> None:
-        """Like `put`, but store the progress of these aggregates."""
+        """Return what a partition's shard contains, after all pending writes."""
         ...
 
     async def evict(self, aggregate_id: int, limit: int) -> bool:

@@ -83,9 +83,9 @@ class FoundMessageObject(MessageObject, gc=False, kw_only=True):
 class SearchResultsObject(Struct, gc=False, kw_only=True):
     """A page of results, each message in a list of its own. At most 10,000 results are counted.
 
-    `doing_deep_historical_index` is true while an upgrade renews the index: some messages are still
-    found by the rules of the earlier version. `threads` are the threads of the messages, and
-    `members` the caller's memberships in them.
+    `doing_deep_historical_index` is true while the index lags or an upgrade renews it, so that
+    results may be incomplete. `threads` are the threads of the messages, and `members` the caller's
+    memberships in them.
     """
 
     messages: list[tuple[FoundMessageObject]]

@@ -1,0 +1,1 @@
+"""Maintains the search index, which has one shard for each journal."""
