@@ -4,8 +4,8 @@ import asyncio
 import time
 from bisect import bisect_left, bisect_right, insort
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Collection, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Collection, Iterable, Sequence
+from contextlib import asynccontextmanager, suppress
 from itertools import groupby
 
 from hearth.core.cluster.partitions import PartitionGrant, partition_of
@@ -62,6 +62,18 @@ class MemoryLookup:
     async def forget_author(self, user_id: int) -> None:
         places = self._data.authored[user_id, False]
         places -= {key for key in places if key[1] not in self._data.ids.get(key[0], ())}
+
+    @asynccontextmanager
+    async def expiring(
+        self, aggregate_id: int, messages: Sequence[Message]
+    ) -> AsyncGenerator[None]:
+        yield
+        keys = {(message.channel_id, message.id) for message in messages}
+        for places in self._data.authored.values():
+            places -= {key for key in keys if key[1] not in self._data.ids.get(key[0], ())}
+
+    async def aggregate_id_of(self, channel_id: int) -> int | None:
+        return self._data.aggregate_ids.get(channel_id)
 
     async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:
         return {n: row for n, row in self._data.outlines[partition].items() if after < n <= last}

@@ -4,6 +4,7 @@ from msgspec import Struct
 
 from hearth.actions.messages.authored import iter_candidates
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
+from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.threads.purge import ThreadSweep, sweep_threads
 from hearth.core.errors import UNAUTHORIZED, ApiError
@@ -11,10 +12,11 @@ from hearth.core.imports.authors import ALL_GUILDS, PURGED, hash_author_id
 from hearth.core.imports.claims.models import ERASED, Objection
 from hearth.core.messages.erasure.models import Erasure
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
-from hearth.runtime.dispatch import dispatch
-from hearth.runtime.maintenance import redact
+from hearth.runtime.dispatch import dispatch, dispatch_to_all
+from hearth.runtime.maintenance import redact, unknown_channels
+from hearth.runtime.partitions import NotLeaderError
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import ChannelScope, GuildScope
+from hearth.runtime.scopes import ChannelScope, GuildScope, SystemScope
 
 
 class PurgeForm(Struct):
@@ -47,6 +49,11 @@ async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
 
 
 async def _request_deletion(runtime: Runtime, channel_id: int, form: PurgeForm) -> None:
+    if await unknown_channels(runtime, [channel_id]):
+        orphans = OPERATIONS["delete_orphaned_messages"]
+        if not any(await dispatch_to_all(runtime, orphans, SYSTEM, {"place_id": channel_id}, form)):
+            raise NotLeaderError(channel_id)  # Its partition is moving.
+        return
     name, params = "delete_messages_of", {"channel_id": channel_id}
     if guild_id := await runtime.guild_id_of(channel_id):
         # Not as `channel_id`, because the dispatcher rejects deleted channels.
@@ -94,6 +101,16 @@ async def delete_messages_of(scope: ChannelScope, body: PurgeForm) -> None:
 async def delete_guild_messages_of(scope: GuildScope, body: PurgeForm) -> None:
     """Delete the messages of users in a channel or thread of a guild, also in a deleted one."""
     await _delete_messages(scope, int(scope.params["place_id"]), body)
+
+
+@operation(name="delete_orphaned_messages", any_leader=True)
+async def delete_orphaned_messages(scope: SystemScope, body: PurgeForm) -> bool:
+    """Delete messages in a channel that SQL lacks. Return whether this process leads it."""
+    runtime, channel_id = scope.runtime, int(scope.params["place_id"])
+    aggregate_id = await find_orphan_aggregate(runtime, channel_id)
+    if is_led := runtime.jobs.covers(aggregate_id):
+        await delete_orphans(runtime, aggregate_id, channel_id, body.message_ids)
+    return is_led
 
 
 async def _delete_messages(scope: GuildScope, channel_id: int, form: PurgeForm) -> None:

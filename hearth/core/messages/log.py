@@ -1,6 +1,7 @@
 """The message log's interface and entry types."""
 
 from collections.abc import AsyncIterator, Callable, Collection, Iterable, Sequence
+from contextlib import AbstractAsyncContextManager
 from enum import IntEnum
 from typing import Protocol, runtime_checkable
 
@@ -176,6 +177,19 @@ class MessageLookup(Protocol):
 
     async def forget_author(self, user_id: int) -> None:
         """Drop the IDs of a purged user's messages. Any that still exist can still be found."""
+        ...
+
+    def expiring(
+        self, aggregate_id: int, messages: Sequence[Message]
+    ) -> AbstractAsyncContextManager[None]:
+        """Drop the index rows of those messages that the block deletes.
+
+        They must be the oldest of one led channel, apart from a few that stay.
+        """
+        ...
+
+    async def aggregate_id_of(self, channel_id: int) -> int | None:
+        """Return the aggregate of a channel that has messages."""
         ...
 
     async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:

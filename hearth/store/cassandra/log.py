@@ -59,7 +59,6 @@ class CassandraLog:
         self.location = wal.session.location
         self._wal = wal
         self._state = LogState(wal, cache_bytes)
-        self.lookup = CassandraLookup(self._state, self._load)
         self._heads = self._state.heads
         self._select = self._state.queries.select
         self._subscribers: list[CommitCallback] = []
@@ -67,6 +66,7 @@ class CassandraLog:
         """The newest uncommitted entry of each message."""
         self._closed = False
         self._writer = CassandraWriter(self._state, self._on_commit, wall)
+        self.lookup = CassandraLookup(self._state, self._load, self._writer.run)
 
     @classmethod
     async def open(

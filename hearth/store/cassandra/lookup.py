@@ -1,27 +1,36 @@
 """The secondary indexes, which find messages by user or by ID alone.
 
 Deleting a message leaves its index rows, because a scan fails after 100,000 tombstones. A row is
-therefore only a hint, and readers check the record.
+therefore only a hint, and readers check the record. Expired messages are adjacent, so a few range
+tombstones remove theirs.
 
 One partition of `authored` holds a user's 12.4 days in 1/251 of the channels, one of `authors` at
 most 7,400 rows per year, and one of `locations` 4.4 minutes of one ID generator.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
 from itertools import groupby
 from operator import itemgetter
 
 import msgspec
 
+from hearth.core.cluster.partitions import partition_of
 from hearth.core.messages.models import Message
 from hearth.core.messages.outlines import RowOutlines, decode_outlines
 from hearth.core.messages.record import CorruptRecordError, decode_record
 from hearth.core.messages.search.shards import ShardSnapshot
-from hearth.store.cassandra.mutations import in_lists
+from hearth.store.cassandra.mutations import in_lists, write_mutations
 from hearth.store.cassandra.state import LogState
-from hearth.store.cassandra.tables import SEGMENT_BITS, AuthorBucket, slot_of
+from hearth.store.cassandra.tables import (
+    SEGMENT_BITS,
+    AuthorBucket,
+    Mutation,
+    Write,
+    author_bucket,
+    slot_of,
+)
 
 _BUCKET = "user_id = ? AND is_mark = ? AND shard = ? AND bucket = ?"
 _BUCKETS = "SELECT shard, bucket FROM {}.authors WHERE user_id = ? AND is_mark = ?"
@@ -29,10 +38,7 @@ _AUTHORED = (
     f"SELECT channel_id, id, WRITETIME(used) FROM {{}}.authored WHERE {_BUCKET}"  # noqa: S608
     " AND (channel_id, id) > (?, ?) LIMIT ?"
 )
-_FORGET = (
-    f"DELETE FROM {{}}.authored USING TIMESTAMP ? WHERE {_BUCKET}"  # noqa: S608
-    " AND channel_id = ? AND id >= ? AND id <= ?"
-)
+_MARK_USERS = "SELECT user_id FROM {}.marks WHERE channel_id = ? AND id = ?"
 _LOCATIONS = "SELECT channel_id, id FROM {}.locations WHERE slot IN ? AND id IN ?"
 _OUTLINES = "SELECT n, outlines FROM {}.journal WHERE part = ? AND segment = ? AND n > ? AND n <= ?"
 _SNAPSHOTS = "SELECT part, manifest, WRITETIME(manifest) FROM {}.snapshots WHERE part IN ?"
@@ -41,6 +47,7 @@ _SET_SNAPSHOT = "UPDATE {}.snapshots USING TIMESTAMP ? SET manifest = ? WHERE pa
 FORGET_BATCH_SIZE = 1_000
 """Rows that share one range tombstone."""
 
+_Run = Callable[[Callable[[], Awaitable[int]]], Awaitable[int]]
 _Load = Callable[[Sequence[tuple[int, int]]], Awaitable[dict[tuple[int, int], bytes | None]]]
 
 
@@ -68,7 +75,8 @@ def _decode_snapshot(stored: bytes) -> ShardSnapshot | None:
 class CassandraLookup:
     """A `MessageLookup`, which documents the methods. `load` returns the records that exist."""
 
-    def __init__(self, state: LogState, load: _Load) -> None:
+    def __init__(self, state: LogState, load: _Load, between_batches: _Run) -> None:
+        self._state, self._between_batches = state, between_batches
         self._session = state.wal.session
         self._select = state.queries.select
         self._load = load
@@ -85,8 +93,45 @@ class CassandraLookup:
             records = await self._load([(channel_id, id) for id in ids])
             if user_id not in map(author_of, records.values()):
                 # A channel's timestamps only grow, so this hides none of its later writes.
-                values = max(timestamps.values()), *bucket, channel_id, ids[0], ids[-1]
-                await self._session.write((_FORGET, values))
+                rows, timestamp = (*bucket, channel_id, ids[0], ids[-1]), max(timestamps.values())
+                await write_mutations(self._session, [(Write.DELETE_AUTHORED, timestamp, rows)])
+
+    @asynccontextmanager
+    async def expiring(
+        self, aggregate_id: int, messages: Sequence[Message]
+    ) -> AsyncGenerator[None]:
+        state, channel_id = self._state, messages[0].channel_id
+        users = {message.id: {(message.author_id, False)} for message in messages}
+        for id, stored in (await state.records.load(state.heads.get(channel_id), [*users])).items():
+            rows = await self._select(_MARK_USERS, channel_id, id) if stored.tallies else ()
+            users[id].update((user_id, True) for (user_id,) in rows)
+        yield
+
+        async def last_timestamp() -> int:
+            row = state.wal.partitions.get(partition_of(aggregate_id))
+            return 0 if row is None else row.checkpoint.timestamp
+
+        # The ID index shows all writes up to this timestamp, and later ones outrank the tombstones.
+        timestamp = await self._between_batches(last_timestamp)
+        mutations: list[Mutation] = []
+        ranges: dict[tuple[AuthorBucket, int], int] = {}
+        survivor = None
+        for id in sorted(users, reverse=True):
+            if survivor is None or survivor > id:
+                older = await state.index.below(state.heads.get(channel_id), id, 1)
+                survivor = older[0][0] if older else -1
+            if id != survivor:
+                mutations.append((Write.LOCATION, timestamp, (None, slot_of(id), channel_id, id)))
+                for user_id, is_mark in users[id]:
+                    bucket = author_bucket(user_id, channel_id, id, is_mark=is_mark)
+                    ranges.setdefault((bucket, survivor + 1), id)
+        for (bucket, first), last in ranges.items():
+            mutations.append((Write.DELETE_AUTHORED, timestamp, (*bucket, channel_id, first, last)))
+        await write_mutations(self._session, mutations)
+
+    async def aggregate_id_of(self, channel_id: int) -> int | None:
+        cql = "SELECT aggregate_id FROM {}.channels WHERE channel_id = ?"
+        return next((id for (id,) in await self._select(cql, channel_id)), None)
 
     async def outlines(self, partition: int, after: int, last: int) -> dict[int, RowOutlines]:
         found: dict[int, RowOutlines] = {}

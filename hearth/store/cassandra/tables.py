@@ -135,6 +135,8 @@ class Write(IntEnum):
     AUTHORED = 18
     LOCATION = 19
     OUTLINES = 20
+    DELETE_AUTHORED = 21
+    """Never part of a stored batch, which an earlier version may have to apply."""
 
 
 class WriteStatement(Struct, frozen=True):
@@ -179,6 +181,9 @@ WRITES = {
     Write.CHANNEL: _statement("channels", "aggregate_id used", "channel_id"),
     Write.AUTHOR: _statement("authors", "used", "user_id is_mark", "shard = ? AND bucket = ?"),
     Write.AUTHORED: _statement("authored", "used", "user_id is_mark shard bucket", _PLACE),
+    Write.DELETE_AUTHORED: _statement(
+        "authored", "", "user_id is_mark shard bucket", "channel_id = ? AND id >= ? AND id <= ?"
+    ),
     Write.LOCATION: _statement("locations", "used", "slot", _PLACE),
     Write.NONCE: _statement("nonces", "id expires_ms", "nonce", ttl=_NONCE_TTL),
     Write.JOURNAL: _statement("journal", "changes", "part segment", "n = ?"),

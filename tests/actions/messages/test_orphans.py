@@ -7,10 +7,12 @@ import pytest
 from hearth.actions.imports.convert_structure import find_conflicting_ids
 from hearth.actions.messages.files.assets import store_blob
 from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S, collect_blobs
+from hearth.actions.operator.purge import purge_users
 from hearth.core.messages.log import PURGE_MARKER
 from hearth.runtime.maintenance import purge_orphans, resume_purges
 from hearth.server.operator.alerts import ORPHANS_ALERT, check_orphans
-from tests.support.actions.app import ANN, GUILD, TEXT, AppHarness
+from tests.support.actions.app import ANN, BOB, GUILD, TEXT, AppHarness
+from tests.support.actions.retention import post, run_for, set_rule, texts
 
 
 def unload_guild(app: AppHarness) -> None:
@@ -56,3 +58,21 @@ async def test_an_older_database_deletes_nothing(app: AppHarness, is_restored: b
         await store.commit([channel], [])
     await app.run_job(partial(purge_orphans, include_unknown=True))
     assert (await app.log.channels(), await alerts(app)) == ([TEXT] * is_restored, [])
+
+
+async def test_purges_and_retention_reach_orphans(app: AppHarness):
+    await app.call("create_message", BOB, {"content": "purged"}, channel_id=TEXT)
+    await post(app, "expired")
+    pinned = await post(app, "pinned")
+    await app.call("create_pin", ANN, channel_id=TEXT, message_id=pinned)
+    await set_rule(app, GUILD if app.cluster else 0, message_days=30, include_dms=not app.cluster)
+    database = app.leader.metadata._database
+    await database.write(lambda c: c.execute("DELETE FROM channels WHERE id = ?", [TEXT]))
+    unload_guild(app)
+    await app.run_job(purge_orphans)
+    await purge_users(app.coordinator, [BOB])
+    for days, kept in (20, ["expired", "pinned"]), (20, ["pinned"]):
+        await run_for(app, days)
+        assert await texts(app) == kept
+    if app.cluster:
+        assert app.cluster.data.authored[ANN, False] == {(TEXT, pinned)}

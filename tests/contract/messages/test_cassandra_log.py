@@ -16,6 +16,7 @@ from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.messages.log import EntryKind, LogEntry, MessageLog, NotLoadedError
 from hearth.core.messages.models import Message
 from hearth.core.messages.record import decode_record, encode_record
+from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.core.ports.errors import StorageUnavailableError, StorageUnreachableError
 from hearth.net.cluster.channel_heads import channel_head
 from hearth.net.cluster.remote_log import RemoteLog
@@ -462,6 +463,29 @@ async def test_messages_are_found_by_author_and_by_id(open_log: Open) -> None:
     assert await indexed(other, bob) == [claimed]
     await put_all(log, [by_bob(EntryKind.RESTORE, neighbor, 302)])
     assert await indexed(other, bob) == [claimed, (neighbor, 302)]
+
+
+async def test_expired_messages_leave_the_indexes(open_log: Open) -> None:
+    log, ids = await open_log(GUILD), [1, 2, 3, 4, 9 << BUCKET_BITS, 10 << BUCKET_BITS]
+    await put_all(log, (entry(EntryKind.CREATE, id) for id in ids))
+    await put_all(log, (entry(EntryKind.MARK, id, name=b"r1", user_id=7) for id in (2, 3)))
+    messages = [*map(decode_record, await log.page(CHANNEL, 9, before=ids[-1]))]
+    async with log.lookup.expiring(GUILD, messages):
+        await put_all(log, (entry(EntryKind.DELETE, id) for id in ids[:-1] if id != 3))
+    await put_all(log, [entry(EntryKind.RESTORE, 1)])
+    locations = await log.session.select("SELECT channel_id, id FROM {}.locations")
+    assert await indexed(log, ANN) == sorted(locations) == [(CHANNEL, i) for i in (1, 3, ids[-1])]
+    assert await indexed(log, 7, marked=True) == [(CHANNEL, 3)]
+    assert [await log.lookup.aggregate_id_of(id) for id in (CHANNEL, 999)] == [GUILD, None]
+
+
+async def test_search_snapshots_are_replaced_and_deleted(open_log: Open) -> None:
+    lookup, previous = (await open_log(GUILD)).lookup, None
+    for cursor in 9, 1, 0, 5:
+        snapshot = ShardSnapshot(cursor, 2, 3, 4, b"salt", [b"hash"]) if cursor else None
+        assert await lookup.swap_search_snapshot(500, snapshot) == previous
+        assert await lookup.search_snapshots(range(600)) == ({500: snapshot} if cursor else {})
+        previous = snapshot
 
 
 async def test_a_fetch_does_not_see_a_deletion_that_then_fails(

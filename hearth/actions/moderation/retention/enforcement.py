@@ -5,19 +5,24 @@ A sweep stores no progress: whatever a crash or handover leaves is still expired
 
 import logging
 import time
+from contextlib import AbstractAsyncContextManager, nullcontext
 
 from msgspec import Struct
 
 from hearth.actions.messages.bulk_delete import PAGE_SIZE, delete_with_undo
 from hearth.actions.messages.consumers.journal import throttle_since
 from hearth.actions.messages.copy_sync import replace_message
+from hearth.actions.messages.orphans import delete_orphans, find_orphan_aggregate
 from hearth.actions.messages.render import decode_messages
 from hearth.actions.moderation.retention.exemptions import is_paused
 from hearth.actions.moderation.retention.review import review_waiting_rules
 from hearth.actions.moderation.retention.scan import ChannelExpiry, iter_channels
 from hearth.actions.threads.purge import ThreadSweep, remove_thread
 from hearth.core.errors import UNAUTHORIZED, ApiError
+from hearth.core.guilds.channels import Channel, ChannelType
 from hearth.core.ids import first_id
+from hearth.core.messages.log import ORPHAN_MARKER
+from hearth.core.messages.models import Message
 from hearth.core.moderation.retention.files import without_files
 from hearth.core.moderation.retention.models import (
     MIN_WALL_MS,
@@ -29,6 +34,7 @@ from hearth.core.moderation.retention.models import (
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.future_ids import TOLERANCE_MS
+from hearth.runtime.maintenance import unknown_channels
 from hearth.runtime.moderation.retention import load_channel_rules
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope
@@ -89,6 +95,8 @@ async def delete_expired(runtime: Runtime) -> None:
                 await _sweep_channel(runtime, expiry)
             except ApiError as exc:  # On a full disk, deletions in other channels can free space.
                 logger.warning("retention delayed channel=%d code=%d", channel.id, exc.error.code)
+    for id in await unknown_channels(runtime, [*await runtime.metadata.markers(ORPHAN_MARKER)]):
+        await _sweep_orphan(runtime, id)
     for rule in led:
         await _trim_audit_log(runtime, rule)
     if runtime.partitions.coordinating.is_set():
@@ -102,6 +110,28 @@ async def _sweep_channel(runtime: Runtime, expiry: ChannelExpiry) -> None:
         await dispatch(runtime, OPERATIONS["expire_messages"], SYSTEM, params, batch)
     if await expiry.is_expired_thread(runtime):
         await dispatch(runtime, OPERATIONS["expire_thread"], SYSTEM, params)
+
+
+async def _sweep_orphan(runtime: Runtime, channel_id: int) -> None:
+    """Apply the server's and the guild's rules to a channel that SQL lacks."""
+    aggregate_id = await find_orphan_aggregate(runtime, channel_id)
+    if not runtime.jobs.covers(aggregate_id):
+        return
+    guild_id = None if aggregate_id == channel_id else aggregate_id
+    channel = Channel(id=channel_id, guild_id=guild_id, type=ChannelType.GUILD_TEXT, name="")
+    async for messages in (await _current_expiry(runtime, channel)).iter_batches(runtime):
+        expiry = await _current_expiry(runtime, channel)
+        await expiry.load_exemptions(runtime, messages)
+        expired = [*filter(expiry.is_expired, messages)]
+        async with _expiring(runtime, aggregate_id, expired):
+            await delete_orphans(runtime, aggregate_id, channel_id, (item.id for item in expired))
+
+
+def _expiring(
+    runtime: Runtime, aggregate_id: int, messages: list[Message]
+) -> AbstractAsyncContextManager[None]:
+    lookup = runtime.log.lookup
+    return lookup.expiring(aggregate_id, messages) if lookup and messages else nullcontext()
 
 
 async def _trim_audit_log(runtime: Runtime, rule: RetentionRule) -> None:
@@ -121,9 +151,10 @@ async def expire_messages(scope: ChannelScope, body: ExpiryBatch) -> None:
     expiry = await _load_expiry(scope)
     records = await runtime.log.fetch([(channel_id, id) for id in body.message_ids])
     messages = decode_messages(records)
-    await expiry.load_exemptions(runtime, messages)
-    expired = [*filter(expiry.is_expired, messages)]
-    deleted = await delete_with_undo(scope, channel_id, expired, lambda _: None)
+    async with _expiring(runtime, scope.aggregate.id, messages):
+        await expiry.load_exemptions(runtime, messages)
+        expired = [*filter(expiry.is_expired, messages)]
+        deleted = await delete_with_undo(scope, channel_id, expired, lambda _: None)
     for message in messages:
         if message.id not in deleted and message.attachments:
             await expiry.load_exemptions(runtime, [message])
@@ -141,9 +172,12 @@ async def expire_thread(scope: ChannelScope) -> None:
 
 
 async def _load_expiry(scope: ChannelScope) -> ChannelExpiry:
-    """Read the rules again, so that an edit stops a running sweep."""
     if scope.caller.kind != "system":
         raise ApiError(UNAUTHORIZED)
-    runtime, channel = scope.runtime, scope.channel
+    return await _current_expiry(scope.runtime, scope.channel)
+
+
+async def _current_expiry(runtime: Runtime, channel: Channel) -> ChannelExpiry:
+    """Read the rules again, so that an edit stops a running sweep."""
     rules = [] if await is_paused(runtime, channel) else await load_channel_rules(runtime, channel)
     return ChannelExpiry(channel, rules, runtime.wall_ms(), runtime.expiry_clock.now_ms())
