@@ -1,26 +1,31 @@
-"""Long-window counters, and the job that persists them in a shared cache.
+"""Long-window counters, which hold across restarts and leaders. Without Valkey, each counts alone.
 
-Calls only touch memory, and the job saves changes in the background. A cluster uses
-`shared_counters.py` instead.
-
-All counters are rewritten after any failure, so Valkey needs no persistence and replicas may lag. A
-new leader's first calls run before the saved counts are merged in.
+- `PartitionCounters` saves the counts that only one process makes, in the background.
+- `AtomicCounters` shares rare counts that any leader of a cluster can make, such as failed logins.
+- `RequestTotals` sums each user's request rate, which is too frequent to wait for the broker.
 """
 
 import asyncio
 import json
 import logging
-from collections.abc import Callable
+import zlib
+from collections.abc import Callable, Iterable, Sequence, Set
 from contextlib import suppress
 from itertools import islice
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, TypeVar, cast
+from weakref import WeakValueDictionary
 
+import msgspec
+
+from hearth.core.cluster.partitions import PARTITIONS, PartitionGrant, partition_of
 from hearth.core.counters import CounterKey, CounterTable, CounterValue
+from hearth.core.ports.broker import Broker, Increment
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.clock import Clock
 from hearth.core.ports.errors import StorageUnavailableError
 from hearth.core.rate_limits import Quota
 from hearth.core.users.auth.throttle import LoginThrottle
+from hearth.runtime.partitions import LedPartitions
 
 T = TypeVar("T")
 
@@ -34,28 +39,17 @@ SAVE_INTERVAL_S = 0.5
 FINAL_SAVE_TIMEOUT_S = 1.0
 """Timeout for the final save on shutdown."""
 
-BATCH_SIZE = 100
-"""How many counters are saved per event loop iteration."""
+BATCH_SIZE = 32
+"""How many partitions are saved per request."""
 
+RETRY_DELAY_S = 2.0
+"""How long calls bypass a broker that has failed."""
 
-class SharedCounts(Protocol):
-    """The counts that all leaders of a cluster change."""
+REPORT_INTERVAL_S = 0.1
+"""How often a leader adds its busy users' requests to their totals."""
 
-    async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
-        """Implement `PersistentCounters.update`."""
-        ...
-
-
-class SharedRequestRates(Protocol):
-    """Users' request rates, summed over the leaders of a cluster."""
-
-    def retry_after(self, key: int, now: float) -> float:
-        """Return the seconds that a user has to wait, or 0."""
-        ...
-
-    def record(self, key: int, used: int, limit: int, began: float) -> None:
-        """Count a request, which is number `used` in a window of this leader."""
-        ...
+_encode = msgspec.msgpack.encode
+_decode_rows = msgspec.msgpack.Decoder(list[tuple[str, CounterKey, CounterValue]]).decode
 
 
 class PersistentCounters:
@@ -78,8 +72,8 @@ class PersistentCounters:
         """Messages by channel and author."""
         self.calls = Quota()
         """Calls under rate limits with long windows."""
-        self.shared: SharedCounts | None = None
-        self.request_totals: SharedRequestRates | None = None
+        self.shared: AtomicCounters | None = None
+        self.request_totals: RequestTotals | None = None
 
     async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
         """Run `change` atomically across all leaders. It may touch only `key`, and may be rerun."""
@@ -123,86 +117,225 @@ class PersistentCounters:
         }
 
 
-class CounterSaver:
-    """Loads the counts of earlier processes once, and saves each change."""
+def _shift(count: CounterValue, offset_s: float) -> CounterValue:
+    """Convert between monotonic and Unix time."""
+    return CounterValue(count.amount, count.ends + offset_s, count.until and count.until + offset_s)
 
-    def __init__(self, counters: PersistentCounters, cache: SharedCache, clock: Clock) -> None:
-        self._tables = counters.by_wire_name()
-        self._cache = cache
-        self._clock = clock
-        self._is_loaded = False
-        self.last_error = ""
-        """Why the last save failed. Empty if it succeeded."""
+
+class AtomicCounters:
+    """Changes counts in the broker by compare-and-set. The local tables are the fallback."""
+
+    def __init__(self, counters: PersistentCounters, broker: Broker, clock: Clock) -> None:
+        self._names = {table: name for name, table in counters.by_wire_name().items()}
+        self._broker, self._clock = broker, clock
+        self._locks = WeakValueDictionary[bytes, asyncio.Lock]()
+        self._retry_at = 0.0
+
+    async def update(self, table: CounterTable, key: CounterKey, change: Callable[[], T]) -> T:
+        """Implement `PersistentCounters.update`."""
+        name, clock = _encode((self._names[table], key)), self._clock
+        async with self._locks.setdefault(name, asyncio.Lock()):
+            while clock.now() >= self._retry_at:
+                before = table.get(key, clock.now())
+                try:
+                    [stored] = await self._broker.get(CACHE_GROUP, [name])
+                    now = clock.now()
+                    offset_s = clock.wall() - now
+                    if stored is not None:  # Otherwise the local count outlives an emptied broker.
+                        count = msgspec.msgpack.decode(stored, type=CounterValue | None)
+                        before = count and _shift(count, -offset_s)
+                        table.put(key, before)
+                    result = change()
+                    after = table.rows.get(key)
+                    if (latest := after or before) is None or after == before:
+                        return result
+                    # A reset leaves a tombstone, which overrides other leaders' local counts.
+                    value = _encode(after and _shift(after, offset_s))
+                    entry = CacheEntry(name, value, latest.ends - now)
+                    if await self._broker.compare_and_set(CACHE_GROUP, stored, entry):
+                        return result
+                except StorageUnavailableError:
+                    self._retry_at = clock.now() + RETRY_DELAY_S
+                table.put(key, before)
+            return change()
+
+
+class PartitionCounters:
+    """Saves each partition's counts as one value, which its next leader loads.
+
+    All are rewritten after any failure, so Valkey needs no persistence and replicas may lag. A
+    cluster passes `aggregate_id_of`, which maps channels. One machine saves all of its tables.
+    """
+
+    def __init__(
+        self,
+        counters: PersistentCounters,
+        cache: Broker | SharedCache,
+        clock: Clock,
+        led: LedPartitions,
+        aggregate_id_of: Callable[[int], int | None] | None = None,
+    ) -> None:
+        self._cache, self._clock, self._led = cache, clock, led
+        self._aggregate_id_of = aggregate_id_of
+        tables = counters.by_wire_name()
+        names = ("uploads", "slow_mode", "calls") if aggregate_id_of else tables
+        self._tables = {name: tables[name] for name in names}
         for table in self._tables.values():
             table.changed = set(table.rows)
+        self._keys: dict[int, set[tuple[str, CounterKey]]] = {}
+        self._unloaded = set(led.epochs)
+        self._unsaved: set[int] = set()
+        self._lock = asyncio.Lock()
+        self.last_error = ""
+        """Why the last sync failed. Empty if it succeeded."""
+        led.acquiring.append(self._acquire)
+        led.releasing.append(lambda partitions: self.sync())
+        led.released.append(self._forget)
 
     async def run(self) -> None:
-        """Save until canceled, and once more then."""
+        """Sync until canceled, and once more then."""
         try:
             while True:
-                await self.save()
+                await self.sync()
                 await asyncio.sleep(SAVE_INTERVAL_S)
         finally:
             with suppress(TimeoutError):
                 async with asyncio.timeout(FINAL_SAVE_TIMEOUT_S):
-                    await self.save()
+                    await self.sync()
 
-    async def save(self) -> None:
-        """Sync the shared cache. If it is unavailable, a later call catches up."""
-        try:
-            await self._cache.put(CACHE_GROUP, ())
-            if not self._is_loaded:
+    async def sync(self) -> None:
+        """Load new partitions and save changed ones. After an outage, a later call catches up."""
+        async with self._lock:
+            try:
                 await self._load()
-            for name, table in self._tables.items():
-                await self._save(name, table)
-        except StorageUnavailableError as error:
-            if str(error) != self.last_error:
-                logger.warning("counters are only in memory reason=%s", error)
-            self.last_error = str(error)
-        else:
-            if self.last_error:
-                logger.info("counter storage recovered")
-            self.last_error = ""
+                await self._save()
+            except StorageUnavailableError as error:
+                if not self.last_error:
+                    logger.warning("counters are only in memory reason=%s", error)
+                self.last_error = str(error)
+                self._unsaved.update(self._keys)  # The broker may have lost everything.
+            else:
+                if self.last_error:
+                    logger.info("counter storage recovered")
+                self.last_error = ""
+
+    async def _acquire(self, grants: Sequence[PartitionGrant]) -> None:
+        self._unloaded.update(grant.partition for grant in grants)
+        await self.sync()
+
+    def _forget(self, partitions: Set[int]) -> None:
+        self._unloaded -= partitions
+        self._unsaved -= partitions
+        for partition in partitions:
+            for name, key in self._keys.pop(partition, ()):
+                self._tables[name].rows.pop(key, None)
 
     async def _load(self) -> None:
-        loaded: dict[tuple[str, CounterKey], CounterValue] = {}
-        offset_s = self._clock.wall() - self._clock.now()
-        async for page in self._cache.scan(CACHE_GROUP):
-            for name, key, amount, ends, until, *_ in map(json.loads, page):
-                if name in self._tables:  # A newer version may have more counters.
-                    loaded[name, _decode_key(key)] = CounterValue(
-                        amount, ends - offset_s, until - offset_s
-                    )
-        # Merge in one step, so a failure cannot add a count twice.
-        now = self._clock.now()
-        for (name, key), count in loaded.items():
-            self._tables[name].merge(key, count, now)
-        self._is_loaded = True
-        logger.info("counters loaded count=%d", len(loaded))
+        partitions, clock = list(self._unloaded), self._clock
+        values = await self._cache.get(CACHE_GROUP, [b"%d" % number for number in partitions])
+        for partition, value in zip(partitions, values, strict=True):
+            for name, key, count in _decode_rows(value) if value else ():
+                if name in self._tables and partition in self._unloaded:
+                    now = clock.now()
+                    self._tables[name].merge(key, _shift(count, now - clock.wall()), now)
+                    self._keys.setdefault(partition, set()).add((name, key))
+        self._unloaded.difference_update(partitions)
+        if any(values):
+            logger.info("counters loaded count=%d", sum(map(len, self._keys.values())))
 
-    async def _save(self, name: str, table: CounterTable) -> None:
-        assert table.changed is not None
-        if self.last_error:  # The shared cache may have lost everything.
-            table.changed.update(table.rows)
-        waiting = iter(list(table.changed))
-        while keys := list(islice(waiting, BATCH_SIZE)):
-            table.changed.difference_update(keys)
-            try:
-                await self._cache.put(CACHE_GROUP, [self._to_entry(name, key) for key in keys])
-            except BaseException:
-                table.changed.update(keys)
-                raise
+    async def _save(self) -> None:
+        for name, table in self._tables.items():
+            while table.changed:
+                key = table.changed.pop()
+                partition = self._partition_of(key)
+                if partition in self._led.epochs:
+                    self._keys.setdefault(partition, set()).add((name, key))
+                    self._unsaved.add(partition)
+        if not self._unsaved:  # A no-op write notices an outage.
+            await self._cache.put(CACHE_GROUP, [CacheEntry(b"")])
+        while batch := [*islice(self._unsaved, BATCH_SIZE)]:
+            await self._cache.put(CACHE_GROUP, [*map(self._to_entry, batch)])
+            self._unsaved.difference_update(batch)
 
-    def _to_entry(self, table: str, key: CounterKey) -> CacheEntry:
-        """Convert a counter to its stored form, which uses Unix timestamps."""
-        now, name = self._clock.now(), json.dumps([table, key]).encode()
-        count = self._tables[table].get(key, now)
-        if count is None:
-            return CacheEntry(name)
-        offset_s = self._clock.wall() - now
-        value = [table, key, count.amount, count.ends + offset_s, count.until + offset_s]
-        return CacheEntry(name, json.dumps(value).encode(), count.ends - now)
+    def _partition_of(self, key: CounterKey) -> int:
+        """Return the partition of a key: a user, (channel, user), or (bucket, major, user)."""
+        if self._aggregate_id_of is None:  # Nothing moves, so hashing can keep all values small.
+            return zlib.crc32(_encode(key)) % PARTITIONS
+        major = key[-2] if isinstance(key, tuple) else key
+        target_id = abs(major) if isinstance(major, int) else 0
+        return partition_of(self._aggregate_id_of(target_id) or target_id)
+
+    def _to_entry(self, partition: int) -> CacheEntry:
+        now, wall = self._clock.now(), self._clock.wall()
+        rows = [
+            (name, key, _shift(count, wall - now))
+            for name, key in self._keys[partition]
+            if (count := self._tables[name].get(key, now)) is not None
+        ]
+        self._keys[partition] = {(name, key) for name, key, _ in rows}
+        ends = max((count.ends for _, _, count in rows), default=wall)
+        return CacheEntry(b"%d" % partition, _encode(rows), ends - wall)
 
 
-def _decode_key(stored: Any) -> CounterKey:
-    return tuple(cast("list[Any]", stored)) if isinstance(stored, list) else stored
+async def adopt_legacy_counts(
+    counters: PersistentCounters, cache: SharedCache, clock: Clock
+) -> None:
+    """Take over the counts that an earlier version on one machine saved singly, as JSON."""
+    tables = counters.by_wire_name()
+    async for page in cache.scan(CACHE_GROUP):
+        for name, stored, *count in (json.loads(value) for value in page if value[:1] == b"["):
+            key: Any = tuple(cast("list[Any]", stored)) if isinstance(stored, list) else stored
+            if await cache.pop(CACHE_GROUP, json.dumps([name, key]).encode()):
+                tables[name].put(key, _shift(CounterValue(*count), clock.now() - clock.wall()))
+
+
+class RequestTotals:
+    """Sums users' requests over all leaders, and blocks a user until any excess is paid off.
+
+    Most users never reach the broker: together, the leaders ignore a quarter of the limit.
+    """
+
+    def __init__(self, broker: Broker, clock: Clock, count_leaders: Callable[[], int]) -> None:
+        self._broker, self._clock, self._count_leaders = broker, clock, count_leaders
+        self._limit = self._leaders = 1
+        self._windows: dict[int, float] = {}
+        """When each busy user's current window began."""
+        self._unreported: dict[int, int] = {}
+        self._blocked: dict[int, float] = {}
+
+    def retry_after(self, key: int, now: float) -> float:
+        """Return the seconds that a user has to wait, or 0."""
+        return max(0.0, self._blocked.get(key, 0.0) - now)
+
+    def record(self, key: int, used: int, limit: int, began: float) -> None:
+        """Count a request, which is number `used` in a window of this leader."""
+        if self._leaders > 1 and 4 * used * self._leaders > limit:
+            new = 1 if self._windows.get(key) == began else used
+            self._unreported[key] = self._unreported.get(key, 0) + new
+            self._windows[key], self._limit = began, limit
+
+    async def run(self) -> None:
+        """Report until canceled."""
+        while True:
+            await asyncio.sleep(REPORT_INTERVAL_S)
+            with suppress(StorageUnavailableError):
+                await self.report()
+
+    async def report(self) -> None:
+        """Add the new requests, and read the totals of all busy users."""
+        now, windows = self._clock.now(), self._windows
+        self._leaders = self._count_leaders()
+        amounts, self._unreported = self._unreported, {}
+        self._windows = _later_than(now - 1.0, windows.items())
+        self._blocked = _later_than(now, self._blocked.items())
+        # Reports are late, so a full second could merge two bursts that are a second apart.
+        ttl_s = 1.0 - REPORT_INTERVAL_S
+        increments = [Increment(b"%d" % key, amounts.get(key, 0), ttl_s) for key in windows]
+        totals = await self._broker.increment("requests", increments)
+        for (key, began), total in zip(windows.items(), totals, strict=True):
+            if total >= self._limit:
+                self._blocked[key] = max(self._blocked.get(key, 0.0), began + total / self._limit)
+
+
+def _later_than(moment: float, times: Iterable[tuple[int, float]]) -> dict[int, float]:
+    return {key: time for key, time in times if time > moment}

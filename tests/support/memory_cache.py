@@ -17,6 +17,10 @@ class MemoryCache:
         for name, value, ttl_s in values:
             self._groups[group][name] = value, self._now() + ttl_s
 
+    async def get(self, group: str, names: Sequence[bytes]) -> list[bytes | None]:
+        stored = (self._groups[group].get(name, (None, 0.0)) for name in names)
+        return [value if expires_at > self._now() else None for value, expires_at in stored]
+
     async def scan(self, group: str) -> AsyncIterator[list[bytes]]:
         yield [
             value for value, expires_at in self._groups[group].values() if expires_at > self._now()

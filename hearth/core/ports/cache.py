@@ -23,6 +23,10 @@ class SharedCache(Protocol):
         """Store, replace or delete entries. An empty list checks that the cache is writable."""
         ...
 
+    async def get(self, group: str, names: Sequence[bytes]) -> list[bytes | None]:
+        """Return the value of each name, or None."""
+        ...
+
     def scan(self, group: str) -> AsyncIterator[list[bytes]]:
         """Yield a group's values in batches. Duplicates are possible."""
         ...

@@ -21,8 +21,8 @@ from hearth.net.cluster import remote_broker
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.remote_broker import BrokerService, RemoteBroker
 from hearth.net.workers.connection import FrameKind, RpcConnection
+from hearth.runtime.counters import AtomicCounters, PartitionCounters, RequestTotals
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.shared_counters import AtomicCounters, PartitionCounters, RequestTotals
 from hearth.server.cluster.ports import ClusterMembership
 from hearth.server.storage.cache import register_counter_metric, valkey_broker
 from hearth.store.broker.memory import BrokerDump, MemoryBroker
@@ -147,7 +147,9 @@ def share_counters(runtime: Runtime, broker: Broker, metrics: Metrics) -> None:
     counters.shared = AtomicCounters(counters, broker, clock)
     totals = RequestTotals(broker, clock, lambda: len(runtime.placement.leaders()))
     counters.request_totals = totals
-    by_partition = PartitionCounters(runtime, broker)
+    by_partition = PartitionCounters(
+        counters, broker, clock, runtime.partitions, runtime.cached_aggregate_id_of
+    )
     register_counter_metric(metrics, lambda: by_partition.last_error)
     runtime.tasks.start(by_partition.run(), name="counters")
     runtime.tasks.start(totals.run(), name="request-totals")

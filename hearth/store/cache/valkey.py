@@ -38,6 +38,12 @@ class ValkeyCache:
             or [("DEL", self._prefix.encode())]
         )
 
+    async def get(self, group: str, names: Sequence[bytes]) -> list[bytes | None]:
+        keys = [self._cache_key(group, name) for name in names]
+        # One machine's documented ACL does not allow GET.
+        replies = await self._client.execute([("MGET", key) for key in keys])
+        return [self._decrypt(key, sealed) for key, [sealed] in zip(keys, replies, strict=True)]
+
     async def scan(self, group: str) -> AsyncIterator[list[bytes]]:
         async for cache_keys, encrypted in self._client.scan(f"{self._prefix}:{group}:*"):
             values = map(self._decrypt, cache_keys, encrypted)

@@ -9,9 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from hearth.core.cluster.partitions import PARTITIONS
 from hearth.core.ports.cache import CacheEntry, SharedCache
 from hearth.core.ports.errors import StorageOpenError
-from hearth.runtime.counters import CounterSaver, PersistentCounters
+from hearth.runtime.counters import PartitionCounters, PersistentCounters, adopt_legacy_counts
+from hearth.runtime.partitions import LedPartitions
 from hearth.server.storage.cache import open_cache, probe_cache
 from hearth.store.cache import connection
 from hearth.store.cache.url import parse_valkey_url
@@ -54,10 +56,12 @@ class Machine(SystemClock):
     def __init__(self, cache: SharedCache, now: float = 0.0, wall: float = 1e9) -> None:
         self.now, self.wall = lambda: now, lambda: wall
         self.counters = PersistentCounters()
-        self.keeper = CounterSaver(self.counters, cache, self)
+        self.keeper = PartitionCounters(
+            self.counters, cache, self, LedPartitions(range(PARTITIONS))
+        )
 
     async def saved(self) -> bool:
-        await self.keeper.save()
+        await self.keeper.sync()
         return not self.keeper.last_error
 
 
@@ -111,6 +115,18 @@ async def test_another_machine_continues_the_counts(cache: SharedCache) -> None:
     ]
     assert uploads.use(7, 11, 100, 5000)
     assert not uploads.use(7, 10, 100, 5000)
+
+
+async def test_counts_of_an_earlier_version_are_adopted_once(cache: SharedCache) -> None:
+    value = b'["slow_mode", [1, 2], 3, 1000000060.0, 1000000000.0]'
+    await cache.put("counters", [CacheEntry(b'["slow_mode", [1, 2]]', value, 600)])
+    for amount in 3, 4:
+        machine = Machine(cache)
+        assert await machine.saved()
+        await adopt_legacy_counts(machine.counters, cache, machine)
+        assert machine.counters.slow_mode.get((1, 2), 0)[:2] == (amount, 60)
+        machine.counters.slow_mode.use((1, 2), 1, 9, 0)
+        assert await machine.saved()
 
 
 async def test_redis_can_neither_read_nor_change_values(valkey: Valkey) -> None:

@@ -9,10 +9,12 @@ from pathlib import Path
 import pytest
 
 from hearth.actions.users.auth.attempts import FREE_ATTEMPTS_PER_NAME
+from hearth.server.storage.cache import open_cache
+from hearth.store.secret_key import load_secret_key
 from tests.support.cli import hearth
 from tests.support.cluster.nodes import cluster, leader_of, wait_balanced
 from tests.support.cluster.outages import kill
-from tests.support.harness import Client, Gateway, Server, wait_until
+from tests.support.harness import Client, Gateway, Server, poll_until, wait_until
 from tests.support.integration.guilds import GuildEnv
 from tests.support.integration.s3 import send
 from tests.support.integration.workers import connections
@@ -56,7 +58,13 @@ async def test_counters_survive_a_crash(
     assert (await guild_env.ann.post("/guilds", {"name": "One"})).headers[
         "X-RateLimit-Remaining"
     ] == "9"
-    await wait_until(lambda: len(valkey.keys("counters")) == 3)
+    async with open_cache(address(valkey.port), load_secret_key(server.data)) as cache:
+
+        async def is_saved() -> bool:
+            stored = b"".join([value async for page in cache.scan("counters") for value in page])
+            return all(table in stored for table in (b"slow_mode", b"uploads", b"calls"))
+
+        await poll_until(is_saved)
     server.kill()
     for client in guild_env.clients:
         await client.close()

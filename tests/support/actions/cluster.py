@@ -16,10 +16,10 @@ from hearth.core.ports.workers import RpcClient
 from hearth.core.rate_limits import RateLimitStatus
 from hearth.runtime import rpc
 from hearth.runtime.bus import MemoryBus
+from hearth.runtime.counters import AtomicCounters
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.shared_counters import AtomicCounters
 from hearth.store.broker.memory import MemoryBroker
 from tests.support.memory_log import LogData, MemoryLog, PartitionedMemoryLog
 

@@ -7,9 +7,13 @@ import pytest
 
 from hearth.core.errors import ApiError
 from hearth.core.operations import Principal
-from hearth.runtime.counters import PersistentCounters
+from hearth.runtime.counters import (
+    AtomicCounters,
+    PartitionCounters,
+    PersistentCounters,
+    RequestTotals,
+)
 from hearth.runtime.rate_limits import GlobalRateLimiter
-from hearth.runtime.shared_counters import AtomicCounters, PartitionCounters, RequestTotals
 from tests.support.integration.bus import ClusterWorker, InProcessCluster, UnreliableBroker
 from tests.support.integration.gateway import ANN, BOB, TEXT
 
@@ -45,7 +49,10 @@ async def test_slow_mode_follows_its_partition(
     cluster: InProcessCluster, worker: ClusterWorker
 ) -> None:
     for leader in cluster.leaders:
-        PartitionCounters(leader.runtime, leader.broker)
+        own = leader.runtime
+        PartitionCounters(
+            own.counters, leader.broker, own.clock, own.partitions, own.cached_aggregate_id_of
+        )
     await worker.call("update_channel", ANN, {"rate_limit_per_user": 60}, channel_id=TEXT)
     await worker.call("create_message", BOB, {"content": "one"}, channel_id=TEXT)
     for left_s in 40, 20:
