@@ -217,7 +217,7 @@ class Runtime:
         self.notifications = NotificationState()
         self.operator = OperatorState()
         self.presence_fanout = PresenceFanout(tasks)
-        self.search = SearchState(search, search_shards if log.is_partitioned else None)
+        self.search = SearchState(search, search_shards)
         self.voice = VoiceServices()
 
         self.aggregates: dict[int, Aggregate] = {}

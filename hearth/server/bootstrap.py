@@ -148,7 +148,7 @@ async def open_runtime(
             tasks=tasks,
             settings=build_runtime_settings(config, key),
             search=index,
-            search_shards=shards,
+            search_shards=shards if log.is_partitioned else None,
             backups=backups,
         )
         await runtime.expiry_clock.start(max(greatest_id, ids.last))

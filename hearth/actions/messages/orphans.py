@@ -5,7 +5,8 @@ from collections.abc import Iterable
 from contextlib import suppress
 
 from hearth.core.messages.log import EntryKind, EntryNotFoundError, LogEntry
-from hearth.runtime.runtime import Aggregate, Runtime
+from hearth.runtime.aggregate import Aggregate
+from hearth.runtime.runtime import Runtime
 
 
 async def find_orphan_aggregate(runtime: Runtime, channel_id: int) -> int:

@@ -79,11 +79,15 @@ class SearchState:
 
     def indexes(self) -> list[SearchIndex]:
         """Return all files."""
-        return [*map(self.index_of, self.shards if self.files is None else self.files.partitions())]
+        return [*map(self.index_of, self._stored())]
+
+    def _stored(self) -> list[int]:
+        return [*self.shards] if self.files is None else self.files.partitions()
 
     async def count(self) -> int:
-        """Return the number of documents in all files."""
-        return sum([await index.count() for index in self.indexes()])
+        """Return the number of documents in all files. Unchanged ones can stay closed."""
+        sizes = [(journal, self.shard(journal).size) for journal in self._stored()]
+        return sum([size[0] if size else await self.index_of(n).count() for n, size in sizes])
 
     def lag_s(self, now: float) -> float:
         """Return the age of the oldest missing message in seconds."""

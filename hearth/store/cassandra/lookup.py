@@ -157,7 +157,8 @@ class CassandraLookup:
         self, partition: int, snapshot: ShardSnapshot | None
     ) -> ShardSnapshot | None:
         [(_, stored, timestamp)] = await self._select(_SNAPSHOTS, [partition]) or [(0, b"", 0)]
-        values = timestamp + 1, msgspec.msgpack.encode(snapshot), partition
+        timestamp = max(timestamp + 1, self._state.wal.next_timestamp())
+        values = timestamp, msgspec.msgpack.encode(snapshot), partition
         await self._session.write((_SET_SNAPSHOT, values))
         return _decode_snapshot(stored)
 

@@ -65,7 +65,8 @@ async def test_purges_and_retention_reach_orphans(app: AppHarness):
     await post(app, "expired")
     pinned = await post(app, "pinned")
     await app.call("create_pin", ANN, channel_id=TEXT, message_id=pinned)
-    await set_rule(app, GUILD if app.cluster else 0, message_days=30, include_dms=not app.cluster)
+    target, options = (GUILD, {}) if app.cluster else (0, {"include_dms": True})
+    await set_rule(app, target, message_days=30, **options)
     database = app.leader.metadata._database
     await database.write(lambda c: c.execute("DELETE FROM channels WHERE id = ?", [TEXT]))
     unload_guild(app)

@@ -130,7 +130,7 @@ async def test_without_a_usable_snapshot_the_log_is_indexed(
     blobs, journal = app.leader.blobs, app.cluster.data.journals[PARTITION]
     await app.move(GUILD, app.coordinator)
     if fault == "lost":
-        del blobs._values[snapshot(app).blobs[-1]]
+        await blobs.delete(snapshot(app).blobs[-1], float("inf"))
     elif fault == "damaged":
         blobs._values[snapshot(app).blobs[-1]] += b"x"
     elif fault == "outage":

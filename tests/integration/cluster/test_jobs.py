@@ -117,7 +117,7 @@ async def test_jobs_follow_their_guild(nodes: list[Node], port: int) -> None:
             await check_push(env, service, keys, "after")
         await wait_balanced(nodes)
         assert await search(env, "plum") == []
-        await asyncio.to_thread(first.admin_call, "compact_data", {})
+        await asyncio.to_thread(first.admin_call, "compact_storage", {})
         assert not any(has_indexed(node, "plum") for node in nodes)
 
         async def is_sent() -> bool:

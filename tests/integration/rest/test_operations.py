@@ -217,6 +217,7 @@ INTERNAL = {
     "erase_deletions",
     "finish_restoring",
     "delete_guild_messages_of",
+    "delete_orphaned_messages",
     "judge_newcomers",
     "time_out_caught",
     "set_session_presence",

@@ -33,9 +33,6 @@ INLINE_STEPS = 3
 OPEN_TIMEOUT_S = 5.0
 """How long a search waits for a shard's download."""
 
-USE_PRECISION_MS = 60_000
-"""How often an aggregate's last use is stored."""
-
 RETRY_DELAY_S = 5.0
 PRUNE_INTERVAL_S = 3600.0
 
@@ -65,7 +62,7 @@ async def run(runtime: Runtime) -> None:
                 async with asyncio.timeout(PRUNE_INTERVAL_S):
                     await state.wakeup.wait()
             await runtime.load.sleep(BATCH_DELAY_S)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - it is logged
             _log_failure(error)
             await asyncio.sleep(RETRY_DELAY_S)
 
@@ -151,7 +148,7 @@ async def prepare_search(runtime: Runtime, aggregate_id: int, max_lag_s: float =
         entry = shard.aggregates.get(aggregate_id)
         if entry is None or entry.id in shard.unfinished:
             return False
-        return now_ms - entry.used_at_ms <= USE_PRECISION_MS and shard.cursor >= row
+        return now_ms - entry.used_at_ms <= steps.USE_PRECISION_MS and shard.cursor >= row
 
     # A file that was lost or damaged while it was closed comes back empty.
     if has_reached(until) and await state.index_of(journal).progress() == shard.progress:

@@ -23,7 +23,7 @@ MIN_SNAPSHOT_DOCUMENTS = 1_000
 """Fewer messages are indexed about as fast as a snapshot is restored."""
 
 SNAPSHOT_GROWTH, MAX_SNAPSHOT_AGE_MS = 0.25, 3_600_000
-"""A snapshot is replaced once its shard's size differs by this share, or hourly after any change."""
+"""A snapshot is replaced once its shard's size differs by this share, or hourly after a change."""
 
 MIN_IDLE_MS = 600_000
 """More recently searched aggregates may exceed the budget, or a large one could never be built."""
@@ -132,13 +132,13 @@ async def _delete(runtime: Runtime, shard: Shard) -> None:
     state = runtime.search
     if shard.snapshot is not None and runtime.jobs.covers(shard.journal):
         await snapshots.publish(runtime, shard, None)
-    shard.epoch = shard.progress = shard.snapshot = shard.unused_since = None
+    shard.epoch = shard.progress = shard.snapshot = shard.size = shard.unused_since = None
     shard.aggregates, shard.unfinished, state.ready = {}, {}, state.is_lazy
     await (state.files.delete(shard.journal) if state.files else state.index_of(0).clear())
 
 
 async def _update_snapshot(runtime: Runtime, shard: Shard, *, erase: bool) -> None:
-    old = shard.snapshot
+    old, last_row = shard.snapshot, runtime.log.last_row(partition=shard.journal)
     if erase:
         await _drain(runtime, shard)
     documents, _ = await _measure(runtime, shard)
@@ -150,7 +150,7 @@ async def _update_snapshot(runtime: Runtime, shard: Shard, *, erase: bool) -> No
     is_resized = abs(documents - saved) >= max(MIN_SNAPSHOT_DOCUMENTS, saved * SNAPSHOT_GROWTH)
     is_expired = (
         old is not None
-        and (old.cursor, old.documents) != (shard.cursor, documents)
+        and (old.cursor, old.documents) != (last_row, documents)
         and (erase or abs(runtime.wall_ms() - old.saved_at_ms) >= MAX_SNAPSHOT_AGE_MS)
     )
     if is_expired or (is_resized and not shard.unfinished):

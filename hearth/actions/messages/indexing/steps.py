@@ -22,6 +22,9 @@ logger = logging.getLogger(__name__)
 PAGE_SIZE = 1_000
 """Messages that one step indexes or evicts."""
 
+USE_PRECISION_MS = 60_000
+"""How often an aggregate's last use is stored."""
+
 MIN_BULK_SIZE, MAX_BULK_SIZE = 500, 4_000
 """Imports on a busy server switch to bulk writes at the minimum, and flush at the maximum.
 
@@ -49,10 +52,8 @@ async def advance(runtime: Runtime, shard: Shard, searched_id: int = 0) -> tuple
         if not is_open(runtime, shard):
             return 0, False
         progress = await load(runtime, shard)
-        if searched_id:
-            entry = shard.aggregates.get(
-                searched_id, IndexedAggregate(searched_id, IndexProgress())
-            )
+        entry = shard.aggregates.get(searched_id) or IndexedAggregate(searched_id, IndexProgress())
+        if searched_id and runtime.wall_ms() - entry.used_at_ms > USE_PRECISION_MS:
             entry = replace(entry, used_at_ms=runtime.wall_ms())
             await store(runtime, shard, progress, aggregates=[entry])
         elif not state.is_lazy and not progress.built:
