@@ -26,6 +26,8 @@ _FORMAT = b"\x01"
 _HEADER_BYTES = len(_FORMAT) + NONCE_BYTES
 _LEGACY_TAG_BYTES = 32
 
+SEAL_OVERHEAD_BYTES = _HEADER_BYTES + 16
+
 
 def _derive_key(key: bytes, purpose: str) -> bytes:
     return hmac.digest(key, purpose.encode(), hashlib.sha256)

@@ -142,7 +142,7 @@ METRICS = {
         )
         for key, measure, unit in (("memory", "worker memory", "KB"), ("cpu", "worker CPU", "ms"))
     },
-    "search.takeover": MetricLabel(
+    "scaleout.search": MetricLabel(
         CLUSTER, "first search after a crash, ten times the history", "leader CPU", "×"
     ),
     "valkey.session": MetricLabel(CLUSTER, "a session and its active guild", "Valkey memory", "KB"),

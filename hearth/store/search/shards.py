@@ -20,10 +20,11 @@ from hearth.store.search.fts import FtsIndex
 MAX_OPEN_FILES = 16
 """Each takes up to three threads, seven descriptors and 3 MB of memory."""
 
-PART_BYTES = 8 << 20
+PART_BYTES = 4 << 20
 
 SPLIT_PAGE_SIZE = 2_000
 
+_WRITE_BYTES = 1 << 20
 _CANCEL_STEPS = 500_000
 
 
@@ -102,9 +103,14 @@ class ShardDirectory:
     async def restore(self, partition: int, parts: AsyncIterable[bytes]) -> None:
         async with self._temporary_file() as path:
             with path.open("wb") as file:
+                batch = bytearray()
                 async for part in parts:
-                    self._require_space(len(part))
-                    await asyncio.to_thread(file.write, part)
+                    batch += part
+                    if len(batch) >= _WRITE_BYTES:
+                        self._require_space(len(batch))
+                        await asyncio.to_thread(file.write, batch)
+                        batch.clear()
+                await asyncio.to_thread(file.write, batch)
                 file.flush()
                 await asyncio.to_thread(os.fsync, file.fileno())
             await self.get(partition).replace_file(path)

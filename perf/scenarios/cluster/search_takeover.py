@@ -88,7 +88,7 @@ async def _measure(first: Node, second: Node, sizes: list[int], new: int) -> lis
     return costs
 
 
-@scenario("search.takeover", rounds=1)
+@scenario("scaleout.search", rounds=1)
 def search_takeover(scale: Scale) -> list[Result]:
     history = scale.of(HISTORY, 1_100)
     with create_cluster(2, workers=1) as ((first, second), _):
@@ -97,4 +97,4 @@ def search_takeover(scale: Scale) -> list[Result]:
         _, small, large = asyncio.run(asyncio.wait_for(work, TIMEOUT_S))
     progress(f"  {small:.0f} ms, and {large:.0f} ms with ten times the history")
     ratio = large / small
-    return [Result("search.takeover", f"{ratio:.1f}", f"≤ {MAX_RATIO}", ratio <= MAX_RATIO)]
+    return [Result("scaleout.search", f"{ratio:.1f}", f"≤ {MAX_RATIO}", ratio <= MAX_RATIO)]

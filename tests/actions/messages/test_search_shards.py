@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from hearth.actions.messages.consumers import search
 from hearth.actions.messages.files.garbage_collection import BLOB_GRACE_S, collect_blobs
-from hearth.actions.messages.indexing import documents, lifecycle, steps
+from hearth.actions.messages.indexing import documents, lifecycle, snapshots, steps
 from hearth.actions.messages.indexing.lifecycle import maintain_shards
 from hearth.actions.messages.search import clear_search_index
 from hearth.core.cluster.partitions import partition_of
@@ -33,6 +33,7 @@ async def app(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[AppHarness]:
     """A cluster in which the guild's index has a snapshot."""
     monkeypatch.setattr(lifecycle, "MIN_SNAPSHOT_DOCUMENTS", 3)
     monkeypatch.setattr(shards, "PART_BYTES", 20_000)
+    monkeypatch.setattr(snapshots, "_FRAME_BYTES", 5_000)
     monkeypatch.setattr(search, "OPEN_TIMEOUT_S", 60)
     cluster = await AppHarness.build(2)
     for _ in range(5):

@@ -4,7 +4,6 @@ A manifest is stored with its journal, which keeps all rows from the snapshot's 
 the manifest makes the old blobs unreadable, even where the bucket keeps deleted objects.
 """
 
-import asyncio
 import logging
 import math
 import secrets
@@ -14,7 +13,7 @@ from contextlib import suppress
 
 import msgspec
 
-from hearth.core.encryption import NONCE_BYTES, seal, unseal
+from hearth.core.encryption import NONCE_BYTES, SEAL_OVERHEAD_BYTES, seal, unseal
 from hearth.core.messages.files.blobs import BlobNotFoundError
 from hearth.core.messages.search.shards import ShardSnapshot
 from hearth.core.ports.errors import StorageUnavailableError
@@ -23,14 +22,20 @@ from hearth.runtime.state.search import Shard
 
 logger = logging.getLogger(__name__)
 
+_FRAME_BYTES = 64 * 1024
+"""Blobs are encrypted in small frames, because large buffers cost page faults."""
+
 
 async def save(runtime: Runtime, shard: Shard) -> None:
     """Replace a shard's snapshot. Indexing and searches continue meanwhile."""
     salt, blobs, now_ms = secrets.token_bytes(32), list[bytes](), runtime.wall_ms()
 
     async def encrypt(part: bytes) -> AsyncIterator[bytes]:
-        purpose, nonce = _purpose(salt, len(blobs)), secrets.token_bytes(NONCE_BYTES)
-        yield await asyncio.to_thread(seal, runtime.settings.key, purpose, part, nonce)
+        size = _FRAME_BYTES - SEAL_OVERHEAD_BYTES
+        for frame, start in enumerate(range(0, len(part), size)):
+            purpose = _purpose(salt, len(blobs), frame, is_last=start + size >= len(part))
+            nonce = secrets.token_bytes(NONCE_BYTES)
+            yield seal(runtime.settings.key, purpose, part[start : start + size], nonce)
 
     async def upload(part: bytes) -> None:
         blobs.append((await runtime.blobs.put(encrypt(part), 2 * len(part))).hash)
@@ -58,13 +63,21 @@ async def publish(runtime: Runtime, shard: Shard, snapshot: ShardSnapshot | None
 async def restore(runtime: Runtime, shard: Shard, snapshot: ShardSnapshot) -> None:
     """Replace a shard's file with its snapshot, or delete the snapshot if it is unusable."""
 
+    def decrypt(sealed: bytes, blob: int, frame: int, *, is_last: bool) -> bytes:
+        purpose = _purpose(snapshot.salt, blob, frame, is_last=is_last)
+        if (plaintext := unseal(runtime.settings.key, purpose, sealed)) is None:
+            raise BlobNotFoundError
+        return plaintext
+
     async def download() -> AsyncIterator[bytes]:
-        for number, hash in enumerate(snapshot.blobs):
-            sealed = b"".join([chunk async for chunk in runtime.blobs.read(hash)])
-            purpose = _purpose(snapshot.salt, number)
-            if not (part := await asyncio.to_thread(unseal, runtime.settings.key, purpose, sealed)):
-                raise BlobNotFoundError
-            yield part
+        for blob, hash in enumerate(snapshot.blobs):
+            pending, frame = b"", 0
+            async for chunk in runtime.blobs.read(hash):
+                pending += chunk
+                while len(pending) > _FRAME_BYTES:
+                    yield decrypt(pending[:_FRAME_BYTES], blob, frame, is_last=False)
+                    pending, frame = pending[_FRAME_BYTES:], frame + 1
+            yield decrypt(pending, blob, frame, is_last=True)
 
     assert runtime.search.files is not None
     if snapshot.row_checksum == await _row_checksum(runtime, shard.journal, snapshot.cursor):
@@ -76,8 +89,8 @@ async def restore(runtime: Runtime, shard: Shard, snapshot: ShardSnapshot) -> No
     await publish(runtime, shard, None)
 
 
-def _purpose(salt: bytes, number: int) -> str:
-    return f"search snapshot {salt.hex()} {number}"
+def _purpose(salt: bytes, blob: int, frame: int, *, is_last: bool) -> str:
+    return f"search snapshot {salt.hex()} {blob} {frame} {is_last}"
 
 
 async def _row_checksum(runtime: Runtime, journal: int, n: int) -> int:
