@@ -12,7 +12,7 @@ from hearth.runtime.runtime import Runtime
 async def find_orphan_aggregate(runtime: Runtime, channel_id: int) -> int:
     """Return the aggregate that the log has for a channel. Without one, it counts as a DM."""
     lookup = runtime.log.lookup
-    return (lookup and await lookup.aggregate_id_of(channel_id)) or channel_id
+    return (await lookup.aggregate_id_of(channel_id) if lookup else None) or channel_id
 
 
 async def delete_orphans(

@@ -19,6 +19,7 @@ UNTRIED = {
     r"|.* list_manual_changes MAX_ENTRIES": ("It shortens a summary for display."),
     r"runtime.overload .*": "It limits load, not input. The overload tests reach it.",
     r".* MAX_CLOCK_RATE": "It is a speed, which the expiry clock's own tests check.",
+    r".* (MAX_DEFERRED_ROWS|MIN_SNAPSHOT_DOCUMENTS)": "It only schedules indexing.",
     r".* MAX_NAME_INPUT_LENGTH": "It cuts input that is invalid at any such length.",
     r".* (_trigger_fields MAX_MENTIONS|get_bot_gateway MAX_CONCURRENCY)": "It is only a value.",
     r"imports.(authors|convert\w+|link_rewriting) \w+ _?MAX_(REASON_LENGTH|ASSET_BYTES|STICKERS"
