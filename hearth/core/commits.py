@@ -82,6 +82,7 @@ from hearth.core.oauth.models import AccessToken, Authorization, AuthorizationCo
 from hearth.core.operator.exports import GuildExport, Harvest
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
+from hearth.core.outbox import OutboxEntry, StreamPosition
 from hearth.core.threads.events import ThreadMembersUpdate
 from hearth.core.threads.models import ThreadCount, ThreadMember
 from hearth.core.threads.snapshots import (
@@ -93,6 +94,7 @@ from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChall
 from hearth.core.users.auth.models import Account, OneTimeLink, RecoveryCode, SecondFactor, TokenUse
 from hearth.core.users.events import (
     AuthSessionChange,
+    EventsLost,
     FriendPresence,
     UserGuildSettingsUpdate,
     UserSettingsUpdate,
@@ -240,6 +242,8 @@ Entity = (
     | QueuedEmail
     | Digest
     | KnownDevice
+    | OutboxEntry
+    | StreamPosition
 )
 """Every type that can be stored or published. A new stored type needs a row here."""
 
@@ -381,6 +385,18 @@ def with_capped_bots(
     return [*save, *(bot for bot in unchanged if bot.user_id in changed)]
 
 
+def find_joins(before: Snapshot | None, save: Sequence[Entity]) -> dict[int, Entity]:
+    """Return the users who gain access to an aggregate, each with the entity that grants it."""
+    joins: dict[int, Entity] = {}
+    for entity in save:
+        if type(entity) is Member or type(entity) is Recipient:
+            if before is None or entity.user_id not in before.members:
+                joins[entity.user_id] = entity
+        elif type(entity) is Integration and before and before.is_stranded(entity.bot_id):
+            joins[entity.bot_id] = entity
+    return joins
+
+
 def with_left_threads(
     before: Snapshot | None, delete: Sequence[Entity], events: Sequence[Event]
 ) -> Sequence[Event]:
@@ -454,6 +470,7 @@ _TYPES: dict[str, Any] = {
         DmChannelCreate,
         DmChannelUpdate,
         DmChannelDelete,
+        EventsLost,
         FriendPresence,
         ProfileActionExecuted,
         EphemeralCreate,

@@ -51,6 +51,7 @@ async def release_partitions(runtime: Runtime, partitions: Iterable[int]) -> Non
         await _wait_while(lambda: any(led.writes[partition] for partition in leaving), None)
         await runtime.read_states.flush()
         await runtime.interactions.flush()
+        await runtime.outbox.flush()
         runtime.evict([id for id in runtime.aggregates if partition_of(id) in leaving])
         for drop in led.released:
             drop(leaving)

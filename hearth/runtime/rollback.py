@@ -1,7 +1,7 @@
 """Keeps a rejected call from leaving partial changes behind.
 
 SQL and the message log don't share transactions. Steps before the decisive write register a
-compensating action in `RollbackStack`, and steps after it run under `best_effort`.
+compensating action in `RollbackStack`, and steps after it go into the outbox (`follow_ups.py`).
 """
 
 import logging

@@ -13,6 +13,7 @@ Choose the write method by where the data lives:
 - `append`: in the message log, such as a message or a reaction.
 - `save`: in SQL and in the caches, such as a token.
 - `write`: only in SQL.
+- `write_and_notify`: only in SQL, with events for single users.
 - `publish`: only in memory, such as a presence.
 - `notify_user`: nowhere. It only sends an event, from any leader.
 """
@@ -28,7 +29,14 @@ from msgspec import Struct
 from hearth.core.backups.manifest import BackupWriter
 from hearth.core.cluster.invalidations import RecipientChange
 from hearth.core.cluster.partitions import PARTITIONS, partition_of
-from hearth.core.commits import Commit, Entity, apply_commit, with_capped_bots, with_left_threads
+from hearth.core.commits import (
+    Commit,
+    Entity,
+    apply_commit,
+    find_joins,
+    with_capped_bots,
+    with_left_threads,
+)
 from hearth.core.encryption import NONCE_BYTES, seal, seal_ticket
 from hearth.core.errors import SHUTTING_DOWN, STORAGE_FULL, ApiError
 from hearth.core.events.base import Event
@@ -60,7 +68,7 @@ from hearth.core.messages.search.index import SearchIndex
 from hearth.core.messages.search.shards import ShardFiles
 from hearth.core.notifications.push.models import StoredDevice
 from hearth.core.ports.clock import Clock
-from hearth.core.ports.errors import DatabaseUnavailableError, StorageFullError
+from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.ports.preconditions import Precondition
 from hearth.core.ports.workers import CommitBus, LocalPlacement, Placement
@@ -81,6 +89,7 @@ from hearth.runtime.counters import PersistentCounters
 from hearth.runtime.expiry_clock import ExpiryClock
 from hearth.runtime.jobs import PartitionJobs
 from hearth.runtime.load import LoadTracker
+from hearth.runtime.outbox import Outbox
 from hearth.runtime.overload import LoadShedder
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.presence.directory import PresenceDirectory
@@ -184,6 +193,7 @@ class Runtime:
         self.settings = settings or RuntimeSettings()
         self.counters = PersistentCounters()
         self.jobs = PartitionJobs(self.partitions, tasks)
+        self.outbox = Outbox(metadata, tasks, self.partitions)
         self.shedder = LoadShedder()
         self.load = LoadTracker()
         self.replica_demand = ReplicaDemand()
@@ -195,6 +205,7 @@ class Runtime:
         self.archived_threads = ArchivedThreadCache(metadata, tasks, clock, self.publish)
         self.command_lists = CommandListCache()
         self.read_states = ReadStateBuffer(metadata, tasks, has_peers=self.has_peers)
+        self.read_states.before_write = self.outbox.cover_published
         self.dm_privacy = DmPrivacyCache(metadata, cached=self.is_leader)
         self.relationships = RelationshipCache(metadata)
         self.sanctions = SanctionCache(metadata, self.partitions, cached=self.is_leader)
@@ -572,16 +583,19 @@ class Runtime:
         epoch, partition = self.require_led(aggregate), partition_of(aggregate.id)
         self.partitions.writes[partition] += 1
 
-        async def store_and_publish() -> ApiError | None:
+        async def store_and_publish() -> Exception | None:
             try:
-                change = Commit(aggregate.id, epoch, 1, save, [*delete, *hide])
+                removed = [*delete, *hide]
+                all_saved = with_capped_bots(aggregate.snapshot, save, removed)
+                user_ids = {event.user_id for event in events if event.to == "user"}
+                user_ids.update(find_joins(aggregate.snapshot, all_saved))
+                change = Commit(aggregate.id, epoch, 1, save, removed)
                 async with self.account_guard(change), self.commit_guard(aggregate.id):
-                    await self.write([*save, *store_only], delete)
-                    removed = [*delete, *hide]
-                    all_saved = with_capped_bots(aggregate.snapshot, save, removed)
-                    all_events = with_left_threads(aggregate.snapshot, removed, events)
-                    self._publish(aggregate, epoch, all_saved, removed, all_events)
-            except ApiError as exc:
+                    with self.outbox.announcing(aggregate.id, user_ids) as entries:
+                        await self.write([*save, *store_only, *entries], delete)
+                        all_events = with_left_threads(aggregate.snapshot, removed, events)
+                        self._publish(aggregate, epoch, all_saved, removed, all_events)
+            except (ApiError, ConflictError) as exc:
                 return exc  # Raising would log an expected error as a failed task.
             finally:
                 self.partitions.writes[partition] -= 1
@@ -597,6 +611,7 @@ class Runtime:
         self._commits_ended = True
         with suppress(TimeoutError):
             await asyncio.wait_for(self.tasks.wait("commit"), timeout_s)
+        await self.outbox.flush()
 
     async def write(
         self, save: Sequence[Entity | Precondition], delete: Sequence[Entity] = ()
@@ -612,6 +627,13 @@ class Runtime:
         finally:
             self._invalidate_written((*save, *delete))
 
+    async def write_and_notify(self, save: Sequence[Entity], events: Sequence[Event]) -> None:
+        """Like `write` and then `notify_user`, but a crash in between leaves no session stale."""
+        with self.outbox.announcing(0, {event.user_id for event in events}) as entries:
+            await self.write([*save, *entries])
+            for event in events:
+                self.notify_user(event)
+
     def _invalidate_written(self, rows: Sequence[Entity | Precondition]) -> None:
         self.sanctions.invalidate(rows)
         self.dm_privacy.invalidate(rows)
@@ -624,7 +646,12 @@ class Runtime:
                 self.bus.publish(Commit(0, 0, 0, changes))
 
     async def save(
-        self, entities: Sequence[Entity], *, aggregate_id: int = 0, delete: Sequence[Entity] = ()
+        self,
+        entities: Sequence[Entity],
+        *,
+        aggregate_id: int = 0,
+        delete: Sequence[Entity] = (),
+        store_only: Sequence[Entity] = (),
     ) -> None:
         """Store accounts, tokens or a new guild, and update every process's caches.
 
@@ -633,8 +660,9 @@ class Runtime:
         """
         commit = Commit(aggregate_id, 0, 0, entities, delete)
         async with self.account_guard(commit):
-            await self.write(entities, delete)
-            self.bus.publish(commit)
+            with self.outbox.announcing(aggregate_id, find_joins(None, entities)) as entries:
+                await self.write([*entities, *store_only, *entries], delete)
+                self.bus.publish(commit)
 
     def publish(
         self,

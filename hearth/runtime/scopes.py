@@ -403,7 +403,7 @@ class GuildScope(Scope):
         The change is recorded for undo, unless the caller has already `recorded` it in
         `store_only`.
         """
-        entries = [self._audit_entry(draft) for draft in audit]
+        entries = [self.audit_entry(draft) for draft in audit]
         before, removed = self.aggregate.snapshot or self.snapshot, [*delete, *hide]
         if entries and not recorded:
             store_only = [
@@ -426,12 +426,13 @@ class GuildScope(Scope):
         )
 
     async def write_audit(self, audit: AuditDraft) -> None:
-        """Store and publish an audit entry for a change in the message log; needs no lock."""
-        entry = self._audit_entry(audit)
+        """Store and publish an audit entry for a change outside SQL; needs no lock."""
+        entry = self.audit_entry(audit)
         await self.runtime.write([entry])
         self.runtime.publish(self.aggregate, events=[AuditLogEntryCreate(entry)])
 
-    def _audit_entry(self, audit: AuditDraft) -> AuditEntry:
+    def audit_entry(self, audit: AuditDraft) -> AuditEntry:
+        """Return an unsaved audit entry by the caller."""
         changes = [change for change in audit.changes if change.is_changed]
         entry = AuditEntry(
             id=audit.id or self.runtime.make_id(),

@@ -27,7 +27,7 @@ from hearth.actions.moderation.undo import expiry
 from hearth.actions.notifications import saved_messages, service
 from hearth.actions.notifications.email_digests import run_digests
 from hearth.actions.operator import expiry_alerts
-from hearth.actions.operator.account_deletion import finish_deletions, resume_deletions
+from hearth.actions.operator.account_deletion import finish_deletions
 from hearth.actions.operator.dm_reports import update_report_alert
 from hearth.actions.operator.exports import prune_exports, resume_exports
 from hearth.actions.threads import auto_archive
@@ -35,6 +35,7 @@ from hearth.actions.users import email_queue
 from hearth.actions.users.auth.revoked_sessions import prune_revocations
 from hearth.actions.users.auth.sessions import TOKEN_USE_FLUSH_INTERVAL_S, flush_token_uses
 from hearth.actions.users.auth.tickets import prune_spent_tickets
+from hearth.actions.users.lost_events import prune_stream_positions
 from hearth.actions.users.mentions import trim_mentions
 from hearth.actions.users.presence import remove_temporary_members
 from hearth.actions.webhooks import crossposts
@@ -42,7 +43,7 @@ from hearth.config import Config
 from hearth.net.gateway.connection import Gateway
 from hearth.net.gateway.session import RESUME_TIMEOUT_S
 from hearth.net.rest.http_server import HttpServer
-from hearth.runtime import future_ids
+from hearth.runtime import follow_ups, future_ids
 from hearth.runtime.maintenance import resume_purges, scan_for_orphans, trim_journal
 from hearth.runtime.runtime import Runtime
 from hearth.server.operator.alerts import run_alerts
@@ -76,6 +77,7 @@ async def _delete_old_rows(runtime: Runtime) -> None:
     await delete_orphaned_settings(runtime)
     await prune_revocations(runtime)
     await prune_spent_tickets(runtime)
+    await prune_stream_positions(runtime)
     await delete_expired_interactions(runtime)
     await delete_expired_reports(runtime)
 
@@ -112,14 +114,14 @@ LOG_JOBS = (
     Job("expression-limits", _PARTITIONS, apply_expression_limits, DAY_S,
         wakeup=lambda runtime: runtime.messages.limits_changed),
     # Work that a restart or a handover may have interrupted.
+    Job("outbox", _PARTITIONS, follow_ups.drain_outbox, follow_ups.POLL_INTERVAL_S,
+        wakeup=lambda runtime: runtime.outbox.wakeup),
     Job("claims", _PARTITIONS, sweep_all, HOUR_S, wakeup=lambda runtime: runtime.claims.wakeup),
     Job("objections", _COORDINATOR, apply_objections),
     Job("report-alert", _COORDINATOR, update_report_alert, HOUR_S, delay_s=STARTUP_DELAY_S),
     Job("orphaned-messages", _PROCESS, scan_for_orphans),
     Job("channel-purges", _PARTITIONS, resume_purges),
-    Job("account-deletions", _PARTITIONS, resume_deletions, HOUR_S),
-    Job("account-purges", _COORDINATOR, finish_deletions,
-        wakeup=lambda runtime: runtime.operator.purge_interrupted),
+    Job("account-purges", _COORDINATOR, finish_deletions),
     Job("ban-sweeps", _PARTITIONS, retry_ban_sweeps, recover=resume_ban_sweeps,
         wakeup=lambda runtime: runtime.messages.sweep_failed),
     Job("temporary-members", _PARTITIONS, delay_s=RESUME_TIMEOUT_S,

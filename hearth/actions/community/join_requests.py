@@ -6,7 +6,7 @@ from msgspec import UNSET
 from msgspec.structs import replace
 
 from hearth.actions.community.welcome_settings import load_welcome_settings, save_welcome_settings
-from hearth.actions.guilds.join import JoinOptions, join_guild, post_join_message
+from hearth.actions.guilds.join import JoinOptions, join_guild, join_message_steps
 from hearth.core.community.events import JoinRequestCreate, JoinRequestDelete, JoinRequestUpdate
 from hearth.core.community.join_requests import (
     MAX_ANSWER_LENGTHS,
@@ -51,6 +51,7 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import timestamp
 from hearth.core.validation import FormProblem
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
 REAPPLY_DELAY_MS = DAY_MS
@@ -189,8 +190,13 @@ async def submit_join_request(scope: ApplicantScope, body: JoinRequestForm) -> J
     else:
         request = replace(request, status=APPROVED)
         member = replace(scope.member, holds=scope.member.holds & ~Hold.RULES)
-        await scope.commit(save=[member], delete=[request], events=[GuildMemberUpdate(member)])
-        await post_join_message(scope, member)
+        async with follow_up(scope, *join_message_steps(scope, member)) as entries:
+            await scope.commit(
+                save=[member],
+                delete=[request],
+                events=[GuildMemberUpdate(member)],
+                store_only=entries,
+            )
     await runtime.load_users([caller_id])
     return join_request_object(request, runtime.user(caller_id))
 
@@ -281,6 +287,10 @@ async def action_guild_join_request(
     ]
     audit = [AuditDraft(AuditAction.MEMBER_UPDATE, user_id, audit_changes)]
     member = scope.snapshot.members.get(user_id)
+    decided = (
+        JoinRequestDelete(guild_id, request_id),
+        JoinRequestUpdate(user_id, guild_id, after.status),
+    )
     if approved and member is None:
         options = JoinOptions(
             invite_code=after.invite_code,
@@ -289,16 +299,15 @@ async def action_guild_join_request(
             approved=True,
             store_only=[after],
             audit=audit,
+            events=decided,
         )
         await join_guild(scope, user_id, options)
     else:
         released = (
             [replace(member, holds=member.holds & ~Hold.RULES)] if approved and member else []
         )
-        events = [GuildMemberUpdate(updated) for updated in released]
+        events = [*map(GuildMemberUpdate, released), *decided]
         await scope.commit(save=released, store_only=[after], audit=audit, events=events)
-    scope.publish([JoinRequestDelete(guild_id, request_id)])
-    runtime.notify_user(JoinRequestUpdate(user_id, guild_id, after.status))
     return (await _render_requests(scope, [after]))[0]
 
 

@@ -2,12 +2,11 @@
 
 import secrets
 import string
-from contextlib import suppress
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
-from hearth.actions.guilds.guilds import create_my_guild
+from hearth.actions.guilds.guilds import save_new_guild
 from hearth.actions.messages.files.assets import IMAGE_BODY_BYTES
 from hearth.core.community.template_conversion import guild_form_from_template, serialize_guild
 from hearth.core.community.templates import (
@@ -21,12 +20,13 @@ from hearth.core.community.templates import (
 from hearth.core.errors import HAS_TEMPLATE, UNKNOWN_GUILD_TEMPLATE, ApiError
 from hearth.core.guilds.models import GuildObject
 from hearth.core.ids import created_ms
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import OPERATIONS, operation
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
 from hearth.core.users.models import user_json
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up, unfinished_entries
 from hearth.runtime.moderation.paused import is_paused
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, PublicScope, UserScope
 
@@ -56,18 +56,20 @@ async def create_guild_from_template(scope: UserScope, code: str, body: Template
     template = await _require_usable_template(scope.runtime, code)
     create_guild = OPERATIONS["create_my_guild"]
     scope.rate_limit(create_guild.bucket, create_guild.rate)
-    guild = await create_my_guild(scope, guild_form_from_template(template.content, body))
-    params = {"guild_id": template.guild_id, "code": code}
-    with suppress(ApiError):  # The template may have been deleted meanwhile.
-        await dispatch(scope.runtime, OPERATIONS["count_template_use"], SYSTEM, params)
-    return guild
+    form = guild_form_from_template(template.content, body)
+    step = Step("count_template_use", {"guild_id": template.guild_id, "code": code})
+    async with follow_up(scope, step) as entries:
+        return await save_new_guild(scope, form, entries)
 
 
 @operation(name="count_template_use", commits=True)
 async def count_template_use(scope: GuildScope, code: str) -> None:
     """Increment a template's usage count."""
     template = await _require_guild_template(scope, code)
-    await scope.runtime.write([replace(template, usage_count=template.usage_count + 1)])
+    if (entries := await unfinished_entries(scope)) is not None:
+        await scope.runtime.write(
+            [replace(template, usage_count=template.usage_count + 1)], entries
+        )
 
 
 @operation("GET", _TEMPLATES_PATH, needs=P.MANAGE_GUILD)

@@ -1,6 +1,6 @@
 """Guilds: read, create, change, leave and delete (Discord reference, "Guild resource")."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from msgspec import UNSET, Struct
@@ -146,6 +146,13 @@ async def update_guild(scope: GuildScope, body: GuildPatch) -> GuildObject:
 )
 async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     """Create a guild with the given roles and channels. The caller owns it."""
+    return await save_new_guild(scope, body)
+
+
+async def save_new_guild(
+    scope: UserScope, body: GuildCreate, extra_rows: Sequence[Entity] = ()
+) -> GuildObject:
+    """Store the caller's new guild, in one transaction with `extra_rows`."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     limit = MAX_GUILDS_PER_BOT if scope.caller.kind == "bot" else MAX_GUILDS_PER_USER
     if len(await runtime.metadata.user_guild_ids(caller_id)) >= limit:
@@ -173,7 +180,7 @@ async def create_my_guild(scope: UserScope, body: GuildCreate) -> GuildObject:
     member = Member(guild_id=guild_id, user_id=caller_id, joined_at_ms=runtime.wall_ms())
     await runtime.load_users([caller_id])
     entities: list[Entity] = [guild, *roles, *channels, member, *store_only]
-    await runtime.save(entities, aggregate_id=guild_id)
+    await runtime.save(entities, aggregate_id=guild_id, store_only=extra_rows)
     return guild_object(
         Snapshot(
             guild=guild,

@@ -2,6 +2,7 @@
 
 import secrets
 import string
+from collections.abc import Sequence
 
 from msgspec import UNSET
 from msgspec.structs import replace
@@ -217,10 +218,7 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     If the guild asks questions, the caller gets a join request instead.
     """
     runtime, caller_id = scope.runtime, scope.caller.user_id
-    # The guild lock is held, so concurrent joins cannot exceed the use limit.
-    invite, snapshot, vanity = await find_invite(runtime, code)
-    if invite.guild_id != scope.guild.id or "INVITES_DISABLED" in scope.guild.features:
-        raise ApiError(UNKNOWN_INVITE)
+    invite, snapshot, vanity = await _require_usable(scope, code)
     counts = snapshot.member_count, snapshot.online_count
     member = scope.member or await join_guild(
         scope, caller_id, await _join_options(scope, invite, vanity)
@@ -230,6 +228,28 @@ async def accept_invite(scope: InviteeScope, code: str) -> InviteObject:
     if member is None or member.holds & Hold.RULES:
         rendered.show_verification_form = True
     return rendered
+
+
+async def join_with_new_account(
+    scope: InviteeScope, code: str, save: Sequence[Entity], delete: Sequence[Entity]
+) -> None:
+    """Accept an invite, and store the caller's account in the same transaction."""
+    invite, _, vanity = await _require_usable(scope, code)
+    options = await _join_options(scope, invite, vanity)
+    options = replace(
+        options, store_only=[*save, *options.store_only], delete=[*delete, *options.delete]
+    )
+    await join_guild(scope, scope.caller.user_id, options)
+
+
+async def _require_usable(
+    scope: InviteeScope, code: str
+) -> tuple[Invite, Snapshot, VanityUrl | None]:
+    """Find an invite under the guild's lock, so that concurrent joins cannot exceed its limit."""
+    invite, snapshot, vanity = await find_invite(scope.runtime, code)
+    if invite.guild_id != scope.guild.id or "INVITES_DISABLED" in scope.guild.features:
+        raise ApiError(UNKNOWN_INVITE)
+    return invite, snapshot, vanity
 
 
 async def validate_registration_invite(runtime: Runtime, code: str, *, needed: bool) -> None:

@@ -1,13 +1,16 @@
 """Joining a guild. Invites, vanity URLs, discovery and OAuth2 all go through here."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 from msgspec import Struct, json
 from msgspec.structs import replace
 
 from hearth.actions.guilds.raid_detection import count_join, count_queued_members, is_raid_active
-from hearth.actions.messages.automod import screen_profile
+from hearth.actions.messages.automod import find_profile_violation, with_hold
+from hearth.actions.messages.automod_actions import execute_actions
+from hearth.actions.messages.system_messages import (
+    system_message_step,
+)
 from hearth.core.commits import Entity
 from hearth.core.community.models import (
     APPROVED,
@@ -30,16 +33,13 @@ from hearth.core.guilds.members import (
 )
 from hearth.core.guilds.models import Snapshot
 from hearth.core.ids import created_ms
-from hearth.core.messages.events import MessageCreate
-from hearth.core.messages.log import EntryKind, LogEntry
-from hearth.core.messages.models import Message, MessageType
-from hearth.core.messages.record import encode_record
+from hearth.core.messages.models import MessageType
 from hearth.core.moderation.member_records import JoinSource
 from hearth.core.moderation.raids import MAX_RAID_QUEUE_SIZE
-from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.permissions import P, outranks, resolve_permissions
 from hearth.core.serialization import parse_timestamp
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, GuildScope
 from hearth.runtime.user_settings import load_user_settings
 
@@ -67,6 +67,7 @@ class JoinOptions(Struct, frozen=True, kw_only=True):
     store_only: Sequence[Entity] = ()
     delete: Sequence[Entity] = ()
     audit: Sequence[AuditDraft] = ()
+    events: Sequence[Event] = ()
 
 
 async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> Member | None:
@@ -114,7 +115,8 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
         )
     await runtime.load_users([user_id])
     scope.publish((), save=[runtime.user(user_id)])
-    member = await screen_profile(scope, member)
+    violation = await find_profile_violation(scope, member)
+    member = with_hold(member, violation)
     settings = await load_user_settings(runtime, user_id)
     arrival = JoinSource(
         guild_id=member.guild_id,
@@ -131,20 +133,22 @@ async def join_guild(scope: GuildScope, user_id: int, options: JoinOptions) -> M
     if stale := without_access(scope.snapshot.channels.values(), {user_id}):
         # Older versions and restored channels can leave overwrites for former members.
         await scope.commit(save=stale, events=[*map(ChannelUpdate, stale)])
-    await scope.commit(
-        save=save,
-        delete=options.delete,
-        store_only=[arrival, *options.store_only],
-        audit=options.audit,
-        events=events,
-    )
-    if settings.default_guilds_restricted:
-        # Use a task to avoid a deadlock: other calls take the user lock before the guild lock.
-        params = {"user_id": user_id, "guild_id": member.guild_id}
-        runtime.tasks.start(
-            dispatch(runtime, OPERATIONS["restrict_guild"], SYSTEM, params), name="restrict-guild"
+    restrict = Step("restrict_guild", {"user_id": user_id, "guild_id": member.guild_id})
+    privacy_steps = [restrict] if settings.default_guilds_restricted else []
+    async with (
+        follow_up(scope, *join_message_steps(scope, member)) as greeting,
+        # Waiting could deadlock: other calls take the user lock before the guild lock.
+        follow_up(scope, *privacy_steps, background=True) as privacy,
+    ):
+        await scope.commit(
+            save=save,
+            delete=options.delete,
+            store_only=[arrival, *options.store_only, *greeting, *privacy],
+            audit=options.audit,
+            events=[*events, *options.events],
         )
-    await post_join_message(scope, member)
+    if violation is not None:  # A new account exists only now.
+        await execute_actions(scope, user_id, [violation], None)
     return member
 
 
@@ -219,21 +223,12 @@ def _grantable_roles(snapshot: Snapshot, options: JoinOptions, wall_ms: int) -> 
     return tuple(role.id for role in roles if role and outranks(snapshot, inviter, role))
 
 
-async def post_join_message(scope: GuildScope, member: Member) -> None:
-    """Announce a new member in the system channel, if the guild wants that."""
+def join_message_steps(scope: GuildScope, member: Member) -> list[Step]:
+    """Return the follow-up that announces a new member, if the guild wants that."""
     guild, runtime = scope.guild, scope.runtime
     channel = scope.snapshot.channels.get(guild.system_channel_id or 0)
     if channel is None or channel.type not in TEXT_CHANNELS:
-        return
+        return []
     if guild.system_channel_flags & NO_JOIN_MESSAGES or member.is_read_only(runtime.wall_ms()):
-        return
-    message = Message(
-        id=runtime.make_id(),
-        channel_id=channel.id,
-        author_id=member.user_id,
-        type=MessageType.USER_JOIN,
-        content="",
-    )
-    entry = LogEntry(EntryKind.CREATE, channel.id, message.id, encode_record(message))
-    with suppress(ApiError):  # The greeting is optional: with a full disk, users can still join.
-        await runtime.append(scope.aggregate, entry, MessageCreate(message))
+        return []
+    return [system_message_step(scope, channel.id, MessageType.USER_JOIN, author_id=member.user_id)]

@@ -4,6 +4,10 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
+from hearth.actions.messages.audit import (
+    DeletionAudit,
+    audit_deletion,
+)
 from hearth.actions.messages.consumers.unread import catch_up
 from hearth.actions.messages.delete import delete_messages
 from hearth.actions.messages.files.attachments import delete_files
@@ -16,7 +20,6 @@ from hearth.core.messages.models import UNDELETABLE_TYPES, BulkDelete, Message
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.rollback import best_effort
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
@@ -47,15 +50,13 @@ async def bulk_delete_messages(scope: MessageScope, body: BulkDelete) -> None:
     if any(message.type in UNDELETABLE_TYPES for message in targets):
         raise ApiError(SYSTEM_MESSAGE)
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
-    deleted_ids = await run_shielded(
-        runtime, delete_with_undo(scope, scope.channel.id, targets, resolve_action)
-    )
-    if deleted_ids:
-        options = {"count": str(len(deleted_ids))}
-        with best_effort("audit entry"):
-            await scope.write_audit(
-                AuditDraft(AuditAction.MESSAGE_BULK_DELETE, scope.channel.id, options=options)
-            )
+    draft = AuditDraft(AuditAction.MESSAGE_BULK_DELETE, scope.channel.id)
+
+    async def delete() -> None:
+        async with audit_deletion(scope, scope.channel.id, draft) as audit:
+            await delete_with_undo(scope, scope.channel.id, targets, resolve_action, audit)
+
+    await run_shielded(runtime, delete())
 
 
 async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:
@@ -74,11 +75,17 @@ async def run_shielded(runtime: Runtime, work: Awaitable[T]) -> T:
 
 
 async def delete_with_undo(
-    scope: GuildScope, channel_id: int, messages: Sequence[Message], action_of: UndoActionResolver
+    scope: GuildScope,
+    channel_id: int,
+    messages: Sequence[Message],
+    action_of: UndoActionResolver,
+    audit: DeletionAudit | None = None,
 ) -> list[int]:
     """Delete messages like `delete_messages`, with their files, and keep copies for an undo."""
     if messages:  # Load archived threads, so that their readers get the event.
         await scope.runtime.archived_threads.load(scope.aggregate, channel_id)
+    if audit is not None:
+        await audit.begin([message.id for message in messages])
     async with retain_for_undo(scope, messages, action_of) as to_delete:
         deleted_ids = await delete_messages(
             scope, channel_id, [message.id for message in to_delete]
@@ -90,6 +97,8 @@ async def delete_with_undo(
             for file in message.attachments
         ]
         await delete_files(scope.runtime, files)
+    if audit is not None:
+        audit.add(len(deleted_ids))
     return deleted_ids
 
 
@@ -108,6 +117,7 @@ async def sweep_channel(
     oldest: int,
     should_delete: Callable[[Message], bool],
     action_of: UndoActionResolver,
+    audit: DeletionAudit | None = None,
 ) -> int:
     """Delete matching messages with IDs from `oldest` on, and return the count."""
     log, count = scope.runtime.log, 0
@@ -117,6 +127,6 @@ async def sweep_channel(
     while before > oldest:
         page = decode_messages(await log.page(channel_id, PAGE_SIZE, before=before))
         targets = [message for message in page if message.id >= oldest and should_delete(message)]
-        count += len(await delete_with_undo(scope, channel_id, targets, action_of))
+        count += len(await delete_with_undo(scope, channel_id, targets, action_of, audit))
         before = page[-1].id if page else 0
     return count

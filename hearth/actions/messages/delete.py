@@ -2,6 +2,9 @@
 
 import asyncio
 
+from hearth.actions.messages.audit import (
+    audit_deletion,
+)
 from hearth.actions.messages.edit import post_change
 from hearth.actions.messages.files.attachments import (
     delete_files,
@@ -10,7 +13,12 @@ from hearth.actions.messages.render import (
     preload_messages,
     require_message,
 )
-from hearth.actions.messages.undo import begin_deletion, erase_undo_copies, retain_for_undo
+from hearth.actions.messages.undo import (
+    UndoActionResolver,
+    begin_deletion,
+    erase_undo_copies,
+    retain_for_undo,
+)
 from hearth.core.errors import (
     SYSTEM_MESSAGE,
     UNKNOWN_MESSAGE,
@@ -54,19 +62,27 @@ async def delete_message(scope: MessageScope, message_id: int) -> None:
     if not is_author:
         scope.require(P.MANAGE_MESSAGES)
     resolve_action = begin_deletion(scope, AuditAction.MESSAGE_DELETE, message.author_id)
-    async with retain_for_undo(scope, [message], resolve_action) as to_delete:
+    if not is_author and scope.snapshot.guild is not None:
+        options = {"channel_id": str(scope.channel.id)}
+        draft = AuditDraft(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
+        async with audit_deletion(scope, scope.channel.id, draft) as audit:
+            await audit.begin([message_id])
+            await _retain_and_remove(scope, message, resolve_action)
+            audit.add(1)
+        return
+    await _retain_and_remove(scope, message, resolve_action)
+    if scope.snapshot.guild is not None:
+        # A crash can leave a copy of a message that is still there.
+        scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
+
+
+async def _retain_and_remove(
+    scope: ChannelScope, message: Message, action_of: UndoActionResolver
+) -> None:
+    async with retain_for_undo(scope, [message], action_of) as to_delete:
         if not to_delete:
             raise ApiError(UNKNOWN_MESSAGE)
         await remove_message(scope, to_delete[0])
-    if is_author and scope.snapshot.guild is not None:
-        # A crash can leave a copy of a message that is still there.
-        scope.runtime.tasks.start(erase_undo_copies(scope, message_id), name="erase-copies")
-    if not is_author and scope.snapshot.guild is not None:
-        options = {"channel_id": str(scope.channel.id), "count": "1"}
-        with best_effort("audit entry"):
-            await scope.write_audit(
-                AuditDraft(AuditAction.MESSAGE_DELETE, message.author_id, options=options)
-            )
 
 
 async def remove_message(scope: ChannelScope, message: Message) -> None:

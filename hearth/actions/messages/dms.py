@@ -14,7 +14,9 @@ from hearth.actions.messages.dm_access import (
 )
 from hearth.actions.messages.files.assets import ImageChange, prepare_image_change
 from hearth.actions.messages.settings_cleanup import start_settings_cleanup
-from hearth.actions.messages.system_messages import write_system_message
+from hearth.actions.messages.system_messages import (
+    system_message_step,
+)
 from hearth.core.commits import Entity
 from hearth.core.errors import (
     BOTS_ONLY,
@@ -55,9 +57,11 @@ from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.text.unicode import truncate
 from hearth.core.users.models import User
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.maintenance import purge_channels
 from hearth.runtime.moderation.dm_gate import can_send_dm, dm_denied_error, hide_presence
 from hearth.runtime.oauth import require_grantor
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import ChannelScope, Scope, UserScope
 
@@ -168,8 +172,11 @@ async def _open_group(
         replace(recipient, open=True)
         for recipient in _new_recipients(runtime, channel_id, (caller_id, *recipient_ids))
     ]
-    await runtime.save([channel, *listed], aggregate_id=channel_id)
-    return await open_dm_for(runtime, channel_id, [caller_id, *recipient_ids], new=True)
+    user_ids = [caller_id, *recipient_ids]
+    step = Step("open_private_channel", {"channel_id": channel_id}, OpenDmRequest(user_ids, True))
+    with runtime.outbox.on_failure(caller_id, step) as entries:
+        await runtime.save([channel, *listed], aggregate_id=channel_id, store_only=entries)
+        return await open_dm_for(runtime, channel_id, user_ids, new=True)
 
 
 async def _require_addable(runtime: Runtime, inviter: User, other: User) -> None:
@@ -279,15 +286,17 @@ async def add_group_dm_user(
     (recipient,) = _new_recipients(runtime, channel.id, [user_id])
     # Replicas may not have loaded the user yet. Only the user's leader may store that row.
     scope.publish((), save=[user])
-    await scope.commit(
-        save=[replace(recipient, open=True), *([channel] if renamed else [])],
-        events=[
-            DmChannelCreate(channel, user_id, others),
-            ChannelRecipientAdd(channel.id, user_id),
-            *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
-        ],
-    )
-    await write_system_message(scope, MessageType.RECIPIENT_ADD, mentions=(user_id,))
+    notice = system_message_step(scope, channel.id, MessageType.RECIPIENT_ADD, mentions=(user_id,))
+    async with follow_up(scope, notice) as entries:
+        await scope.commit(
+            save=[replace(recipient, open=True), *([channel] if renamed else [])],
+            store_only=entries,
+            events=[
+                DmChannelCreate(channel, user_id, others),
+                ChannelRecipientAdd(channel.id, user_id),
+                *(_update_events(scope, channel, [*others, user_id]) if renamed else []),
+            ],
+        )
     return None
 
 
@@ -322,17 +331,19 @@ async def update_group_dm(scope: ChannelScope, body: ChannelPatch) -> DmChannelO
         )
         after = replace(after, icon=icon.hash)
     if after != before:
-        await scope.commit(
-            save=[after],
-            delete=icon.delete,
-            store_only=icon.save,
-            events=_update_events(scope, after, list(scope.snapshot.recipients)),
-        )
+        notices: list[Step] = []
         if after.name != before.name:
             kind = MessageType.CHANNEL_NAME_CHANGE
-            await write_system_message(scope, kind, content=after.name)
+            notices.append(system_message_step(scope, after.id, kind, content=after.name))
         if after.icon != before.icon:
-            await write_system_message(scope, MessageType.CHANNEL_ICON_CHANGE)
+            notices.append(system_message_step(scope, after.id, MessageType.CHANNEL_ICON_CHANGE))
+        async with follow_up(scope, *notices) as entries:
+            await scope.commit(
+                save=[after],
+                delete=icon.delete,
+                store_only=[*icon.save, *entries],
+                events=_update_events(scope, after, list(scope.snapshot.recipients)),
+            )
     return render_dm(scope, after, caller_id)
 
 
@@ -378,8 +389,11 @@ async def _remove_recipient(scope: ChannelScope, user_id: int) -> None:
     if after != channel:
         save.append(after)
         events += _update_events(scope, after, [other.user_id for other in remaining])
-    await scope.commit(save=save, delete=[removed], events=events)
-    await write_system_message(scope, MessageType.RECIPIENT_REMOVE, mentions=(user_id,))
+    notice = system_message_step(
+        scope, channel.id, MessageType.RECIPIENT_REMOVE, mentions=(user_id,)
+    )
+    async with follow_up(scope, notice) as entries:
+        await scope.commit(save=save, delete=[removed], events=events, store_only=entries)
 
 
 def _require_group_dm(scope: ChannelScope) -> None:

@@ -1,5 +1,11 @@
 """Pinned messages (Discord reference, "Message resource", from "Get Channel Pins")."""
 
+from msgspec import Struct
+
+from hearth.actions.messages.audit import (
+    store_if_possible,
+    write_audit_once,
+)
 from hearth.actions.messages.dm_access import open_dm_for_all
 from hearth.actions.messages.render import (
     fetch_messages,
@@ -10,7 +16,10 @@ from hearth.actions.messages.render import (
     render_messages,
     require_message,
 )
-from hearth.actions.messages.system_messages import write_system_message
+from hearth.actions.messages.system_messages import (
+    draft_system_message,
+    post_system_message,
+)
 from hearth.actions.messages.thread_activity import require_unlocked
 from hearth.core.errors import (
     MAX_PINS,
@@ -19,7 +28,7 @@ from hearth.core.errors import (
     WRONG_CHANNEL_TYPE,
     ApiError,
 )
-from hearth.core.guilds.audit_log import AuditAction
+from hearth.core.guilds.audit_log import AuditAction, AuditEntry
 from hearth.core.guilds.channels import TEXT_CHANNELS
 from hearth.core.messages.events import ChannelPinsUpdate, MessageUpdate
 from hearth.core.messages.log import (
@@ -45,8 +54,9 @@ from hearth.core.messages.pins import (
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.serialization import timestamp
+from hearth.runtime.follow_ups import follow_up, is_retry
 from hearth.runtime.moderation.retention import postpone_expiry
-from hearth.runtime.rollback import best_effort
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
 
@@ -68,7 +78,6 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
     message = await _require_pinnable(scope, message_id)
     if message.type not in USER_MESSAGE_TYPES:
         raise ApiError(SYSTEM_MESSAGE)
-    guild = scope.snapshot.guild
     entry = LogEntry(
         EntryKind.PIN,
         scope.channel.id,
@@ -76,17 +85,11 @@ async def create_pin(scope: MessageScope, message_id: int) -> None:
         at_ms=scope.runtime.wall_ms(),
         limit=MAX_CHANNEL_PINS,
     )
-    if await _apply_pin_change(scope, entry):
-        if guild is None:
-            with best_effort("opening a DM"):
-                await open_dm_for_all(scope)
-        guild_id = None if guild is None else guild.id
-        await write_system_message(
-            scope,
-            MessageType.CHANNEL_PINNED_MESSAGE,
-            reference=MessageReference(scope.channel.id, message_id, guild_id),
-        )
-        await _audit_pin(scope, AuditAction.MESSAGE_PIN, message)
+    reference = MessageReference(scope.channel.id, message_id, scope.channel.guild_id)
+    notice = draft_system_message(
+        scope, scope.channel.id, MessageType.CHANNEL_PINNED_MESSAGE, reference=reference
+    )
+    await _change_pin(scope, message, entry, notice)
 
 
 @operation("DELETE", "/channels/{channel_id}/messages/pins/{message_id}", needs=P.PIN_MESSAGES)
@@ -95,9 +98,7 @@ async def delete_pin(scope: MessageScope, message_id: int) -> None:
     message = await _require_pinnable(scope, message_id)
     if any(id == message_id for _, id in await scope.runtime.log.pins(scope.channel.id)):
         await postpone_expiry(scope.runtime, scope.aggregate.id, "pin", [message_id])
-    await preload_messages(scope, [(scope.channel.id, message_id)])
-    if await _apply_pin_change(scope, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id)):
-        await _audit_pin(scope, AuditAction.MESSAGE_UNPIN, message)
+    await _change_pin(scope, message, LogEntry(EntryKind.UNPIN, scope.channel.id, message_id), None)
 
 
 @operation("GET", "/channels/{channel_id}/pins", anywhere=True)
@@ -167,8 +168,45 @@ async def _apply_pin_change(scope: ChannelScope, entry: LogEntry) -> bool:
     return True
 
 
-async def _audit_pin(scope: ChannelScope, action: AuditAction, message: Message) -> None:
+class PinChange(Struct):
+    """The records of a pin change. Only a pin has a `notice`, and only a guild an `audit`."""
+
+    message_id: int
+    notice: Message | None
+    audit: AuditEntry | None
+
+
+async def _change_pin(
+    scope: ChannelScope, message: Message, entry: LogEntry, notice: Message | None
+) -> None:
+    change = PinChange(message.id, notice, None)
     if scope.snapshot.guild is not None:
+        action = AuditAction.MESSAGE_PIN if notice else AuditAction.MESSAGE_UNPIN
         options = {"channel_id": str(scope.channel.id), "message_id": str(message.id)}
-        with best_effort("audit entry"):
-            await scope.write_audit(AuditDraft(action, message.author_id, options=options))
+        change.audit = scope.audit_entry(AuditDraft(action, message.author_id, options=options))
+    step = Step("record_pin_change", {"channel_id": scope.channel.id}, change)
+    async with follow_up(scope, step) as entries:
+        if not await _is_applied(scope, change):
+            await store_if_possible(scope, entries)
+        await preload_messages(scope, [(scope.channel.id, message.id)])
+        if not await _apply_pin_change(scope, entry):
+            entries.clear()
+
+
+async def _is_applied(scope: ChannelScope, change: PinChange) -> bool:
+    pins = await scope.runtime.log.pins(scope.channel.id)
+    return any(id == change.message_id for _, id in pins) == (change.notice is not None)
+
+
+@operation(name="record_pin_change")
+async def record_pin_change(scope: ChannelScope, body: PinChange) -> None:
+    """Write a pin's system message and audit entry, unless a crash prevented the change."""
+    if is_retry(scope) and not await _is_applied(scope, body):
+        return
+    try:
+        if body.notice is not None:
+            await open_dm_for_all(scope)
+            await post_system_message(scope, body.notice)
+    finally:
+        if body.audit is not None:
+            await write_audit_once(scope, body.audit)

@@ -1,39 +1,66 @@
 """Writes system messages, such as "pinned a message" or the record of a call."""
 
+from typing import Any
+
+from msgspec.structs import replace
+
+from hearth.actions.messages.render import decode_messages, load_message_users
 from hearth.core.messages.events import MessageCreate
 from hearth.core.messages.log import EntryKind, LogEntry
-from hearth.core.messages.models import CallRecord, Message, MessageReference, MessageType
+from hearth.core.messages.models import Message, MessageType
 from hearth.core.messages.record import encode_record
+from hearth.core.operations import operation
+from hearth.runtime.follow_ups import is_retry
+from hearth.runtime.outbox import Step
 from hearth.runtime.rollback import best_effort
-from hearth.runtime.scopes import ChannelScope
+from hearth.runtime.scopes import ChannelScope, GuildScope
+
+PAGE_SIZE = 100
 
 
-async def write_system_message(
-    scope: ChannelScope,
-    kind: MessageType,
-    *,
-    content: str = "",
-    mentions: tuple[int, ...] = (),
-    reference: MessageReference | None = None,
-    call: CallRecord | None = None,
-    everyone: bool = False,
-) -> int:
-    """Write a system message in the caller's name into the channel; return its ID.
+def draft_system_message(
+    scope: GuildScope, channel_id: int, kind: MessageType, **fields: Any
+) -> Message:
+    """Return a message by the caller. Until it is posted, it has the channel's newest ID."""
+    defaults: dict[str, Any] = {"author_id": scope.caller.user_id, "content": ""}
+    last_id = scope.runtime.log.last_id(channel_id) or 0
+    return Message(id=last_id, channel_id=channel_id, type=kind, **defaults | fields)
 
-    The message only announces a change, so a storage failure does not reject the call.
-    """
-    message = Message(
-        id=scope.runtime.make_id(),
-        channel_id=scope.channel.id,
-        author_id=scope.caller.user_id,
-        type=kind,
-        content=content,
-        mention_everyone=everyone,
-        mentions=mentions,
-        reference=reference,
-        call=call,
-    )
-    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+
+def system_message_step(
+    scope: GuildScope, channel_id: int, kind: MessageType, **fields: Any
+) -> Step:
+    """Return the follow-up that announces a stored change. `fields` are those of `Message`."""
+    draft = draft_system_message(scope, channel_id, kind, **fields)
+    return Step("post_system_message", {"channel_id": channel_id}, draft)
+
+
+@operation(name="post_system_message")
+async def post_system_message(scope: ChannelScope, body: Message) -> None:
+    """Post a draft, unless an interrupted attempt did so."""
+    if not (is_retry(scope) and await _is_posted(scope, body)):
+        await load_message_users(scope.runtime, [body])
+        await _append(scope, replace(body, id=scope.runtime.make_id()))
+
+
+async def _is_posted(scope: ChannelScope, draft: Message) -> bool:
+    log, after = scope.runtime.log, draft.id
+    while page := decode_messages(await log.page(draft.channel_id, PAGE_SIZE, after=after)):
+        if any(replace(message, id=draft.id) == draft for message in page):
+            return True
+        after = page[0].id
+    return False
+
+
+async def write_system_message(scope: ChannelScope, kind: MessageType, **fields: Any) -> int:
+    """Announce a change that is only in memory, such as a call. Return the message's ID."""
+    draft = draft_system_message(scope, scope.channel.id, kind, **fields)
+    message = replace(draft, id=scope.runtime.make_id())
     with best_effort("system message"):
-        await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))
+        await _append(scope, message)
     return message.id
+
+
+async def _append(scope: ChannelScope, message: Message) -> None:
+    entry = LogEntry(EntryKind.CREATE, message.channel_id, message.id, encode_record(message))
+    await scope.runtime.append(scope.aggregate, entry, MessageCreate(message))

@@ -1,7 +1,6 @@
 """Ban appeals, and each user's view of their own bans and reports."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -35,12 +34,13 @@ from hearth.core.moderation.reports.models import (
     Report,
     case_fields,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.users.models import user_object
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, HumanScope
 
@@ -115,23 +115,23 @@ async def ack_my_cases(scope: HumanScope) -> None:
     """Mark the outcomes of the caller's reports and appeals as read."""
     runtime, caller_id = scope.runtime, scope.caller.user_id
     unseen = await _list_unseen(runtime, caller_id)
-    if direct := [replace(case, seen=True) for case in unseen if case.guild_id is None]:
-        await runtime.write(direct)
-    for guild_id in {case.guild_id for case in unseen if case.guild_id}:
-        with suppress(ApiError):  # The guild is gone, or the outcome just stays unread.
-            params = {"guild_id": guild_id, "user_id": caller_id}
-            await dispatch(runtime, OPERATIONS["mark_cases_seen"], SYSTEM, params)
+    direct = [replace(case, seen=True) for case in unseen if case.guild_id is None]
+    steps = [
+        Step("mark_cases_seen", {"guild_id": guild_id, "user_id": caller_id})
+        for guild_id in {case.guild_id for case in unseen if case.guild_id}
+    ]
     if unseen:
-        scope.publish([CasesUpdate(caller_id)])
+        async with follow_up(scope, *steps) as entries:
+            events = [CasesUpdate(caller_id)] if direct else []
+            await runtime.write_and_notify([*direct, *entries], events)
 
 
 @operation(name="mark_cases_seen", commits=True)
 async def mark_cases_seen(scope: GuildScope, user_id: int) -> None:
     """Mark a user's case outcomes in one guild as read, under the same lock as decisions."""
     unseen = await _list_unseen(scope.runtime, user_id)
-    await scope.runtime.write(
-        [replace(e, seen=True) for e in unseen if e.guild_id == scope.guild.id]
-    )
+    seen = [replace(case, seen=True) for case in unseen if case.guild_id == scope.guild.id]
+    await scope.runtime.write_and_notify(seen, [CasesUpdate(user_id)])
 
 
 async def _list_unseen(runtime: Runtime, user_id: int) -> list[Report | Appeal]:

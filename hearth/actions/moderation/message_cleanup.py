@@ -1,5 +1,8 @@
 """Bulk-deletes a user's recent messages."""
 
+from hearth.actions.messages.audit import (
+    audit_deletion,
+)
 from hearth.actions.messages.bulk_delete import channels_active_since, run_shielded, sweep_channel
 from hearth.actions.messages.undo import begin_deletion
 from hearth.core.errors import missing_permissions
@@ -10,7 +13,6 @@ from hearth.core.moderation.undo.forms import DeletedObject, RecentMessagesDelet
 from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
-from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
 
@@ -43,11 +45,8 @@ async def _delete(scope: GuildScope, channel_ids: list[int], user_id: int, oldes
     action_of = begin_deletion(scope, AuditAction.MESSAGE_DELETE, user_id)
     total = 0
     for channel_id in channel_ids:
-        if count := await sweep_channel(scope, channel_id, oldest, wanted, action_of):
-            total += count
-            options = {"channel_id": str(channel_id), "count": str(count)}
-            with best_effort("audit entry"):
-                await scope.write_audit(
-                    AuditDraft(AuditAction.MESSAGE_DELETE, user_id, options=options)
-                )
+        options = {"channel_id": str(channel_id)}
+        draft = AuditDraft(AuditAction.MESSAGE_DELETE, user_id, options=options)
+        async with audit_deletion(scope, channel_id, draft) as audit:
+            total += await sweep_channel(scope, channel_id, oldest, wanted, action_of, audit)
     return total

@@ -32,14 +32,15 @@ from hearth.core.moderation.reports.models import (
     case_fields,
 )
 from hearth.core.moderation.reports.visibility import ReportSubject
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import operation
 from hearth.core.patch import FieldChange
 from hearth.core.permissions import P, resolve_permissions
 from hearth.core.rate_limits import Rate
 from hearth.core.text.message_parts import authored_text
 from hearth.core.users.models import UserObject, user_object
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.age_gate import has_restricted_content
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope, MessageScope
 
@@ -193,8 +194,8 @@ async def _submit(scope: GuildScope, report: Report) -> FiledReportObject:
 
 async def _submit_to_operators(scope: GuildScope, report: Report) -> FiledReportObject:
     operators = await scope.runtime.metadata.operators()
-    await scope.runtime.write([report])
-    await dispatch(scope.runtime, OPERATIONS["announce_direct_reports"], SYSTEM, {})
+    async with follow_up(scope, Step("announce_direct_reports", {})) as entries:
+        await scope.runtime.write([report, *entries])
     has_reader = any(operator.id != report.user_id for operator in operators)
     return FiledReportObject(**asdict(my_report_object(report, "")), has_reader=has_reader)
 

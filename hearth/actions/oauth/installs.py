@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from hearth.actions.guilds.bot_removal import integration_audit
-from hearth.actions.guilds.join import MAX_GUILD_MEMBERS, post_join_message
+from hearth.actions.guilds.join import MAX_GUILD_MEMBERS, join_message_steps
 from hearth.actions.guilds.roles import require_role_below_caller, role_audit_changes
 from hearth.actions.oauth.integrations import serialize_integration
 from hearth.core.bots.commands.events import CommandIndexUpdate
@@ -33,6 +33,7 @@ from hearth.core.operations import OPERATIONS, Principal, operation
 from hearth.core.permissions import ALL_PERMISSIONS, P
 from hearth.core.users.models import Application
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import AuditDraft, GuildScope
 
@@ -113,9 +114,10 @@ async def install_application(scope: GuildScope, body: InstallRequest) -> None:
     if not with_bot:
         events.append(CommandIndexUpdate())
     if save:
-        await scope.commit(save=save, audit=audit, events=[*events, GuildIntegrationsUpdate()])
-    if member is None and after is not None:
-        await post_join_message(scope, after)
+        steps = join_message_steps(scope, after) if member is None and after is not None else []
+        events.append(GuildIntegrationsUpdate())
+        async with follow_up(scope, *steps) as entries:
+            await scope.commit(save=save, audit=audit, events=events, store_only=entries)
 
 
 async def _check_limits(scope: GuildScope, bot_id: int, *, with_bot: bool) -> None:

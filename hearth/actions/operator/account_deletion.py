@@ -1,7 +1,7 @@
 """Disables and deletes accounts. `docs/operate/accounts.md` lists what remains."""
 
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -37,10 +37,12 @@ from hearth.core.users.events import RelationshipRemove
 from hearth.core.users.models import Credential, User, deleted_username
 from hearth.runtime.aggregate import Aggregate
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import is_retry, roll_forward
 from hearth.runtime.maintenance import redact
 from hearth.runtime.moderation.paused import is_invite_paused, is_webhook_paused
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import HumanScope, OperatorScope, SystemUserScope
+from hearth.runtime.scopes import HumanScope, OperatorScope, Scope, SystemScope, SystemUserScope
 
 
 class SuspensionForm(Struct):
@@ -74,7 +76,7 @@ async def delete_my_account(scope: HumanScope, body: PasswordForm) -> None:
     operator must first appoint another operator.
     """
     await reauthenticate(scope, body.password)
-    await _delete_account(scope.runtime, scope.aggregate, scope.caller.user_id, keep_one=True)
+    await _delete_account(scope, keep_one=True, by_operator=False)
 
 
 # Operator actions
@@ -121,28 +123,34 @@ async def delete_user(scope: OperatorScope, body: UserDeleteForm) -> None:
     runtime = scope.runtime
     user = await find_user(runtime, body.user)
     await log_operator_action(scope, "delete_user", user.id)
-    if not body.purge or not user.is_deleted:
-        request = {"user_id": user.id, "keep_one": int(bool(get_operator_id(scope)))}
-        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, request)
+    params: dict[str, int | str] = {
+        "user_id": user.id,
+        "keep_one": int(bool(get_operator_id(scope))),
+    }
     if body.purge:
-        try:
-            await purge_users(runtime, [user.id])
-        except BaseException:
-            runtime.operator.purge_interrupted.set()
+        async with roll_forward(scope, Step("purge_user", params)):
+            await dispatch(runtime, OPERATIONS["purge_user"], SYSTEM, params)
+    else:
+        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, params)
+
+
+@operation(name="purge_user")
+async def purge_user(scope: SystemScope, user_id: int) -> None:
+    """Delete an account if it still exists, and then its messages."""
+    runtime = scope.runtime
+    try:
+        await dispatch(runtime, OPERATIONS["erase_user"], SYSTEM, scope.params)
+    except ApiError as exc:
+        if exc.error is not INVALID_ACCOUNT_TYPE:
             raise
+    await purge_users(runtime, [user_id])
 
 
 @operation(name="erase_user", commits=True)
 async def erase_user(scope: SystemUserScope) -> None:
     """Delete a user, under the lock of the user's aggregate."""
-    keep_one = bool(scope.params.get("keep_one"))
-    await _delete_account(
-        scope.runtime,
-        scope.aggregate,
-        int(scope.params["user_id"]),
-        keep_one=keep_one,
-        by_operator=True,
-    )
+    keep_one, by_user = (bool(scope.params.get(name)) for name in ("keep_one", "by_user"))
+    await _delete_account(scope, keep_one=keep_one, by_operator=not by_user)
 
 
 # Deletion steps
@@ -187,19 +195,13 @@ async def _revoke_paused(runtime: Runtime, user_id: int, *, all_invites: bool) -
             await revoke_webhook(runtime, webhook)
 
 
-async def _delete_account(
-    runtime: Runtime,
-    aggregate: Aggregate,
-    user_id: int,
-    *,
-    keep_one: bool = False,
-    by_operator: bool = False,
-) -> None:
-    """Delete an account in three steps: credentials, memberships, data.
+async def _delete_account(scope: Scope, *, keep_one: bool, by_operator: bool) -> None:
+    """Delete the account of the scope's aggregate in three steps: credentials, memberships, data.
 
-    After a crash, the next start resumes the deletion. `keep_one` protects the last operator.
+    `keep_one` protects the last operator.
     """
-    await runtime.load_users([user_id])
+    runtime, aggregate, user_id = scope.runtime, scope.aggregate, scope.aggregate.id
+    await runtime.users.refresh([user_id])
     if runtime.user(user_id).is_deleted:
         raise ApiError(INVALID_ACCOUNT_TYPE)
     bots = [app.bot_id for app in await runtime.metadata.owned_applications(user_id)]
@@ -216,25 +218,19 @@ async def _delete_account(
         token for account_id in deleted for token in await runtime.metadata.user_tokens(account_id)
     ]
     conditions = await protect_last_operator(runtime, user_id) if keep_one else []
-    for account_id in deleted:
-        await _revoke_paused(runtime, account_id, all_invites=by_operator)
-    extra_rows = [*conditions, *marked, *revocation_rows(runtime, tokens)]
-    await runtime.commit(aggregate, [], [*revoked, *tokens], [], extra_rows)
-    for bot_id in bots:  # Under the bot's lock, so that a concurrent write cannot revive its data.
-        await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": bot_id})
-    await _remove_memberships(runtime, user_id)
-    await _anonymize(runtime, aggregate, user_id)
-
-
-async def resume_deletions(runtime: Runtime) -> None:
-    """Finish the interrupted account deletions in this leader's partitions."""
-    await _forget_users(runtime, await runtime.metadata.pending_deletions(runtime.jobs.partitions))
-
-
-async def _forget_users(runtime: Runtime, user_ids: list[int]) -> None:
-    for user_id in user_ids:  # Bots come before their owners.
-        with _unless_gone():
-            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
+    step = Step(
+        "erase_user",
+        {"user_id": user_id, "keep_one": int(keep_one), "by_user": int(not by_operator)},
+    )
+    async with nullcontext() if is_retry(scope) else roll_forward(scope, step):
+        for account_id in deleted:
+            await _revoke_paused(runtime, account_id, all_invites=by_operator)
+        extra_rows = [*conditions, *marked, *revocation_rows(runtime, tokens)]
+        await runtime.commit(aggregate, [], [*revoked, *tokens], [], extra_rows)
+        for bot_id in bots:  # Under the bot's lock, so that no write can revive its data.
+            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": bot_id})
+        await _remove_memberships(runtime, user_id)
+        await _anonymize(runtime, aggregate, user_id)
 
 
 @contextmanager
@@ -248,9 +244,11 @@ def _unless_gone() -> Generator[None]:
 
 
 async def finish_deletions(runtime: Runtime) -> None:
-    """Resume deletions and purges left unfinished by a failure, a restore or an old version."""
+    """Resume deletions and purges left unfinished by a restore or an old version."""
     metadata = runtime.metadata
-    await _forget_users(runtime, await metadata.pending_deletions())
+    for user_id in await metadata.pending_deletions():  # Bots come before their owners.
+        with _unless_gone():
+            await dispatch(runtime, OPERATIONS["forget_user"], SYSTEM, {"user_id": user_id})
     states = await metadata.erasure_states()
     legacy = [id for id, state in states.items() if state < ANONYMIZED]
     await adopt_legacy_purges(runtime, legacy)

@@ -23,9 +23,8 @@ async def announce_direct_reports(scope: SystemScope) -> None:
 async def decide_dm_report(runtime: Runtime, report: Report, decision: ReportDecision) -> None:
     """Close a report and all others about the same message, and notify their reporters."""
     decided = await apply_report_decision(runtime, report, decision, None)
-    await runtime.write(decided)
-    for reporter_id in filter(None, (report.reporter_id for report in decided)):
-        runtime.notify_user(CasesUpdate(reporter_id))
+    reporter_ids = filter(None, (report.reporter_id for report in decided))
+    await runtime.write_and_notify(decided, [*map(CasesUpdate, reporter_ids)])
     await update_report_alert(runtime)
 
 

@@ -18,7 +18,9 @@ from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.users.auth.models import DELETED, Account
 from hearth.core.users.events import UserUpdate
 from hearth.runtime.dispatch import dispatch
-from hearth.runtime.scopes import OperatorScope, SystemUserScope
+from hearth.runtime.follow_ups import roll_forward
+from hearth.runtime.outbox import Step
+from hearth.runtime.scopes import OperatorScope, SystemScope, SystemUserScope
 
 
 class OperatorSummary(Struct):
@@ -80,8 +82,17 @@ async def _request_change(scope: OperatorScope, body: UserSelector, form: SetOpe
     await log_operator_action(
         scope, "add_operator" if form.operator else "remove_operator", user.id
     )
-    await dispatch(scope.runtime, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, form)
-    await resend_alerts(scope.runtime, user.id)
+    async with roll_forward(scope, Step("resend_operator_alerts", {"user_id": user.id})):
+        await dispatch(
+            scope.runtime, OPERATIONS["set_operator"], SYSTEM, {"user_id": user.id}, form
+        )
+        await resend_alerts(scope.runtime, user.id)
+
+
+@operation(name="resend_operator_alerts")
+async def resend_operator_alerts(scope: SystemScope, user_id: int) -> None:
+    """Finish an interrupted change of operators."""
+    await resend_alerts(scope.runtime, user_id)
 
 
 @operation(name="set_operator", commits=True)
@@ -93,7 +104,7 @@ async def set_operator(scope: SystemUserScope, body: SetOperatorForm) -> None:
         raise ApiError(ACCOUNT_DISABLED)
     conditions = await protect_last_operator(runtime, user_id) if body.keep_one else []
     revoked = [] if body.operator else await links_created_by(runtime, user_id)
-    await runtime.write([*conditions, replace(account, operator=body.operator)], revoked)
+    rows = [*conditions, replace(account, operator=body.operator)]
     me = await render_own_user(runtime, user_id)
     updated = replace(me, operator=body.operator and runtime.settings.console)
-    scope.publish([UserUpdate(user_id, updated)])
+    await runtime.commit(scope.aggregate, [], revoked, [UserUpdate(user_id, updated)], rows)

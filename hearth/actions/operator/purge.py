@@ -27,7 +27,7 @@ class PurgeForm(Struct):
 
 
 async def purge_users(runtime: Runtime, user_ids: list[int]) -> None:
-    """Delete users' messages and threads. `finish_deletions` resumes after a failure."""
+    """Delete users' messages and threads. Safe to repeat."""
     metadata = runtime.metadata
     for user_id in user_ids:
         await dispatch(

@@ -13,6 +13,7 @@ from hearth.actions.messages.thread_activity import users_added_by
 from hearth.actions.threads.forum_tags import validate_tags
 from hearth.actions.threads.start import (
     check_thread_slow_mode,
+    discard_if_interrupted,
     new_thread,
     render_new_thread,
     start_thread,
@@ -57,15 +58,14 @@ async def compose_post(
 async def publish_post(scope: ChannelScope, post: NewPost) -> PostObject:
     """Commit a post, then send its first message. The caller holds the guild's lock."""
     thread, message, runtime = post.thread, post.message, scope.runtime
-    await start_thread(
-        scope,
-        thread,
-        starter_id=thread.id,
-        user_ids=await users_added_by(scope, thread, message),
-        # The files were stored under the forum, because the thread did not exist yet.
-        store_only=attachment_rows(None, thread.id, message.author_id, message.attachments),
-    )
-    first = await send_message(_post_scope(scope, thread), message)
+    # The files were stored under the forum, because the thread did not exist yet.
+    files = attachment_rows(None, thread.id, message.author_id, message.attachments)
+    user_ids = await users_added_by(scope, thread, message)
+    with discard_if_interrupted(scope, thread) as entries:
+        await start_thread(
+            scope, thread, starter_id=thread.id, user_ids=user_ids, store_only=[*files, *entries]
+        )
+        first = await send_message(_post_scope(scope, thread), message)
     if scope.caller.kind == "user":
         runtime.acknowledge(
             MessageAck(scope.caller.user_id, scope.channel.id, thread.id, runtime.wall_ms())

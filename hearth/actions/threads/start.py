@@ -1,6 +1,7 @@
 """Builds and commits a new thread or post."""
 
 from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from functools import partial
 from typing import Any
 
@@ -17,6 +18,8 @@ from hearth.core.errors import (
     rate_limited,
 )
 from hearth.core.guilds.channels import Channel
+from hearth.core.operations import operation
+from hearth.core.outbox import OutboxEntry
 from hearth.core.permissions import P
 from hearth.core.threads.events import (
     ThreadCreate,
@@ -31,6 +34,7 @@ from hearth.core.threads.models import (
     ThreadObject,
     searchable_name,
 )
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import ChannelScope
 
 
@@ -94,6 +98,21 @@ async def start_thread(
         scope.rollback.append(
             partial(scope.runtime.counters.slow_mode.refund, _slow_mode_key(scope))
         )
+
+
+def discard_if_interrupted(
+    scope: ChannelScope, thread: Channel
+) -> AbstractContextManager[list[OutboxEntry]]:
+    """Surround the creation of a thread and of its first message."""
+    step = Step("discard_empty_thread", {"channel_id": thread.id})
+    return scope.runtime.outbox.on_failure(scope.aggregate.id, step)
+
+
+@operation(name="discard_empty_thread", commits=True)
+async def discard_empty_thread(scope: ChannelScope) -> None:
+    """Delete a thread whose first message was lost in a crash."""
+    await scope.runtime.log.load_heads([scope.channel.id])
+    await _discard(scope, scope.channel)
 
 
 async def _discard(scope: ChannelScope, thread: Channel) -> None:

@@ -1,15 +1,22 @@
 """Starts threads, from a message or without one (Discord reference, "Channel resource")."""
 
+from msgspec.structs import replace
+
 from hearth.actions.messages.automod import screen_title
 from hearth.actions.messages.render import (
     get_referenced_message,
     load_message,
     load_message_users,
 )
+from hearth.actions.messages.system_messages import (
+    draft_system_message,
+    post_system_message,
+)
 from hearth.actions.messages.thread_activity import eligible_thread_members
 from hearth.actions.threads.forum_posts import compose_post, publish_post
 from hearth.actions.threads.start import (
     check_thread_slow_mode,
+    discard_if_interrupted,
     new_thread,
     render_new_thread,
     start_thread,
@@ -38,7 +45,8 @@ from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.threads.forum_posts import PostObject, ThreadOrPostBody
 from hearth.core.threads.models import ThreadFromMessage, ThreadObject
-from hearth.runtime.rollback import best_effort
+from hearth.runtime.follow_ups import follow_up, is_retry
+from hearth.runtime.outbox import Step
 from hearth.runtime.scopes import ChannelScope, MessageScope
 
 CREATE_RATE = Rate(50, per=299)
@@ -78,9 +86,9 @@ async def create_thread(scope: MessageScope, body: ThreadOrPostBody) -> ThreadOb
     if not private:
         scope.runtime.require_log_space()
     await screen_title(scope, thread)
-    await start_thread(scope, thread)
-    if not private:
-        await _announce(scope, thread, thread.id)
+    steps = [] if private else [_announcement_step(scope, thread)]
+    async with follow_up(scope, *steps) as entries:
+        await start_thread(scope, thread, store_only=entries)
     return render_new_thread(scope, thread)
 
 
@@ -120,15 +128,13 @@ async def create_thread_from_message(
     check_thread_slow_mode(scope)
     runtime.require_log_space()
     await screen_title(scope, thread)
-    await start_thread(scope, thread, starter_id=starter.id, user_ids=authors)
-    await _post(scope, starter)
-    with best_effort("thread flag"):
-        await set_thread_flag(scope, parent.id, message_id, has_thread=True)
-    if (
-        await runtime.log.count_after(parent.id, message_id, RECENT_MESSAGE_COUNT)
-        >= RECENT_MESSAGE_COUNT
-    ):
-        await _announce(scope, thread, runtime.make_id())
+    async with follow_up(scope, _announcement_step(scope, thread)) as announcement:
+        with discard_if_interrupted(scope, thread) as discard:
+            rows = [*announcement, *discard]
+            await start_thread(
+                scope, thread, starter_id=starter.id, user_ids=authors, store_only=rows
+            )
+            await _post(scope, starter)
     return render_new_thread(scope, thread)
 
 
@@ -146,19 +152,28 @@ def _resolve_thread_type(scope: ChannelScope, requested: int | None) -> ChannelT
     raise invalid_form((("type",), "BASE_TYPE_CHOICES", text))
 
 
-async def _announce(scope: ChannelScope, thread: Channel, message_id: int) -> None:
-    """Write "started a thread" into the channel. With the thread's ID, it carries the thread."""
-    notice = Message(
-        id=message_id,
-        channel_id=scope.channel.id,
-        author_id=scope.caller.user_id,
-        type=MessageType.THREAD_CREATED,
-        content=thread.name,
-        flags=MessageFlag.HAS_THREAD if message_id == thread.id else 0,
-        reference=MessageReference(thread.id, 0, thread.guild_id),
+def _announcement_step(scope: ChannelScope, thread: Channel) -> Step:
+    reference = MessageReference(thread.id, 0, thread.guild_id)
+    draft = draft_system_message(
+        scope, scope.channel.id, MessageType.THREAD_CREATED, reference=reference
     )
-    with best_effort("system message"):
-        await _post(scope, notice)
+    return Step("announce_thread", {"channel_id": thread.id}, draft)
+
+
+@operation(name="announce_thread")
+async def announce_thread(scope: ChannelScope, body: Message) -> None:
+    """Show a new thread in its channel: on its source message, or as "started a thread"."""
+    log, thread, parent_id = scope.runtime.log, scope.channel, body.channel_id
+    notice = replace(body, content=thread.name)
+    if not scope.thread.count.starter_id:  # With the thread's ID, the notice carries the thread.
+        if not (is_retry(scope) and await log.fetch([(parent_id, thread.id)])):
+            await load_message_users(scope.runtime, [notice])
+            await _post(scope, replace(notice, id=thread.id, flags=MessageFlag.HAS_THREAD))
+    elif not is_retry(scope) or await log.page(thread.id, 1):  # An empty thread is discarded.
+        await set_thread_flag(scope, parent_id, thread.id, has_thread=True)
+        newer = await log.count_after(parent_id, thread.id, RECENT_MESSAGE_COUNT)
+        if newer >= RECENT_MESSAGE_COUNT:
+            await post_system_message(scope, notice)
 
 
 async def _post(scope: ChannelScope, message: Message) -> None:

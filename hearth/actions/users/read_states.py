@@ -117,9 +117,9 @@ async def ack_pins(scope: MessageScope) -> None:
     _require_human(scope.caller)
     runtime, caller_id = scope.runtime, scope.caller.user_id
     at_ms = runtime.log.last_pin_ms(scope.channel.id) or 0
-    await runtime.write([PinAck(user_id=caller_id, channel_id=scope.channel.id, at_ms=at_ms)])
+    ack = PinAck(user_id=caller_id, channel_id=scope.channel.id, at_ms=at_ms)
     event = ChannelPinsAck(caller_id, scope.channel.id, at_ms, runtime.wall_ms())
-    runtime.notify_user(event)
+    await runtime.write_and_notify([ack], [event])
 
 
 @operation("POST", "/guilds/{guild_id}/ack", rate=Rate(10, per=10), status=204)

@@ -109,11 +109,12 @@ async def _save_settings(
     changes = {name: value for name, value in _fields(body).items() if value is not UNSET}
     after = replace(before, **changes)
     if after != before:
-        event = UserSettingsUpdate(user_id, _serialize_settings(body))
+        events: list[Event] = [UserSettingsUpdate(user_id, _serialize_settings(body))]
+        if after.locale != before.locale:
+            me = await render_own_user(scope.runtime, user_id)
+            events.append(UserUpdate(user_id, replace(me, locale=after.locale or me.locale)))
         setting = UserSetting(user_id=user_id, kind=JSON_SETTINGS, data=msgspec.json.encode(after))
-        await scope.runtime.commit(scope.aggregate, [], [], [event], [setting])
-    if after.locale != before.locale:
-        scope.publish([UserUpdate(user_id, await render_own_user(scope.runtime, user_id))])
+        await scope.runtime.commit(scope.aggregate, [], [], events, [setting])
     return after
 
 

@@ -19,7 +19,7 @@ from hearth.actions.users.auth.registration import (
     require_username_available,
     username_taken_error,
 )
-from hearth.actions.users.auth.security_emails import notify_password_changed
+from hearth.actions.users.auth.security_emails import security_email_steps
 from hearth.actions.users.auth.sessions import rotate_token
 from hearth.actions.users.email_addresses import (
     EmailChange,
@@ -42,7 +42,7 @@ from hearth.core.guilds.events import GuildMemberUpdate
 from hearth.core.guilds.members import member_object
 from hearth.core.guilds.models import MyGuildObject, MyGuildsQuery, my_guild_object
 from hearth.core.notifications.email.models import EmailAddress
-from hearth.core.operations import OPERATIONS, SYSTEM, operation
+from hearth.core.operations import operation
 from hearth.core.permissions import resolve_permissions
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
@@ -67,9 +67,9 @@ from hearth.core.users.models import (
 )
 from hearth.core.users.ready import ReadyData
 from hearth.core.users.relationships import RelationshipType
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up, is_retry
 from hearth.runtime.languages import load_locale, locale_in
-from hearth.runtime.rollback import best_effort
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, HumanScope, SystemUserScope, UserScope
 
@@ -198,39 +198,40 @@ async def update_my_user(scope: UserScope, body: MyUserPatch) -> PrivateUserObje
         delete += await emailed_reset_links(runtime, caller_id)
     rendered = await render_own_user(runtime, caller_id, user=user, account=account, email=email)
     events = [UserUpdate(caller_id, rendered)] if save or store_only or email is not None else []
+    steps = security_email_steps(scope, caller_id, "password") if body.new_password else []
+    steps += await _show_user_steps(runtime, before) if save else []
     try:
-        if body.new_password:
-            store_only.append(await make_credential(caller_id, body.new_password))
-            # An intruder may have authorized their own application.
-            delete += await runtime.metadata.list_authorizations(caller_id)
-            delete += await password_reset_links(runtime, caller_id)
-            token = await rotate_token(
-                scope, save=save, store_only=store_only, events=events, delete=delete
-            )
-            # Encode the user again: events for other sessions must not have the token.
-            rendered = await render_own_user(
-                runtime, caller_id, user=user, account=account, email=email
-            )
-            rendered.token = token
-            await notify_password_changed(scope, user)
-        elif save or store_only or delete:
-            await runtime.commit(scope.aggregate, save, delete, events, store_only)
+        async with follow_up(scope, *steps) as entries:
+            store_only += entries
+            if body.new_password:
+                store_only.append(await make_credential(caller_id, body.new_password))
+                # An intruder may have authorized their own application.
+                delete += await runtime.metadata.list_authorizations(caller_id)
+                delete += await password_reset_links(runtime, caller_id)
+                token = await rotate_token(
+                    scope, save=save, store_only=store_only, events=events, delete=delete
+                )
+                # Encode the user again: events for other sessions must not have the token.
+                rendered = await render_own_user(
+                    runtime, caller_id, user=user, account=account, email=email
+                )
+                rendered.token = token
+            elif save or store_only or delete:
+                await runtime.commit(scope.aggregate, save, delete, events, store_only)
     except ConflictError as error:
         raise username_taken_error() from error
     if email is not None:
         await notify_email_change(scope, user, email)
-    if user != before:
-        previous = {
-            "user_id": caller_id,
-            "username": before.username,
-            "global_name": before.global_name or "",
-        }
-        for guild_id in await runtime.metadata.user_guild_ids(caller_id):
-            with best_effort("profile update"):
-                await dispatch(
-                    runtime, OPERATIONS["show_user"], SYSTEM, {"guild_id": guild_id, **previous}
-                )
     return rendered
+
+
+async def _show_user_steps(runtime: Runtime, before: User) -> list[Step]:
+    """Return the follow-ups that tell a user's guilds of a new name or avatar."""
+    names = {"username": before.username, "global_name": before.global_name or ""}
+    return [
+        Step("show_user", {"guild_id": guild_id, "user_id": before.id, **names})
+        for guild_id in await runtime.metadata.user_guild_ids(before.id)
+    ]
 
 
 async def _apply_username(scope: UserScope, user: User, requested: str, *, bot: bool) -> User:
@@ -280,6 +281,8 @@ async def show_user(scope: GuildScope) -> None:
     user_id = int(scope.params["user_id"])
     member = scope.snapshot.members.get(user_id)
     if member is not None:
+        if is_retry(scope):  # The broadcast may have been lost too.
+            await scope.runtime.users.refresh([user_id])
         user = scope.runtime.user(user_id)
         scope.publish([GuildMemberUpdate(member)], save=[user])
         current = {"username": user.username, "global_name": user.global_name or ""}

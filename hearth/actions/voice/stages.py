@@ -73,7 +73,7 @@ async def open_stage(scope: ChannelScope, body: StageCreate) -> StageInstanceObj
     scope.publish([StageInstanceCreate(stage)], save=[stage])
     everyone = bool(body.send_start_notification) and scope.has_permission(P.MENTION_EVERYONE)
     kind = MessageType.STAGE_START
-    await write_system_message(scope, kind, content=stage.topic, everyone=everyone)
+    await write_system_message(scope, kind, content=stage.topic, mention_everyone=everyone)
     return stage_object(stage)
 
 

@@ -1,8 +1,9 @@
 """Deletes what a leaked webhook has posted."""
 
-import asyncio
-
-from hearth.actions.messages.bulk_delete import sweep_channel
+from hearth.actions.messages.audit import (
+    audit_deletion,
+)
+from hearth.actions.messages.bulk_delete import run_shielded, sweep_channel
 from hearth.actions.messages.undo import begin_deletion
 from hearth.actions.webhooks.scopes import WebhookScope
 from hearth.core.errors import MISSING_ACCESS, ApiError
@@ -12,7 +13,6 @@ from hearth.core.operations import operation
 from hearth.core.permissions import P
 from hearth.core.rate_limits import Rate
 from hearth.core.webhooks.models import WebhookCleanup, WebhookCleanupObject
-from hearth.runtime.rollback import best_effort
 from hearth.runtime.scopes import AuditDraft
 
 
@@ -30,27 +30,16 @@ async def bulk_delete_webhook_messages(
         raise ApiError(MISSING_ACCESS)
     # Shielded, so that deletion events are published even if the caller disconnects.
     oldest_ms = scope.runtime.wall_ms() - body.seconds * 1000
-    task = scope.runtime.tasks.start(_delete_since(scope, oldest_ms), name="webhook-cleanup")
-    count = await asyncio.shield(task)
-    if isinstance(count, ApiError):
-        raise count
+    count = await run_shielded(scope.runtime, _delete_since(scope, oldest_ms))
     return WebhookCleanupObject(deleted=count)
 
 
-async def _delete_since(scope: WebhookScope, oldest_ms: int) -> int | ApiError:
-    """Return the number of deleted messages, or the reason why the deletion stopped."""
+async def _delete_since(scope: WebhookScope, oldest_ms: int) -> int:
+    """Return the number of deleted messages."""
     channel_id, oldest = scope.channel.id, first_id(oldest_ms)
     action_of = begin_deletion(scope, AuditAction.MESSAGE_BULK_DELETE, channel_id)
-    try:
-        count = await sweep_channel(
-            scope, channel_id, oldest, lambda item: item.author_id == scope.webhook.id, action_of
+    draft = AuditDraft(AuditAction.MESSAGE_BULK_DELETE, channel_id)
+    async with audit_deletion(scope, channel_id, draft) as audit:
+        return await sweep_channel(
+            scope, channel_id, oldest, lambda m: m.author_id == scope.webhook.id, action_of, audit
         )
-        if count:
-            options = {"count": str(count)}
-            with best_effort("audit entry"):
-                await scope.write_audit(
-                    AuditDraft(AuditAction.MESSAGE_BULK_DELETE, channel_id, options=options)
-                )
-    except ApiError as exc:
-        return exc
-    return count

@@ -12,7 +12,9 @@ from hearth.actions.messages.render import (
     load_message_users,
     require_message,
 )
-from hearth.actions.messages.system_messages import write_system_message
+from hearth.actions.messages.system_messages import (
+    system_message_step,
+)
 from hearth.actions.webhooks.avatars import build_avatar_asset
 from hearth.actions.webhooks.followed_channels import get_followed_channel
 from hearth.actions.webhooks.webhooks import require_can_add_webhook, revoke_webhook, webhook_audit
@@ -56,6 +58,7 @@ from hearth.core.webhooks.models import (
     webhooks_in_channel,
 )
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.moderation.age_gate import require_copy_allowed
 from hearth.runtime.scopes import AuditDraft, ChannelScope, MessageScope
 
@@ -122,18 +125,20 @@ async def add_follower(scope: ChannelScope, body: FollowedChannel) -> FollowerOb
         source_guild_id=body.guild_id,
         source_channel_id=body.channel_id,
     )
-    await scope.commit(
-        save=[webhook],
-        store_only=[build_avatar_asset(webhook, icon.hash, icon.blob, icon.type)]
-        if icon and icon.hash
-        else [],
-        audit=[webhook_audit(None, webhook)],
-        events=[WebhooksUpdate(channel.id)],
+    avatar = (
+        [build_avatar_asset(webhook, icon.hash, icon.blob, icon.type)] if icon and icon.hash else []
     )
     reference = MessageReference(body.channel_id, 0, body.guild_id)
-    await write_system_message(
-        scope, MessageType.CHANNEL_FOLLOW_ADD, content=body.name, reference=reference
+    notice = system_message_step(
+        scope, channel.id, MessageType.CHANNEL_FOLLOW_ADD, content=body.name, reference=reference
     )
+    async with follow_up(scope, notice) as entries:
+        await scope.commit(
+            save=[webhook],
+            store_only=[*avatar, *entries],
+            audit=[webhook_audit(None, webhook)],
+            events=[WebhooksUpdate(channel.id)],
+        )
     return FollowerObject(channel_id=str(body.channel_id), webhook_id=str(webhook.id))
 
 

@@ -30,6 +30,7 @@ from hearth.core.notifications.email.ports import EmailStore
 from hearth.core.notifications.ports import DeviceStore, NotificationStore
 from hearth.core.oauth.ports import OAuthStore
 from hearth.core.operator.ports import ConsoleStore, MaintenanceStore, OperatorStore
+from hearth.core.outbox import OutboxStore
 from hearth.core.threads.ports import ThreadStore
 from hearth.core.users.auth.ports import AccountStore, LoginMethodStore
 from hearth.core.users.ports import UserStore
@@ -53,6 +54,7 @@ class MetadataStore(
     NotificationStore,
     OAuthStore,
     OperatorStore,
+    OutboxStore,
     ConsoleStore,
     UserStore,
     ReportStore,

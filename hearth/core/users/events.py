@@ -162,6 +162,13 @@ class RelationshipRemove(UserEvent):
         return {"id": str(self.other), "type": self.type, "nickname": self.nickname}
 
 
+@wire_name("EventsLost")
+class EventsLost(UserEvent):
+    """Makes a user's sessions identify again. Clients never see it."""
+
+    to: ClassVar[AudienceKind] = "user"
+
+
 @wire_name("FriendPresence")
 class FriendPresence(UserEvent):
     """The presence of a friend, or of the other user of an open DM. Its name is PRESENCE_UPDATE."""

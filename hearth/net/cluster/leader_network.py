@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from hearth.core.errors import ApiError
@@ -13,6 +14,7 @@ from hearth.net.cluster.bus.publisher import OUTAGE_GRACE_S, Publisher, bus_unav
 from hearth.net.cluster.bus.records import BROADCAST
 from hearth.net.cluster.bus.recovery import BusRecovery
 from hearth.net.cluster.bus.repair import StreamRepair, resend
+from hearth.net.cluster.bus.stream_positions import confirm_published
 from hearth.net.cluster.bus.subscriber import REVOCATION_DELAY_S, Gap, Subscriber
 from hearth.net.cluster.leader_discovery import Discovery
 from hearth.net.cluster.protocol import ProcessIdentity
@@ -57,6 +59,9 @@ class LeaderNetwork:
     def attach(self, runtime: Runtime) -> None:
         """Connect the runtime. Call this before it acquires a partition."""
         self.bus.attach(runtime)
+        runtime.outbox.confirm = partial(
+            confirm_published, runtime, self.bus.publisher, self.broker
+        )
         self.recovery = BusRecovery(runtime, self.bus, self.broker, is_durable=self._is_durable)
         self.broadcast = BroadcastListener(runtime, self.bus.deliver, self.bus.publisher.producer)
         self.broadcast.loss_hooks.append(self.recovery.save_all_soon)

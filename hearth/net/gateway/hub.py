@@ -38,7 +38,7 @@ from hearth.core.oauth.integrations import Integration
 from hearth.core.operations import OPERATIONS, SYSTEM
 from hearth.core.ports.errors import StorageFullError
 from hearth.core.threads.events import ThreadEvent
-from hearth.core.users.events import AuthSessionChange
+from hearth.core.users.events import AuthSessionChange, EventsLost
 from hearth.core.users.models import Token
 from hearth.core.visibility import VisibilityIndex, sort_gained, sort_lost
 from hearth.core.voice.events import VoiceServerUpdate, VoiceStateUpdate
@@ -305,7 +305,10 @@ class Hub:
         if isinstance(event, VoiceServerUpdate):
             self.voice.send_to_session(event)
         elif event.to == "user":
-            self.router.send_to_user(event, aggregate)
+            if type(event) is EventsLost:
+                self.invalidate_user(event.user)
+            else:
+                self.router.send_to_user(event, aggregate)
         elif aggregate is None or aggregate.snapshot is None:
             return
         elif aggregate.snapshot.guild is None:

@@ -124,6 +124,11 @@ class RpcConnection(asyncio.Protocol):
         transport = self._transport
         return transport is not None and not self._closed.is_set() and not transport.is_closing()
 
+    @property
+    def has_unsent(self) -> bool:
+        """Whether flushed frames are still in this process, because the peer reads slowly."""
+        return bool(self.is_open and self._transport and self._transport.get_write_buffer_size())
+
     def send(
         self, kind: FrameKind, data: bytes = b"", request_id: int = 0, linger_s: float = 0.0
     ) -> None:

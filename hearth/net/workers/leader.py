@@ -167,6 +167,14 @@ class LeaderBus(MemoryBus):
             self._send(commit, PRESENCE_LINGER_S if commit.is_presence else 0.0)
         super().publish(commit)
 
+    async def confirm_sent(self, user_ids: Sequence[int]) -> tuple[()]:
+        """Wait until all commits are in the kernel, which delivers them even after a crash."""
+        for connection in [*self.connections]:
+            connection.flush()
+            while connection.has_unsent:  # noqa: ASYNC110 - transports report no empty buffer
+                await asyncio.sleep(0.01)
+        return ()
+
     def follow(self, aggregate_id: int, connection: RpcConnection) -> None:
         """Record that a worker has a replica of an aggregate."""
         self.followers.setdefault(aggregate_id, set()).add(connection)
@@ -245,6 +253,7 @@ class Leader(RpcService):
         self._connections = runtime.bus.connections
         self._legacy_readers: WeakSet[RpcConnection] = WeakSet()
         runtime.has_workers = True
+        runtime.outbox.confirm = runtime.bus.confirm_sent
         runtime.has_legacy_readers = lambda: any(worker.is_open for worker in self._legacy_readers)
         runtime.on_loaded = runtime.bus.publish_loaded
         runtime.bus.start_at(runtime.log)

@@ -2,7 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import AsyncGenerator, Callable, Collection, Iterable
+from collections.abc import AsyncGenerator, Awaitable, Callable, Collection, Iterable
 from contextlib import asynccontextmanager
 
 from hearth.core.ports.errors import ConflictError, DatabaseUnavailableError, StorageFullError
@@ -28,6 +28,8 @@ class ReadStateBuffer:
         self._has_peers = has_peers
         self.has_failed = False
         """Whether the last flush has to be repeated."""
+        self.before_write: Callable[[Collection[int]], Awaitable[None]] | None = None
+        """Called with the users of each flush."""
         self._metadata = metadata
         self._tasks = tasks
         self._pending: dict[tuple[int, int], ReadState] = {}
@@ -112,6 +114,8 @@ class ReadStateBuffer:
                 return
             rewind, self._rewinds = self._rewinds, set()
             try:
+                if self.before_write is not None:
+                    await self.before_write({user_id for user_id, _ in states})
                 await self._metadata.mark_read(
                     [state for key, state in states.items() if key not in rewind],
                     [state for key, state in states.items() if key in rewind],

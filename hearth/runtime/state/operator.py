@@ -1,7 +1,5 @@
 """Per-process state for the operator's console."""
 
-import asyncio
-
 from hearth.core.operator.maintenance import MaintenanceTask
 from hearth.core.operator.ports import Maintenance, ServerSettings
 
@@ -14,5 +12,3 @@ class OperatorState:
         self.machine: Maintenance | None = None
         self.tasks: dict[str, MaintenanceTask] = {}
         """The last run of each task that operators have started, by name."""
-        self.purge_interrupted = asyncio.Event()
-        """Wakes the job that finishes purges."""

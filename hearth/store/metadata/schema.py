@@ -54,6 +54,7 @@ from hearth.store.metadata.queries.oauth import (
     SIGNING_KEYS,
 )
 from hearth.store.metadata.queries.operator import ALERTS, OPERATOR_LOG, STATISTICS, STORED_SETTINGS
+from hearth.store.metadata.queries.outbox import OUTBOX, STREAM_POSITIONS
 from hearth.store.metadata.queries.polls import OPEN_POLLS
 from hearth.store.metadata.queries.read_states import MENTIONS, READ_STATES
 from hearth.store.metadata.queries.relationships import (
@@ -170,6 +171,8 @@ TABLES: tuple[Table[Any], ...] = (
     DEVICES,
     DEVICE_USES,
     VOICE_REMOTES,
+    OUTBOX,
+    STREAM_POSITIONS,
 )
 
 _TABLE_BY_TYPE: dict[type[Struct], Table[Any]] = {table.struct: table for table in TABLES}

@@ -38,6 +38,7 @@ from hearth.store.metadata.queries.members import MemberQueries
 from hearth.store.metadata.queries.notifications import NotificationQueries
 from hearth.store.metadata.queries.oauth import OAuthQueries
 from hearth.store.metadata.queries.operator import OperatorQueries
+from hearth.store.metadata.queries.outbox import OutboxQueries
 from hearth.store.metadata.queries.polls import PollQueries
 from hearth.store.metadata.queries.read_states import (
     MONOTONIC_READ_STATES,
@@ -97,6 +98,7 @@ class SqlMetadataStore(
     NotificationQueries,
     OAuthQueries,
     OperatorQueries,
+    OutboxQueries,
     ConsoleQueries,
     PollQueries,
     DmQueries,

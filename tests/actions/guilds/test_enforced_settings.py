@@ -13,7 +13,7 @@ async def test_a_restricted_guild_gives_no_right_to_send_direct_messages(app: Ap
     invite = await app.call("create_channel_invite", ANN, channel_id=TEXT)
     await app.call("leave_guild", BOB, guild_id=GUILD)
     await app.call("accept_invite", BOB, code=invite["code"])
-    await app.leader.tasks.wait("restrict-guild")
+    await app.leader.tasks.wait("follow-up")
     assert (await app.call("get_user_settings", BOB))["restricted_guilds"] == [str(GUILD)]
     dm = int((await app.call("create_dm", CAT, {"recipient_id": BOB}))["id"])
     app.take_events()

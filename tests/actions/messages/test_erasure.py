@@ -282,6 +282,7 @@ OUTLASTS_ACCOUNTS = {
     "redacted by `redact_user`": "audit_log moderator_actions",
     "replaced or deleted by `_forget`": "users",
     "threads go with a purge, the rest belongs to the community": "channels",
+    "goes when its step has run": "outbox",
     "goes with its message": "attachments",
     "belongs to the community": "guilds roles emojis stickers sounds webhooks invites"
     " invite_targets vanity_addresses welcomes automod_rules scheduled_events templates",

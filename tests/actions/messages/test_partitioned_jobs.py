@@ -14,7 +14,7 @@ from hearth.actions.messages import scheduled
 from hearth.actions.messages.consumers import attachments, search, unread
 from hearth.actions.messages.files.garbage_collection import collect_blobs, collect_files
 from hearth.actions.messages.indexing import lifecycle, steps
-from hearth.actions.operator.account_deletion import UserDeleteForm, finish_deletions
+from hearth.actions.operator.account_deletion import UserDeleteForm
 from hearth.actions.operator.export_contents import write_export
 from hearth.actions.operator.purge import purge_users
 from hearth.core.cluster.partitions import PARTITIONS, PartitionFilter, partition_of
@@ -23,7 +23,7 @@ from hearth.core.ids import MAX_ID
 from hearth.core.messages.files.attachments import StoredFile
 from hearth.core.operations import OPERATIONS, SYSTEM, Principal
 from hearth.core.serialization import timestamp
-from hearth.runtime import jobs, maintenance
+from hearth.runtime import jobs, maintenance, outbox
 from hearth.runtime.cursors import lagging_cursors, save_cursors
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.runtime import Runtime
@@ -195,28 +195,22 @@ async def test_a_purge_continues_after_an_outage(
     app: AppHarness, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     message_id, failures = await say(app, CAT, "hello"), [ApiError(SHUTTING_DOWN)] * 2
-    fetch, idle = app.leader.log.fetch, asyncio.Event()
-    (job,) = (job for job in LOG_JOBS if job.run is finish_deletions)
-
-    async def run(runtime: Runtime) -> None:
-        await finish_deletions(runtime)
-        idle.set()
+    fetch = app.leader.log.fetch
+    (job,) = (job for job in LOG_JOBS if job.name == "outbox")
 
     async def failing_fetch(places: list[tuple[int, int]]) -> list[bytes]:
         if failures:
             raise failures.pop()
         return await fetch(places)
 
-    monkeypatch.setattr(scheduler, "MIN_RETRY_DELAY_S", 0.0)
+    monkeypatch.setattr(outbox, "RETRY_DELAY_S", 0.0)
     monkeypatch.setattr(app.leader.log, "fetch", failing_fetch)
-    start_job(app.coordinator, replace(job, run=run))
-    await idle.wait()
-    idle.clear()
+    start_job(app.coordinator, replace(job, interval_s=None))
     form = UserDeleteForm(user=str(CAT), purge=True)
     with pytest.raises(ApiError):
         await dispatch(app.entry, OPERATIONS["delete_user"], Principal(kind="operator"), {}, form)
-    await wait_until(idle.is_set)
-    assert app.log.get(TEXT, message_id) is None
+    await wait_until(lambda: app.log.get(TEXT, message_id) is None)
+    assert not failures
 
 
 async def test_a_claimed_author_is_erased_without_reading_the_guild(app: AppHarness) -> None:

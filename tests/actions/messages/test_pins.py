@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 
@@ -117,8 +118,12 @@ async def test_an_edited_message_stays_pinned(app: AppHarness):
     assert await pins(app) == (["two"], False)
 
 
-async def test_an_edit_during_pinning_reports_the_pin(app: AppHarness):
+async def test_an_edit_during_pinning_reports_the_pin(
+    app: AppHarness, monkeypatch: pytest.MonkeyPatch
+):
     message = await say(app)
+    # Without a wait for SQL, both changes share a batch.
+    monkeypatch.setattr("hearth.actions.messages.pins.store_if_possible", AsyncMock())
     both = [
         app.call("create_pin", CAT, **at(message)),
         app.call("update_message", BOB, {"content": "two"}, **at(message)),

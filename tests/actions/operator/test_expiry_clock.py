@@ -32,7 +32,7 @@ ERASE_BY_AGE = [
 OTHER_JOBS = {
     "never returns; drafts use the expiry clock": ["imports"],
     "erases what has lost its owner, at any age": [
-        "attachments", "copies", "claims", "objections", "orphaned-messages", "account-deletions",
+        "attachments", "copies", "claims", "objections", "orphaned-messages", "outbox",
         "account-purges", "ban-sweeps", "channel-purges", "direct-uploads",
     ],
     "counts uptime": ["trim-journal", "temporary-members"],

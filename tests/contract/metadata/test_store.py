@@ -153,6 +153,8 @@ async def test_saving_a_record_again_replaces_it(populated: SqlMetadataStore) ->
         replace(entities.identity, subject="a-2"),
         replace(entities.device, name="Phone"),
         replace(entities.device_use, fault=None),
+        replace(entities.outbox_entry, body=b""),
+        replace(entities.stream_position, last_offset=4),
         replace(entities.voice_remote, hash=b"paired", expires_at_ms=None),
     ]
     await populated.commit(changed, [])
@@ -231,7 +233,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
     ]
     left += [entities.alert, entities.dm_icon, *entities.MAIL, *entities.MAINTENANCE]
     left += [entities.device, entities.device_use, visit, stopped_import, objection, erasure]
-    left.append(entities.voice_remote)
+    left += [entities.voice_remote, entities.outbox_entry, entities.stream_position]
     assert has_same_items(await stored_entities(populated), left)
     assert {name for name, found in (await rows(populated)).items() if found} == {
         "application_emojis",
@@ -245,7 +247,7 @@ async def test_deleting_a_guild_deletes_its_records(populated: SqlMetadataStore)
         "passkeys", "used_challenges", "identities",
         "authorizations", "authorization_codes", "access_tokens", "signing_keys",
         "devices", "device_uses", "visits", "imports", "objections", "erasures", "scheduled_logins",
-        "voice_remotes",
+        "voice_remotes", "outbox", "stream_positions",
     }  # fmt: skip
 
 
@@ -288,7 +290,7 @@ async def test_owners_cannot_be_deleted_before_their_guilds(populated: SqlMetada
         entities.alert,
         entities.dm_icon,
     ]
-    left += entities.MAINTENANCE
+    left += [*entities.MAINTENANCE, entities.outbox_entry, entities.stream_position]
     left += [entities.signing_key, visit, objection, erasure, stopped_import]
     assert has_same_items(await stored_entities(populated), left)
 

@@ -40,6 +40,7 @@ from hearth.core.oauth.models import AccessToken, Authorization, AuthorizationCo
 from hearth.core.operator.exports import GuildExport, Harvest
 from hearth.core.operator.maintenance import StatisticsSample, StoredSettings
 from hearth.core.operator.models import Alert, OperatorLogEntry
+from hearth.core.outbox import OutboxEntry, StreamPosition
 from hearth.core.ports.metadata import MetadataStore
 from hearth.core.threads.forums import ForumTag
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
@@ -527,6 +528,14 @@ device = StoredDevice(
     name="Firefox",
     created_at_ms=1_760_000_000_011,
 )
+outbox_entry = OutboxEntry(
+    id=1 << 62,
+    partition_id=5,
+    operation="announce_commands",
+    params={"guild_id": GUILD},
+    body=b"\xc0",
+)
+stream_position = StreamPosition(user_id=ANN, generation=1 << 51, last_offset=3, at_ms=1 << 41)
 voice_remote = VoiceRemote(
     id=997,
     user_id=ANN,
@@ -575,6 +584,8 @@ ENTITIES: list[Struct] = [
     device_use,
     device,
     voice_remote,
+    outbox_entry,
+    stream_position,
     harvest,
     guild_export,
     ban_sweep,
@@ -734,6 +745,7 @@ async def stored_entities(directory: MetadataStore) -> list[Struct]:
     found += await directory.list_access_tokens(ANN, application.id)
     found += await directory.list_integrations(application.id)
     found += await directory.voice_remotes(ANN)
+    found += [*await directory.outbox_entries(), *await directory.stream_positions([ANN])]
     found += [*await directory.list_devices(ANN), *(await directory.get_device_uses(ANN)).values()]
     return [entity for entity in found if entity is not None]
 

@@ -12,6 +12,7 @@ from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.errors import DatabaseUnavailableError
 from hearth.net.workers import follower, session_transfer, stale_state
 from hearth.runtime.aggregate import UNCONFIRMED
+from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.runtime import IDLE_TTL_S
 from tests.support.harness import wait_until
 from tests.support.integration.followers import (
@@ -307,6 +308,23 @@ async def test_a_worker_gives_up_if_sessions_only_end(
 
     await worker.line.transfers.hand_over_all(refuse_slowly)
     assert len(worker.gateway.sessions) == 2
+
+
+async def test_a_lost_user_event_ends_only_that_users_sessions(
+    group: InProcessMachine, worker: Follower
+) -> None:
+    ann, bob = await worker.connect(ANN), await worker.connect(BOB)
+    await group.gateway_env.call("update_note", ANN, {"note": "sent"}, user_id=BOB)
+    await group.runtime.tasks.wait("outbox-delete")
+    await worker.cut()
+    group.runtime.outbox.finish = lambda entries: None  # The leader dies first.
+    await group.gateway_env.call("update_note", BOB, {"note": "lost"}, user_id=ANN)
+    await group.replace_leader()
+    await worker.reconnect()
+    await drain_outbox(group.runtime)
+    await group.runtime.tasks.wait("follow-up")
+    await worker.confirmed()
+    assert (INVALID_SESSION in ann.ops(), INVALID_SESSION in bob.ops()) == (False, True)
 
 
 async def test_a_second_login_does_not_hide_a_lost_dm(

@@ -64,11 +64,12 @@ CHANGED_ON_ERROR = {
 }
 """The tables that an operation may change although it is rejected."""
 
-BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webhook_uses"}
+BACKGROUND_TABLES = {"read_states", "interactions", "ephemeral_messages", "webhook_uses", "outbox"}
 """Tables that earlier calls fill in the background."""
 
 
-def _all_rows(connection: SqlConnection) -> dict[str, object]:
+def all_rows(connection: SqlConnection) -> dict[str, object]:
+    """Return the rows of each table, except the background tables."""
     names = {table.name for table in TABLES} - BACKGROUND_TABLES
     return {name: set(connection.all(f"SELECT * FROM {name}")) for name in names}
 
@@ -274,7 +275,7 @@ class AppHarness:
 
     def _is_idle(self) -> bool:
         tasks = {task.get_name() for task in self.entry.tasks._running if not task.done()}
-        return tasks <= {"read-marks", "interactions"}
+        return tasks <= {"read-marks", "interactions", "outbox-delete"}
 
     async def call(
         self,
@@ -332,7 +333,7 @@ class AppHarness:
         assert isinstance(store, SqlMetadataStore)
         # Tasks of earlier calls may write anything. PostgreSQL's tests also run on SQLite.
         if self._is_idle() and store is not SharedStores.directory:
-            state |= await store._database.read(_all_rows)
+            state |= await store._database.read(all_rows)
         return state
 
     async def join(self, user_id: int) -> None:

@@ -32,6 +32,7 @@ from hearth.net.cluster.leader_service import LeaderService
 from hearth.net.cluster.protocol import ProcessIdentity
 from hearth.net.cluster.remote_broker import BrokerService, RemoteBroker
 from hearth.net.gateway.connection import Gateway
+from hearth.runtime.follow_ups import drain_outbox
 from hearth.runtime.handover import release_partitions
 from hearth.runtime.partitions import LedPartitions
 from hearth.runtime.runtime import Runtime
@@ -237,7 +238,9 @@ class ClusterWorker(_Process):
         self.broker.is_cut = False
         for leader in self.cluster.leaders:
             await leader.runtime.tasks.wait("bus-replay")
+            await leader.runtime.tasks.wait("follow-up")
             await leader.network.flush()
+            await leader.runtime.outbox.flush()
         for _ in range(2):
             await self.client.subscriber.sync([*self.broker.topics])
             for name in "follow", "welcome", "bus-compare", "bus-reload", "bus-users":
@@ -301,6 +304,7 @@ class InProcessCluster:
             process.update(self.view)
         await to.log.open_partitions(grants)
         await to.runtime.partitions.acquire(grants)
+        await drain_outbox(to.runtime)
 
     async def fail_over(
         self, old: ClusterLeader | None = None, *, is_frozen: bool = False, migrations: int = 1

@@ -3,7 +3,6 @@
 import asyncio
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from contextlib import suppress
 from itertools import islice
 
 from msgspec.structs import replace
@@ -37,12 +36,13 @@ from hearth.core.errors import (
     ApiError,
     invalid_form,
 )
-from hearth.core.operations import OPERATIONS, SYSTEM, Principal, operation
+from hearth.core.operations import Principal, operation
 from hearth.core.ports.errors import ConflictError
 from hearth.core.rate_limits import Rate
 from hearth.core.serialization import MAX_PROBLEMS
 from hearth.core.validation import FormProblem
-from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildScope, Params
 
@@ -332,13 +332,11 @@ async def _commit(
     if not save and not delete:
         return
     runtime, application = scope.runtime, scope.application
+    events = [CommandIndexUpdate()] if scope.has_snapshot else []
+    guild_ids = [] if events else await runtime.metadata.list_installed_guild_ids(application)
+    steps = (Step("announce_commands", {"guild_id": guild_id}) for guild_id in guild_ids)
     try:
-        events = [CommandIndexUpdate()] if scope.has_snapshot else []
-        await runtime.commit(scope.aggregate, [], delete, events, store_only=save)
+        async with follow_up(scope, *steps) as entries:
+            await runtime.commit(scope.aggregate, [], delete, events, [*save, *entries])
     except ConflictError:  # Applications are deleted under the owner's aggregate lock.
         raise ApiError(UNKNOWN_APPLICATION) from None
-    if scope.has_snapshot:
-        return
-    for guild_id in await runtime.metadata.list_installed_guild_ids(application):
-        with suppress(ApiError):  # The guild was deleted in the meantime.
-            await dispatch(runtime, OPERATIONS["announce_commands"], SYSTEM, {"guild_id": guild_id})

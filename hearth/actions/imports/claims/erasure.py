@@ -14,6 +14,7 @@ from hearth.core.imports.authors import ALL_GUILDS, PURGED, build_anonymous_user
 from hearth.core.imports.claims.models import ANONYMIZED, ERASED, ImportedAuthor, Objection
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import GuildLeaderScope, SystemUserScope
 
@@ -75,11 +76,21 @@ async def apply_objections(runtime: Runtime) -> None:
 async def add_global_objection(runtime: Runtime, foreign_id: int) -> int:
     """Erase a user and exclude them from all imports. Return the number of affected guilds."""
     key, count = runtime.settings.key, 0
-    # A running import either sees this row, or has stored its author before the withdrawal.
-    await runtime.write([Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)])
-    for origin in await runtime.metadata.list_import_origins():
-        id_hash = hash_author_id(key, origin.foreign_id, foreign_id)
-        count += await _withdraw_in(runtime, origin.guild_id, id_hash, ERASED)
+
+    async def find_hashes() -> dict[int, str]:
+        origins = await runtime.metadata.list_import_origins()
+        return {each.guild_id: hash_author_id(key, each.foreign_id, foreign_id) for each in origins}
+
+    steps = [
+        Step("withdraw_author", {"guild_id": guild_id, "id_hash": id_hash, "state": ERASED})
+        for guild_id, id_hash in (await find_hashes()).items()
+    ]
+    objection = Objection(mark=hash_author_id(key, ALL_GUILDS, foreign_id), state=ERASED)
+    with runtime.outbox.on_failure(0, *steps) as entries:
+        # A running import either sees this row, or has stored its author before the withdrawal.
+        await runtime.write([objection, *entries])
+        for guild_id, id_hash in (await find_hashes()).items():
+            count += await _withdraw_in(runtime, guild_id, id_hash, ERASED)
     return count
 
 

@@ -3,19 +3,25 @@
 import hashlib
 import secrets
 from collections.abc import Sequence
-from functools import partial
 
 import msgspec
 from msgspec.structs import replace
 
-from hearth.actions.guilds.invites import validate_registration_invite
+from hearth.actions.guilds.invites import (
+    InviteeScope,
+    join_with_new_account,
+    validate_registration_invite,
+)
 from hearth.actions.messages.scheduled import hold_scheduled
 from hearth.actions.users.auth.attempts import begin_attempt
 from hearth.actions.users.auth.mfa_codes import consume_mfa_code
 from hearth.actions.users.auth.passkey_protocol import relying_party
 from hearth.actions.users.auth.passwords import hash_password, make_credential
 from hearth.actions.users.auth.revoked_sessions import revocation_rows
-from hearth.actions.users.auth.security_emails import notify_if_new_device, notify_password_changed
+from hearth.actions.users.auth.security_emails import (
+    notify_if_new_device,
+    security_email_steps,
+)
 from hearth.actions.users.auth.tokens import (
     issue_token,
     reenable_account,
@@ -28,10 +34,11 @@ from hearth.actions.users.email_queue import (
     enqueue_account_email,
     hash_email_address,
 )
-from hearth.core.commits import Entity
+from hearth.core.commits import Commit, Entity, decode_commit, encode_commit
 from hearth.core.errors import (
     INVALID_LINK,
     REGISTRATION_CLOSED,
+    SHUTTING_DOWN,
     ApiError,
     invalid_form,
     rate_limited,
@@ -64,6 +71,7 @@ from hearth.core.users.models import Credential, User
 from hearth.core.users.settings import JSON_SETTINGS, UserSetting, UserSettingsPatch
 from hearth.core.validation import FormProblem
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
 from hearth.runtime.languages import accept_language, texts_for
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import PublicScope, SystemUserScope
@@ -292,16 +300,35 @@ async def complete_registration(
     if locale := negotiate_locale(accept_language(scope)):
         data = msgspec.json.encode(UserSettingsPatch(locale=locale))
         entities.append(UserSetting(user_id=user.id, kind=JSON_SETTINGS, data=data))
-    await save_account(runtime, entities, used)
-    if invite is not None:
-        # An SSO ticket is consumed by storing a row, and other links by deleting theirs.
-        spent = [row for row in store_only if isinstance(row, OneTimeLink)]
-        scope.rollback.append(partial(runtime.write, used, [user, *spent]))
+    if invite is None:
+        await save_account(runtime, entities, used)
+    else:
         principal = Principal(kind="user", user_id=user.id)
-        await dispatch(runtime, OPERATIONS["accept_invite"], principal, {"code": invite})
-        scope.rollback.clear()
+        rows = NewAccountRows(encode_commit(Commit(0, 0, 0, entities, used)))
+        await dispatch(runtime, OPERATIONS["register_member"], principal, {"code": invite}, rows)
     notify_if_new_device(scope, user)
     return NewAccountObject(token=await issue_token(runtime, user, scope))
+
+
+class NewAccountRows(msgspec.Struct):
+    """An encoded commit with the rows of a new account, the user first, and its used links."""
+
+    commit: bytes
+
+
+@operation(name="register_member", commits=True)
+async def register_member(scope: InviteeScope, code: str, body: NewAccountRows) -> None:
+    """Store an account, its membership and the invite's use in one transaction."""
+    runtime, rows = scope.runtime, decode_commit(body.commit)
+    if rows.unknown_types:  # The caller runs a newer version.
+        raise ApiError(SHUTTING_DOWN)
+    user = rows.save[0]
+    assert isinstance(user, User)
+    runtime.users.add([user])
+    try:
+        await join_with_new_account(scope, code, rows.save, rows.delete)
+    except ConflictError as error:
+        raise await _conflict_error(runtime, user, rows.delete) from error
 
 
 async def throttle_by_ip(scope: PublicScope, action: str = "register") -> None:
@@ -340,9 +367,13 @@ async def save_account(
     try:
         await runtime.save(entities, delete=delete)
     except ConflictError as error:
-        if delete and await runtime.metadata.user_by_name(user.username) is None:
-            raise ApiError(INVALID_LINK) from error
-        raise username_taken_error() from error
+        raise await _conflict_error(runtime, user, delete) from error
+
+
+async def _conflict_error(runtime: Runtime, user: User, links: Sequence[Entity]) -> ApiError:
+    if links and await runtime.metadata.user_by_name(user.username) is None:
+        return ApiError(INVALID_LINK)
+    return username_taken_error()
 
 
 _USERNAME_TAKEN: FormProblem = (("username",), "USERNAME_ALREADY_TAKEN", "Username is unavailable.")
@@ -442,11 +473,11 @@ async def reset_password(scope: PublicScope, body: ResetPasswordForm) -> ResetOb
         link=link.hash, password_hash=await hash_password(body.password), code=given
     )
     attempt = None if given is None else await begin_attempt(scope, f"mfa {user_id}", user_id)
-    await dispatch(runtime, OPERATIONS["set_password"], SYSTEM, {"user_id": user.id}, request)
+    params = {"user_id": user.id, "language": accept_language(scope)}
+    await dispatch(runtime, OPERATIONS["set_password"], SYSTEM, params, request)
     if attempt is not None:
         await attempt.succeed()
     await runtime.counters.reset_failures(("name", user.username, None))
-    await notify_password_changed(scope, user)
     await reenable_account(runtime, user_id)
     return ResetObject(token=await issue_token(runtime, user, scope))
 
@@ -466,6 +497,7 @@ async def set_password(scope: SystemUserScope, body: NewPassword) -> None:
     granted = await runtime.metadata.list_authorizations(user_id)
     links = await password_reset_links(runtime, user_id) + await links_created_by(runtime, user_id)
     held, events = await hold_scheduled(runtime, user_id, {})
-    await runtime.commit(
-        scope.aggregate, [], [*links, *tokens, *granted], events, [*store_only, *held]
-    )
+    async with follow_up(scope, *security_email_steps(scope, user_id, "password")) as entries:
+        await runtime.commit(
+            scope.aggregate, [], [*links, *tokens, *granted], events, [*store_only, *held, *entries]
+        )

@@ -3,20 +3,22 @@
 import logging
 from datetime import UTC, datetime
 from ipaddress import ip_address, ip_network
+from typing import Literal
 
 from hearth.actions.users.email_addresses import confirmed_address
 from hearth.actions.users.email_queue import acquire_email_quota, enqueue_account_email
 from hearth.core.encryption import keyed_hash
 from hearth.core.notifications.email.models import KnownDevice
 from hearth.core.notifications.email.templates import truncate_line
-from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.operations import OPERATIONS, SYSTEM, operation
 from hearth.core.users.models import User
 from hearth.core.users.settings import ClientLanguage
 from hearth.core.users.user_agents import identify_client
 from hearth.runtime.dispatch import dispatch
 from hearth.runtime.languages import accept_language, texts_for
+from hearth.runtime.outbox import Step
 from hearth.runtime.runtime import Runtime
-from hearth.runtime.scopes import Scope
+from hearth.runtime.scopes import Scope, SystemUserScope
 
 logger = logging.getLogger(__name__)
 
@@ -91,7 +93,23 @@ async def _check_device(
     )
 
 
-async def notify_password_changed(scope: Scope, user: User) -> None:
+def security_email_steps(
+    scope: Scope, user_id: int, change: Literal["password", "login method"]
+) -> list[Step]:
+    """Return the follow-up that tells a user by email of a new password or login method."""
+    params = {"user_id": user_id, "change": change, "language": accept_language(scope)}
+    return [Step("send_security_email", params)] if scope.runtime.email.is_enabled else []
+
+
+@operation(name="send_security_email")
+async def send_security_email(scope: SystemUserScope, change: str) -> None:
+    """Queue the email about a new password or login method."""
+    notify = _notify_password_changed if change == "password" else notify_login_method_added
+    for user in await scope.runtime.metadata.users([scope.aggregate.id]):
+        await notify(scope, user)
+
+
+async def _notify_password_changed(scope: Scope, user: User) -> None:
     """Tell a user by email that their password was changed."""
     runtime = scope.runtime
     to = await confirmed_address(runtime, user.id) if runtime.email.is_enabled else None

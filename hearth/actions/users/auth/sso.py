@@ -22,7 +22,9 @@ from hearth.actions.users.auth.registration import (
     require_registration_allowed,
     throttle_by_ip,
 )
-from hearth.actions.users.auth.security_emails import notify_login_method_added
+from hearth.actions.users.auth.security_emails import (
+    security_email_steps,
+)
 from hearth.core.errors import ROUTE_NOT_FOUND, ApiError, invalid_form
 from hearth.core.notifications.email.templates import truncate_line
 from hearth.core.operations import OPERATIONS, SYSTEM, operation
@@ -46,6 +48,8 @@ from hearth.core.users.auth.models import NewAccountObject, PasswordForm
 from hearth.core.users.auth.ports import SsoAuthRequest, SsoProfile, SsoProvider, SsoProviderError
 from hearth.core.users.models import Credential
 from hearth.runtime.dispatch import dispatch
+from hearth.runtime.follow_ups import follow_up
+from hearth.runtime.languages import accept_language
 from hearth.runtime.runtime import Runtime
 from hearth.runtime.scopes import HumanScope, PublicScope, Scope, SystemUserScope
 
@@ -182,9 +186,8 @@ async def link_identity(scope: HumanScope, body: SsoCallbackForm) -> IdentityObj
         id=runtime.make_id(), user_id=caller_id, issuer=provider.issuer, subject=profile.subject
     )
     link = LinkIdentityRequest(identity=identity, session=scope.caller.token)
-    await dispatch(runtime, OPERATIONS["save_identity"], SYSTEM, {"user_id": caller_id}, link)
-    await runtime.load_users([caller_id])
-    await notify_login_method_added(scope, runtime.user(caller_id))
+    params = {"user_id": caller_id, "language": accept_language(scope)}
+    await dispatch(runtime, OPERATIONS["save_identity"], SYSTEM, params, link)
     return identity_object(runtime, identity)
 
 
@@ -201,8 +204,10 @@ async def save_identity(scope: SystemUserScope, body: LinkIdentityRequest) -> No
     runtime = scope.runtime
     if await runtime.metadata.token(body.session) is None:
         raise tickets.invalid_ticket_error()
+    steps = security_email_steps(scope, body.identity.user_id, "login method")
     try:
-        await runtime.write([body.identity])
+        async with follow_up(scope, *steps) as entries:
+            await runtime.write([body.identity, *entries])
     except ConflictError:
         message = "One of the two accounts is linked already. Unlink it first."
         raise invalid_form((("provider",), "IDENTITY_LINKED", message)) from None

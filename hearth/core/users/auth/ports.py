@@ -5,7 +5,6 @@ from typing import Protocol
 
 from msgspec import Struct
 
-from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.operator.exports import Harvest
 from hearth.core.retry import FailureKind
 from hearth.core.users.auth.login_methods import Passkey, SsoIdentity, UsedChallenge
@@ -64,7 +63,7 @@ class AccountStore(Protocol):
         """Return when each of a user's tokens was last used: epoch milliseconds by hash."""
         ...
 
-    async def pending_deletions(self, partitions: PartitionFilter = None) -> list[int]:
+    async def pending_deletions(self) -> list[int]:
         """Return the IDs of users whose deletion has begun but not ended, bots first."""
         ...
 

@@ -24,12 +24,12 @@ from hearth.net.cluster.bus.records import (
     user_topic,
 )
 from hearth.net.cluster.bus.replicas import Replica, ReplicaFeed
+from hearth.net.cluster.bus.stream_positions import find_users_behind
 from hearth.net.cluster.bus.subscriber import Gap, Subscriber
 from hearth.net.cluster.router import Router, leader_unavailable
 from hearth.net.gateway.connection import Gateway
 from hearth.net.workers.connection import FrameKind
-from hearth.net.workers.missed_joins import MissedJoinDetector
-from hearth.net.workers.resync import BATCH_SIZE, GUILD_BATCH_SIZE, batches, reload_tokens
+from hearth.net.workers.resync import GUILD_BATCH_SIZE, batches, reload_tokens
 from hearth.net.workers.stale_state import retry_until_available
 
 logger = logging.getLogger(__name__)
@@ -54,19 +54,14 @@ class FailoverChecks:
         self._is_durable = is_durable
         self._gateway, self._router, self._subscriber = gateway, router, subscriber
         self._broadcast, self._replicas, self._tasks = broadcast, replicas, gateway.runtime.tasks
-        self._joins = MissedJoinDetector(gateway, self._sync_users)
         self._checking: asyncio.Task[None] | None = None
         self._rows: dict[int, int] = {}
         """Without Valkey: the journal row of each partition up to which all events have arrived."""
         self._announced_rows: dict[int, int] = {}
-        gateway.hub.unverified.verify = self._joins.verify
         broadcast.on_takeover, broadcast.on_progress = self._on_takeover, self._on_progress
         broadcast.reload_tokens = partial(reload_tokens, gateway)
         broadcast.loss_hooks.append(self._drop_everything)
         router.leader_change_hooks.append(self._on_leader_change)
-
-    async def _sync_users(self, user_ids: Iterable[int]) -> None:
-        await self._subscriber.sync(map(user_topic, user_ids))
 
     def _on_leader_change(self, partitions: Set[int]) -> None:
         """Have guilds with calls loaded, so that voice states that nobody resubmits expire."""
@@ -110,16 +105,13 @@ class FailoverChecks:
             self._tasks.start(retry_until_available(confirm), name="bus-verify")
 
     def _check_later(self) -> None:
-        self._joins.mark_all_unverified()
         if self._checking is not None:
             self._checking.cancel()
         self._checking = self._tasks.start(self._check(), name="bus-verify")
 
     async def _check(self) -> None:
-        """Verify memberships, then guilds, then DMs. Any use of a replica verifies it earlier."""
+        """Verify guilds, then DMs. Any use of a replica verifies it earlier."""
         await asyncio.sleep(BACKLOG_DELAY_S)
-        for user_ids in batches([*self._gateway.hub.unverified.users], BATCH_SIZE):
-            await retry_until_available(partial(self._joins.find, user_ids))
         due = [each for each in self._replicas.followed.values() if each.epoch < each.min_epoch]
         due.sort(key=lambda each: each.aggregate is None or each.aggregate.visibility is None)
         for batch in batches(due, GUILD_BATCH_SIZE):
@@ -148,7 +140,8 @@ class FailoverChecks:
     async def recover(self, gaps: Mapping[Topic, Gap]) -> set[Topic]:
         """Make up for unknown entries. Return the topics where that fails. Raises `ApiError`."""
         self._announced_rows = {}
-        lost = {topic for topic in gaps if topic.kind == USER and self._is_durable}
+        read = {topic.id: gap.after for topic, gap in gaps.items() if topic.kind == USER}
+        lost = {*map(user_topic, await find_users_behind(self._gateway.runtime, read))}
         if BROADCAST in gaps:
             await reload_tokens(self._gateway)  # Even an acknowledged revocation can be lost here.
         if BROADCAST in gaps or self._is_durable:  # The leader's checkpoints may be outdated.

@@ -9,15 +9,12 @@ from msgspec.structs import replace
 
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.cluster.undo import undo_commit
-from hearth.core.commits import Commit, Entity, broadcast_part, encode_commit
+from hearth.core.commits import Commit, Entity, broadcast_part, encode_commit, find_joins
 from hearth.core.events.base import Event
 from hearth.core.fingerprints import fingerprint, fingerprint_format
 from hearth.core.guilds.channels import Channel
-from hearth.core.guilds.members import Member
 from hearth.core.guilds.models import Snapshot
-from hearth.core.messages.dms.models import Recipient
 from hearth.core.messages.log import EntryKind, LogEntry
-from hearth.core.oauth.integrations import Integration
 from hearth.core.users.models import Token, User
 from hearth.net.cluster.bus.digests.writer import DigestWriter
 from hearth.net.cluster.bus.publisher import Publisher
@@ -204,12 +201,8 @@ def _route(commit: Commit, before: Snapshot | None) -> _Route:
     route = _Route(commit, before is not None, is_dm, [], {}, {})
     if before and (commit.save or commit.delete) and (undo := undo_commit(before, commit)):
         route.undo = encode_commit(undo)
-    for entity in commit.save if commit.aggregate_id else ():
-        if type(entity) is Member or type(entity) is Recipient:
-            if before is None or entity.user_id not in before.members:
-                route.joins[entity.user_id] = entity
-        elif type(entity) is Integration and before and before.is_stranded(entity.bot_id):
-            route.joins[entity.bot_id] = entity
+    if commit.aggregate_id and commit.save:
+        route.joins = find_joins(before, commit.save)
     is_ordered = (
         is_dm or commit.save or commit.delete or any(each.to != "user" for each in commit.events)
     )

@@ -16,6 +16,7 @@ from hearth.core.guilds.models import Snapshot
 from hearth.core.guilds.partial import borrow_members, keep_rows
 from hearth.core.messages.dms.models import Recipient
 from hearth.core.ports.broker import Broker, Position, Topic
+from hearth.core.users.events import EventsLost
 from hearth.core.users.models import User
 from hearth.core.voice.events import CallDelete, VoiceStateUpdate
 from hearth.net.cluster.bus.records import (
@@ -94,6 +95,8 @@ def _decode_changes(data: bytes, first_epoch: float) -> Iterator[Change]:
         if isinstance(record, Committed | Joined | Replayed):
             if record.commit is None or (commit := decode_commit(record.commit)).unknown_types:
                 raise GapError("a change is unknown")
+            if EventsLost in map(type, commit.events):
+                raise GapError("a leader failed before it published a user's events")
             undo = record.undo if isinstance(record, Committed) else b""
             yield Change(commit, decode_commit(undo) if undo else None)
 

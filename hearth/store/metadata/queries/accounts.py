@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable
 
-from hearth.core.cluster.partitions import PartitionFilter
 from hearth.core.errors import LAST_OPERATOR, ApiError
 from hearth.core.users.auth.models import (
     ACTIVE,
@@ -14,7 +13,7 @@ from hearth.core.users.auth.models import (
     TokenUse,
 )
 from hearth.core.users.models import Credential, Token, User
-from hearth.store.metadata.base import BaseQueries, in_partitions
+from hearth.store.metadata.base import BaseQueries
 from hearth.store.metadata.queries.sanctions import suspended_condition
 from hearth.store.metadata.queries.users import USERS
 from hearth.store.metadata.tables import Table
@@ -92,10 +91,9 @@ class AccountQueries(BaseQueries):
     async def one_time_links(self, kind: str) -> list[OneTimeLink]:
         return await self._few(LINKS, "WHERE kind = ? ORDER BY expires_at_ms, hash", kind)
 
-    async def pending_deletions(self, partitions: PartitionFilter = None) -> list[int]:
+    async def pending_deletions(self) -> list[int]:
         source = (
             "FROM accounts a JOIN users u ON u.id = a.user_id WHERE a.disabled = 3"
-            f" AND {in_partitions('u.id', partitions)}"
             " AND u.username NOT LIKE 'deleted_user_%' ORDER BY u.bot DESC, u.id"
         )
         return await self._ids("u.id", source)

@@ -7,7 +7,6 @@ import pytest
 
 from hearth.net.cluster import link, router
 from hearth.net.cluster.bus import failover, publisher, subscriber
-from hearth.net.workers import missed_joins
 from hearth.store.broker.memory import MemoryBroker
 from tests.support.integration.bus import (
     ClusterWorker,
@@ -22,7 +21,6 @@ def short_delays(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in link, router, publisher, subscriber:
         monkeypatch.setattr(module, "RETRY_DELAY_S", 0.01)
     monkeypatch.setattr(failover, "BACKLOG_DELAY_S", 0.0)
-    monkeypatch.setattr(missed_joins, "PUBLISH_GRACE_S", 0.0)
 
 
 @pytest.fixture

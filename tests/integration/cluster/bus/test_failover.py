@@ -9,8 +9,11 @@ from pathlib import Path
 
 import pytest
 
+from hearth.actions.messages.dms import _get_or_create_dm
 from hearth.core.cluster.partitions import partition_of
 from hearth.core.errors import ApiError
+from hearth.core.guilds.members import Member
+from hearth.core.guilds.models import Guild
 from hearth.core.voice.models import VoiceState
 from hearth.net.cluster.bus import failover, leader_bus, publisher, replay, replicas
 from hearth.net.cluster.bus.records import (
@@ -120,12 +123,18 @@ async def test_lost_revocations_and_joins_are_found(
     ann, cat = await worker.log_in(ANN), await worker.log_in(CAT)
     await stop_publishing(cluster)
     await cluster.leader.runtime.save([], delete=[token_of(BOB)])
-    await cluster.env.guild(3000, CAT)
-    await cluster.env.call("create_dm", ANN, {"recipient_id": str(BOB)})
+    await _get_or_create_dm(cluster.leader.runtime, ANN, BOB)
+    await cluster.leader.runtime.save(
+        [
+            Guild(id=3000, name="New", owner_id=CAT),
+            Member(guild_id=3000, user_id=CAT, joined_at_ms=1),
+        ],
+        aggregate_id=3000,
+    )
     await cluster.fail_over()
     await worker.verify()
     assert INVALID_SESSION in ann.ops()
-    assert "GUILD_CREATE" in cat.names()
+    assert INVALID_SESSION in cat.ops()
     bob.take()
     assert bob.code == 4004
 

@@ -248,7 +248,9 @@ async def test_a_message_that_the_crashed_leader_only_stored_arrives(
     assert bob.texts() == ["published", "stored"]
 
 
-@pytest.mark.parametrize("loss", ["flush", "journal", "unpublished kick", "lineage", "token"])
+@pytest.mark.parametrize(
+    "loss", ["flush", "journal", "unpublished kick", "unpublished note", "lineage", "token"]
+)
 async def test_a_session_that_may_have_a_gap_gets_nothing(
     cluster: InProcessCluster, old: Worker, new: Worker, loss: str
 ) -> None:
@@ -266,6 +268,11 @@ async def test_a_session_that_may_have_a_gap_gets_nothing(
         cluster.leader.broker.blocks_publishing = True
         await cluster.leader.call("delete_guild_member", ANN, guild_id=GUILD_ID, user_id=BOB)
         await cluster.fail_over()
+    elif loss == "unpublished note":
+        cluster.leader_of(BOB).broker.blocks_publishing = True
+        await cluster.leader_of(BOB).call("update_note", BOB, {"note": "x"}, user_id=ANN)
+        await cluster.fail_over(cluster.leader_of(BOB))
+        await new.catch_up()
     elif loss == "lineage":
         new.sessions.set_lineage(b"restored")
     elif loss == "token":

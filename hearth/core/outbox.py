@@ -1,0 +1,64 @@
+"""The outbox: steps of a change that must still happen if their leader dies."""
+
+from collections.abc import Collection, Sequence
+from typing import Protocol
+
+from msgspec import Struct
+
+from hearth.core.cluster.partitions import PartitionFilter
+from hearth.core.wire_names import wire_name
+
+
+@wire_name("OutboxEntry")
+class OutboxEntry(Struct, frozen=True, kw_only=True):
+    """A pending call of an internal operation."""
+
+    id: int
+    partition_id: int
+    """The partition whose leader makes the call."""
+    operation: str
+    params: dict[str, int | str]
+    body: bytes
+    """The operation's request in MessagePack."""
+
+
+class AffectedUsers(Struct):
+    """The users who must learn of a transaction."""
+
+    user_ids: list[int]
+
+
+@wire_name("StreamPosition")
+class StreamPosition(Struct, frozen=True, gc=False, kw_only=True):
+    """How far a worker must have read a user's topic to know of all their stored changes."""
+
+    user_id: int
+    generation: int
+    last_offset: int
+    at_ms: int
+
+
+class OutboxStore(Protocol):
+    """Queries for the outbox."""
+
+    async def outbox_entries(self, partitions: PartitionFilter = None) -> list[OutboxEntry]:
+        """Return the entries of some partitions. Each process's entries are in order."""
+        ...
+
+    async def outbox_entry(self, id: int) -> OutboxEntry | None:
+        """Return an entry, unless it is finished."""
+        ...
+
+    async def finish_outbox_entries(
+        self, entries: Sequence[OutboxEntry], positions: Sequence[StreamPosition]
+    ) -> None:
+        """Delete entries, and store where their events were published."""
+        ...
+
+    async def stream_positions(self, user_ids: Collection[int]) -> list[StreamPosition]:
+        """Return the positions of these users."""
+        ...
+
+    async def delete_stream_positions(self, before_ms: int) -> None:
+        """Delete the positions that are older than a time."""
+        ...

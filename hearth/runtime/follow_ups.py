@@ -1,0 +1,101 @@
+"""Runs the later steps of a change, and retries them from the outbox until they succeed."""
+
+import logging
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+
+import msgspec
+
+from hearth.core.errors import ApiError
+from hearth.core.operations import OPERATIONS, SYSTEM
+from hearth.core.outbox import OutboxEntry
+from hearth.core.ports.errors import StorageFullError, failure_reason
+from hearth.runtime.dispatch import dispatch
+from hearth.runtime.outbox import Step
+from hearth.runtime.runtime import Runtime
+from hearth.runtime.scopes import Scope
+
+logger = logging.getLogger(__name__)
+
+POLL_INTERVAL_S = 30.0
+"""Finds entries that were stored after their partition moved. Takeovers and failures don't wait."""
+
+
+@asynccontextmanager
+async def follow_up(
+    scope: Scope, *steps: Step, background: bool = False
+) -> AsyncGenerator[list[OutboxEntry]]:
+    """Yield entries to store with the block's first write, and run them after the block.
+
+    A step never fails the call. The block may replace entries in the list, or remove them.
+    """
+    runtime, outbox = scope.runtime, scope.runtime.outbox
+    claimed = outbox.claim(scope.aggregate.id, steps)
+    entries = [*claimed]
+    with outbox.attempt(claimed):
+        yield entries
+    kept = {entry.id for entry in entries}
+    outbox.finish([entry for entry in claimed if entry.id not in kept])
+    with outbox.attempt(entries):
+        while entries:
+            work = _run(runtime, entries.pop(0), is_retry=False)
+            if background:
+                runtime.tasks.start(work, name="follow-up")
+            else:
+                await work
+
+
+@asynccontextmanager
+async def roll_forward(scope: Scope, step: Step) -> AsyncGenerator[None]:
+    """Store a step before the block begins. It completes the block's work if that fails."""
+    with scope.runtime.outbox.on_failure(scope.aggregate.id, step) as entries:
+        await scope.runtime.write(entries)
+        yield
+
+
+def is_retry(scope: Scope) -> bool:
+    """Return whether an earlier attempt at this step may have taken effect."""
+    return bool(scope.params.get("is_retry"))
+
+
+async def unfinished_entries(scope: Scope) -> list[OutboxEntry] | None:
+    """Return the rows to delete along with a change that must happen once, or None if it has."""
+    if "outbox_id" not in scope.params:  # The caller runs an older version.
+        return []
+    entry = await scope.runtime.metadata.outbox_entry(int(scope.params["outbox_id"]))
+    return None if entry is None else [entry]
+
+
+async def drain_outbox(runtime: Runtime) -> None:
+    """Retry each abandoned entry in a task of its own, so that none holds up the others."""
+    claimed = runtime.outbox.claimed
+    for entry in await runtime.metadata.outbox_entries(runtime.jobs.partitions):
+        # A newer version's operation waits for this leader's upgrade.
+        if entry.id not in claimed and entry.operation in OPERATIONS:
+            claimed.add(entry.id)
+            runtime.tasks.start(_run(runtime, entry, is_retry=True), name="follow-up")
+
+
+async def _run(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
+    try:
+        with runtime.outbox.attempt([entry]):
+            if not is_retry:
+                await _call(runtime, entry, is_retry=False)
+            elif await runtime.metadata.outbox_entry(entry.id):  # It may have just finished.
+                async with runtime.jobs.step(entry.partition_id):
+                    await _call(runtime, entry, is_retry=True)
+    except (ApiError, StorageFullError) as error:
+        # A rejected step is dropped: its guild, channel or user is gone.
+        if not isinstance(error, ApiError) or error.error.status >= 500:
+            logger.warning("step delayed name=%s reason=%s", entry.operation, failure_reason(error))
+    except Exception:
+        logger.exception("step failed name=%s", entry.operation)
+    else:
+        runtime.outbox.finish([entry])
+
+
+async def _call(runtime: Runtime, entry: OutboxEntry, *, is_retry: bool) -> None:
+    operation = OPERATIONS[entry.operation]
+    body = operation.body and msgspec.msgpack.decode(entry.body, type=operation.body)
+    params = entry.params | {"outbox_id": entry.id, "is_retry": int(is_retry)}
+    await dispatch(runtime, operation, SYSTEM, params, body)
